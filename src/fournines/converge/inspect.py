@@ -8,6 +8,7 @@ import json
 import time
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, cast
 
 from fournines.cloud.model import Cloud, Host
@@ -15,7 +16,7 @@ from fournines.converge.look import Seen, clock_off
 from fournines.converge.steps import Check, Command, Tls
 from fournines.converge.transport import call, pick, together
 from fournines.errors import HostError
-from fournines.hosts import Fleet
+from fournines.hosts import Fleet, Sharing
 from fournines.parallel import AT_ONCE
 from fournines.services import catalogue
 from fournines.services._render import on_host
@@ -24,6 +25,8 @@ BOUND = 30.0
 """Seconds after which a host counts as unreachable."""
 _CHECKS = 15.0
 """Seconds for the checks on a host that answers: less, so that a hung service does not make its host look gone."""
+_STARVED = 4.0
+"""Seconds after which a check may have run out for want of a core, and not by its service's fault."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,18 +67,30 @@ class HostView:
         return self.reachable and all(one.health is None or one.health.ok for one in self.services.values())
 
 
-def inspect(
-    cloud: Cloud, fleet: Fleet, hosts: Collection[str] | None = None, *, thorough: bool = True
-) -> Mapping[str, HostView]:
-    """Hosts of the cloud by name, all unless said. Never raises for a host that is down: its view says why.
+def inspect(cloud: Cloud, fleet: Fleet, hosts: Collection[str] | None = None) -> Mapping[str, HostView]:
+    """Hosts of the cloud by name, all unless said. Never raises for a host that is down: its view says why."""
+    asked = [host for host in cloud.hosts if hosts is None or host.name in hosts]
+    return together({host.name: partial(_view, cloud, host, fleet, thorough=True) for host in asked})
 
-    Not `thorough`: only whether services are healthy, without facts and certificates, for while clients are measured.
+
+def glance(cloud: Cloud, fleet: Fleet, hosts: Collection[str]) -> Mapping[str, HostView]:
+    """As `inspect`, for while clients are measured: only whether services are healthy, without facts and certificates.
+
     Of hosts that share their cores one at a time: all ten of a lab at once kept its Keystone silent for 4 s, and with
     two at a time an API's slowest answer took 2.4 and 2.9 s, with one 0.8 and 1.0 s.
     """
-    asked = [host for host in cloud.hosts if hosts is None or host.name in hosts]
-    looks = {host.name: lambda h=host: _view(cloud, h, fleet, thorough) for host in asked}
-    return together(looks, AT_ONCE if thorough or cloud.fidelity == "metal" else 1)
+    looks = {host.name: partial(_glance, cloud, host, fleet) for host in cloud.hosts if host.name in hosts}
+    return together(looks, AT_ONCE if cloud.fidelity == "metal" else 1)
+
+
+def _glance(cloud: Cloud, host: Host, fleet: Fleet) -> HostView:
+    """With what clients leave of shared cores; where that was too little to tell, with the host's own share."""
+    if isinstance(reached := fleet.get(host.name), Sharing):
+        began = time.monotonic()
+        view = _view(cloud, host, {host.name: reached.sparing()}, thorough=False)
+        if view.healthy or time.monotonic() - began < _STARVED:
+            return view
+    return _view(cloud, host, fleet, thorough=False)
 
 
 def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool) -> HostView:

@@ -42,6 +42,16 @@ class Remote(Protocol):
 
 
 @runtime_checkable
+class Sharing(Protocol):
+    """A host that has its cores in common with others."""
+
+    def sparing(self) -> Host:
+        """The same, but its commands get little more of the cores than all hosts leave. Where they leave nothing, a
+        command takes ten times as long and more."""
+        ...
+
+
+@runtime_checkable
 class Power(Protocol):
     """A host whose power can be switched. Both calls are safe to repeat and return when it is so."""
 

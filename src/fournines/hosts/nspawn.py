@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.hosts import PowerState
 from fournines.lab.machine import Machine, Usage
@@ -14,6 +14,8 @@ class Nspawn:
     """A lab's host: `Host` and `Power` in one, and what it takes of this machine."""
 
     machine: Machine
+    spares: bool = False
+    """See `sparing`."""
 
     @property
     def name(self) -> str:
@@ -22,7 +24,11 @@ class Nspawn:
     def argv(self, command: Sequence[str]) -> list[str]:
         """nsenter into every namespace of the host's init, counted in its cgroups, with a clean environment and
         no outer file descriptor but the three; the command dies with its caller. Raises HostError when it is off."""
-        return self.machine.argv(command)
+        return self.machine.argv(command, self.spares)
+
+    def sparing(self) -> Nspawn:
+        """The same, but its commands are counted beside the hosts, with the least weight of the lab."""
+        return replace(self, spares=True)
 
     def power(self) -> PowerState:
         return self.machine.power()

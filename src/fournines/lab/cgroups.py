@@ -127,11 +127,11 @@ class Group:
         file, usual = (cpu / self.path / "cpu.shares", 1024) if cpu else (self.unified / "cpu.weight", 100)
         return (file, usual) if file.exists() else None
 
-    def weigh(self, times: int) -> None:
+    def weigh(self, times: float) -> None:
         """So many times the usual, where there are weights."""
         if weight := self.weight():
             file, usual = weight
-            file.write_text(str(usual * times))
+            file.write_text(str(round(usual * times)))
 
     def give_real_time(self, runtime_us: int) -> None:
         """Of its lab's `LAB_RT_US`, before it has processes. Without any a host's Corosync, which sends a token around

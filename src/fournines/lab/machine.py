@@ -33,7 +33,7 @@ from typing import Literal
 
 from fournines.errors import HostError, NinesError
 from fournines.hosts import FENCED_S
-from fournines.lab import links, network
+from fournines.lab import links, network, weights
 from fournines.lab.cgroups import BOOT, EXEC, JOIN, Group
 from fournines.lab.names import Names
 from fournines.lab.network import Nic
@@ -181,10 +181,15 @@ class Machine:
             raise HostError(self.name, "the host is off", f"nines up starts it again ({self.folder / 'console.log'})")
         return pid
 
-    def argv(self, command: Sequence[str]) -> list[str]:
-        """The local command that runs `command` in the host, counted as the host's, and killed with its caller."""
+    def argv(self, command: Sequence[str], sparing: bool = False) -> list[str]:
+        """The local command that runs `command` in the host, counted as the host's, and killed with its caller.
+        `sparing`: counted beside the hosts instead, for no niceness within one makes it yield to the others. It still
+        ends with the host, whose pid namespace it is in."""
         leader = self.leader()
-        joined = [str(path) for path in self.group.create(EXEC)]
+        group = Group(self.names.sparing_group) if sparing else self.group
+        joined = [str(path) for path in group.create(EXEC)]
+        if sparing:
+            group.weigh(weights.SPARING)
         inside = ["nsenter", f"--target={leader}", "--all", *_CLEAN, "setpriv", "--pdeathsig", "KILL", *command]
         return ["sh", "-c", JOIN, "nines", *joined, "--", *inside]
 

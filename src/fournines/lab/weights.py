@@ -4,13 +4,17 @@ this machine
 ├── any process, the kernel's threads among them     1
 └── a lab                                            `of_lab`
     ├── a host                                       `of_host`
-    └── a host that boots                            a quarter of that (`machine.py`)
+    ├── a host that boots                            a quarter of that (`machine.py`)
+    └── who looks at hosts while clients ask         `SPARING`
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Collection
+
+SPARING = 0.25
+"""No more than any host that boots."""
 
 _SINGLE_RUNQUEUE = (7, 3)
 """The first Linux on which it was seen ("sched/eevdf: Move to a single runqueue")."""

@@ -24,7 +24,7 @@ from typing import Any
 
 from fournines.cloud.model import Cloud
 from fournines.converge.events import Event, Observer, silent
-from fournines.converge.inspect import inspect
+from fournines.converge.inspect import glance, inspect
 from fournines.demo import possible
 from fournines.demo.find import Guest, find
 from fournines.errors import DrillError
@@ -99,7 +99,7 @@ def drill(
             target=target,
             api=api_of(cloud, vault),
             look=lambda: inspect(cloud, fleet),
-            glance=lambda hosts: inspect(cloud, fleet, hosts, thorough=False),
+            glance=lambda hosts: glance(cloud, fleet, hosts),
             # Cores of half their speed have twice as long, as for all else that recovers.
             verify=lambda: verify(cloud, vault, observer, BOUND / now(cloud)),
             guest=lambda: find(cloud, vault),
@@ -359,6 +359,7 @@ class Run:
             pace=self.pace,
             follow=follow,
             glance=self.glance,
+            suspects=names,
         )
         took = results.done("healthy" if not problems else "not healthy") - healed
         phases.last("fail-back", windows.failback, time.monotonic())

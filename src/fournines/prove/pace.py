@@ -8,9 +8,9 @@ from collections import deque
 from fournines.cloud.model import Cloud
 from fournines.prove.cores import pace
 
-HOSTS_A_CORE = 3
-"""Beside so many hosts of a lab a core just carries the probes at their own rates. Measured: ten hosts with a guest
-keep two cores 92 % busy that way, and whatever comes on top makes answers late without a fault."""
+HOSTS_A_CORE = 2
+"""Beside so many hosts of a lab a core carries the probes at their own rates, and a daemon that starts. Measured: with
+three, ten hosts and a guest keep two cores 75 to 92 % busy, and what recovers on one host makes answers late on all."""
 
 
 def now(cloud: Cloud) -> float:
