@@ -266,6 +266,26 @@ def test_a_host_gives_way_to_the_others_while_it_boots(stand: Stand) -> None:
         )
 
 
+def test_a_sparing_command_weighs_least_and_still_ends_with_its_host(stand: Stand) -> None:
+    victim = stand.host("c2")
+    group = Group(victim.machine.names.sparing_group)
+    assert run(victim.sparing(), ["hostname"]) == run(victim, ["hostname"])
+    if weight := group.weight():
+        assert int(weight[0].read_text()) == weight[1] * weights.SPARING
+    command = victim.sparing().argv(["sh", "-c", "echo here; exec sleep 600"])
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as sleeping:
+        try:
+            assert sleeping.stdout is not None
+            assert sleeping.stdout.readline() == b"here\n"
+            assert sleeping.pid in group.pids()
+            victim.power_off()
+            sleeping.wait(60)
+            assert not group.pids()
+        finally:
+            sleeping.kill()
+            victim.power_on()
+
+
 def test_a_lab_has_the_weight_that_this_kernel_needs(stand: Stand) -> None:
     if (weight := Group(stand.host("c2").machine.names.scope).weight()) is None:
         pytest.skip("this kernel shares cores out to no cgroup")

@@ -18,7 +18,7 @@ from fournines.cloud.model import Host, Needs, Placement
 from fournines.cloud.strategies import QUORUM
 from fournines.converge import base, deploy, firewall
 from fournines.converge import inspect as inspect_module
-from fournines.converge.inspect import inspect
+from fournines.converge.inspect import glance, inspect
 from fournines.converge.resources import File, Package, Resource, Sysctl, Unit
 from fournines.converge.steps import Check, Command, HostPart, Stage, Tcp
 from fournines.errors import NinesError
@@ -293,6 +293,28 @@ def test_inspect_is_bounded_for_a_host_that_hangs(
     fleet = {host.name: Hung(host.name, NOWHERE, NOWHERE) for host in lab.hosts}
     for view in inspect(cloud, fleet).values():
         assert (view.reachable, view.why) == (False, "no answer within 0.5 s")
+
+
+@pytest.mark.parametrize(("starved_after", "reached"), [(0, True), (600, False)])
+def test_a_glance_takes_a_host_s_own_share_only_when_what_was_left_was_too_little(
+    lab: Cloud,
+    monkeypatch: pytest.MonkeyPatch,
+    make_host: Callable[[str], LocalHost],
+    starved_after: float,
+    reached: bool,
+) -> None:
+    class Starved(LocalHost):
+        def argv(self, command: object) -> list[str]:
+            return ["false"]
+
+    class Shared(LocalHost):
+        def sparing(self) -> LocalHost:
+            return Starved(self.name, NOWHERE, NOWHERE)
+
+    monkeypatch.setattr(inspect_module, "_STARVED", starved_after)
+    cloud, plain = small(lab, monkeypatch, Store()), make_host(lab.hosts[0].name)
+    views = glance(cloud, {plain.name: Shared(plain.name, plain.root, plain.doubles)}, [plain.name])
+    assert {name: view.reachable for name, view in views.items()} == {plain.name: reached}
 
 
 def test_a_host_may_have_all_roles(tmp_path: Path) -> None:

@@ -9,9 +9,9 @@ from fournines.prove.prober import Beat
 def test_probes_leave_a_lab_s_hosts_what_they_need() -> None:
     lab = load("lab")
     assert len(lab.hosts) == 10
-    assert usual(lab, 2) == 0.6
-    assert usual(lab, 0.5) == 0.15, "two cores of a quarter of their speed"
-    assert usual(lab, 4) == 1.0, "never more than the probes' own rates"
+    assert usual(lab, 2) == 0.4
+    assert usual(lab, 0.5) == 0.1, "two cores of a quarter of their speed"
+    assert usual(lab, 8) == 1.0, "never more than the probes' own rates"
 
 
 def test_cores_that_were_slow_of_late_are_not_counted_on() -> None:
