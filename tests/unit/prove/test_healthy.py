@@ -19,7 +19,7 @@ def no_rest(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def awaited(suspects: Sequence[str], sick: Mapping[str, int], limit: float = 60) -> tuple[list[list[str]], list[str]]:
-    """Who was looked at each time, and what is wrong in the end. `sick`: hosts that are so for so many looks at them."""
+    """Who was looked at each time, and what is wrong in the end. `sick`: who is so, for how many looks."""
     asked: list[list[str]] = []
 
     def glance(hosts: Collection[str]) -> Views:
