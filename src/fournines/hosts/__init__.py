@@ -47,7 +47,7 @@ class Sharing(Protocol):
 
     def sparing(self) -> Host:
         """The same, but its commands get little more of the cores than all hosts leave. Where they leave nothing, a
-        command takes ten times as long and more."""
+        command may run into its time limit."""
         ...
 
 

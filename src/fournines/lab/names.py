@@ -6,7 +6,7 @@ a digest of that folder too (`nines-1a2b3c.LAB`): two folders may hold labs of o
     nines.LAB                  network namespace with a bridge a network; cgroup of everything in the lab
     nines.LAB.HOST             network namespace and machine name of a host
     nines.LAB/host.HOST        cgroup of a host
-    nines.LAB/sparing          cgroup of commands in any host that must take nothing from clients
+    nines.LAB/sparing          cgroup of commands in any host that yield to clients
     n_LAB_NETWORK              this machine's own port into a network (at most 15 characters, else a digest)
 """
 

@@ -9,8 +9,8 @@ from fournines.cloud.model import Cloud
 from fournines.prove.cores import pace
 
 HOSTS_A_CORE = 2
-"""Beside so many hosts of a lab a core carries the probes at their own rates, and a daemon that starts. Measured: with
-three, ten hosts and a guest keep two cores 75 to 92 % busy, and what recovers on one host makes answers late on all."""
+"""Beside so many hosts of a lab a core is given the probes at their own rates. Measured: ten hosts and a guest keep
+two slow cores some 70 % busy that way, 75 to 92 % with three. What recovers can still fill them."""
 
 
 def now(cloud: Cloud) -> float:
