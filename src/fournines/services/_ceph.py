@@ -250,7 +250,7 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
                 "bluestore_slow_ops_warn_lifetime": 60 if lab else 600,
                 # One that aborts, as when its disk fails, writes these out twice, and is missed only then: not 10,000.
                 "log_max_recent": 500,
-                **(_SMALL if lab else {}),
+                **({**_SMALL, **_QUIET} if lab else {}),
             },
             "client": {"log_to_stderr": False, "log_to_file": False},
         }
@@ -269,6 +269,17 @@ _SMALL: Mapping[str, IniValue] = {
         "write_buffer_size=8388608,max_write_buffer_number=8,min_write_buffer_number_to_merge=2,"
         "max_total_wal_size=67108864"
     ),
+}
+
+
+# A lab's six OSDs share two cores, on which their threads only wake each other.
+_QUIET: Mapping[str, IniValue] = {
+    "osd_op_num_shards": 1,
+    "osd_op_num_threads_per_shard": 2,
+    "ms_async_op_threads": 1,
+    "bluestore_cache_trim_interval": 1,
+    # Else four levels more are written out, to be kept in memory for a crash.
+    "debug_osd": "1/1",
 }
 
 

@@ -73,7 +73,7 @@ class Etcd(Service):
         yield File(path=_ENV, content="".join(f"ETCD_{key}={value}\n" for key, value in _env(cloud, host, options)))
         # The second name of Debian's unit would keep ours from being enabled.
         yield Absent(path="/etc/systemd/system/etcd2.service")
-        yield File(path=_UNIT, content=_unit())
+        yield File(path=_UNIT, content=_unit(cloud))
         yield Directory(path="/etc/fournines")
         yield pem_file(vault, client, readers=GROUP)
         # Read at a member's first start alone: nobody is restarted for a list of members, which the cluster keeps.
@@ -206,7 +206,7 @@ def _tls(cloud: Cloud) -> Mapping[str, str]:
     }
 
 
-def _unit() -> str:
+def _unit(cloud: Cloud) -> str:
     return unit(
         "etcd",
         unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
@@ -215,6 +215,8 @@ def _unit() -> str:
             ("User", "etcd"),
             ("Group", "etcd"),
             ("ExecStartPre", f"/usr/bin/python3 -IS {_PROGRAM} start {_MEMBER}"),
+            # With more, Go wakes another thread to look for work at each heartbeat.
+            *([("Environment", "GOMAXPROCS=1")] if cloud.provider == "lab" else []),
             ("EnvironmentFile", _ENV),
             ("EnvironmentFile", f"-{_FIRST_START}"),
             ("ExecStart", "/usr/bin/etcd"),

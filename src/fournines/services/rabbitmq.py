@@ -104,8 +104,7 @@ class Rabbitmq(Service):
         for certificate in self.certificates(cloud, host):
             yield pem_file(vault, certificate, owner="rabbitmq")
         yield File(path=_DISTRIBUTION, content=_distribution(authority_file(cloud)))
-        ticktime = round(cloud.timers.rabbit_ticktime)
-        yield File(path=_ADVANCED, content=f"[{{kernel, [{{net_ticktime, {ticktime}}}]}}].\n")
+        yield File(path=_ADVANCED, content=_advanced(cloud))
         yield File(path=_ENV, content=_environment(host, options))
         yield File(path=_PLUGINS, content="[].\n")
         yield File(
@@ -270,6 +269,16 @@ def _hash(password: str) -> str:
     the file is the same each time."""
     salt = hashlib.sha256(b"salt " + password.encode()).digest()[:4]
     return base64.b64encode(salt + hashlib.sha256(salt + password.encode()).digest()).decode()
+
+
+def _advanced(cloud: Cloud) -> str:
+    """What rabbitmq.conf has no words for. At each of its ticks a queue's leader asks all its members how they are, and
+    brokers say ten times a second that they live, though whether they do is looked at each 5 s: in a lab, whose
+    OpenStack has 225 queues, that was most of what idle brokers did."""
+    said = [f"{{kernel, [{{net_ticktime, {round(cloud.timers.rabbit_ticktime)}}}]}}"]
+    if cloud.provider == "lab":
+        said += ["{rabbit, [{quorum_tick_interval, 20000}]}", "{aten, [{heartbeat_interval, 500}]}"]
+    return f"[{', '.join(said)}].\n"
 
 
 def _distribution(authority: str) -> str:

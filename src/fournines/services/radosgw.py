@@ -131,8 +131,8 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         "admin_socket": _SOCKET,
         "log_to_stderr": True,
         # Else each request and check of the load balancer is two lines in the journal.
-        "debug_rgw": "0/5",
-        "debug_rgw_access": "0/5",
+        "debug_rgw": "0/0" if lab else "0/5",
+        "debug_rgw_access": "0/0" if lab else "0/5",
         "rgw_frontends": f"beast endpoint={host.management}:{PORT}",
         "rgw_thread_pool_size": options.threads or (_LAB_THREADS if lab else _THREADS),
         "rgw_max_concurrent_requests": options.requests,

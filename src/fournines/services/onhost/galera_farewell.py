@@ -86,11 +86,12 @@ class Farewell:
         self._taken_since: float | None = None
         self._next_look = 0.0
 
-    def hand_over(self, connection: Any, mine: State) -> None:
+    def hand_over(self, connection: Any, mine: State, alone: bool = False) -> None:
         """Let clients go to a member that all proxies take instead: each between two transactions, which its pool does
         not notice. The proxies would cut off all at once, also who is in the middle of one.
 
-        `connection`: to the local mariadbd; `mine`: what this member says of itself.
+        `connection`: to the local mariadbd; `mine`: what this member says of itself; `alone`: the server has no other
+        connection, which spares the kernel a walk through all of the host's (10 ms).
         """
         now = time.monotonic()
         if now < self._next_look:
@@ -100,9 +101,8 @@ class Farewell:
         instead = self._members if leaving else self._preferred
         # As in `leave`: else each question that is lost would begin the wait anew, and no client be let go in time.
         out = leaving and os.path.exists(OUT)
-        if not (
-            instead and self._visited() and (out or another_serves(ask_all(instead, self._name, mine), self._name))
-        ):
+        due = instead and not alone and self._visited()
+        if not (due and (out or another_serves(ask_all(instead, self._name, mine), self._name))):
             self._taken_since = None
             return
         if self._taken_since is None:

@@ -173,7 +173,8 @@ class Watch:
                 self._mend()
                 self._end_stranded()
                 if self._connection is not None:
-                    self._farewell.hand_over(self._connection, self.state())
+                    alone = self._seen.get("Threads_connected") == "1"
+                    self._farewell.hand_over(self._connection, self.state(), alone)
             except (pymysql.MySQLError, OSError, subprocess.SubprocessError, ValueError) as error:
                 print(f"mend: {error}", flush=True)
             time.sleep(0.3)
@@ -277,7 +278,7 @@ class Watch:
                 cursor.execute(
                     "SHOW GLOBAL STATUS WHERE variable_name IN ('wsrep_local_state', 'wsrep_local_state_comment',"
                     " 'wsrep_ready', 'wsrep_cluster_status', 'wsrep_cluster_state_uuid', 'wsrep_last_committed',"
-                    " 'wsrep_cluster_size', 'wsrep_desync_count')"
+                    " 'wsrep_cluster_size', 'wsrep_desync_count', 'Threads_connected')"
                 )
                 if (view := last_view()) != self._view:
                     self._view = view
