@@ -10,11 +10,9 @@ because earlier ones are still under way; a late start is made at once and its l
 latency, for a client that arrives does not care why it waited. What a request of some probes has made is removed once
 its sample is written, and a stop waits for that too.
 
-Who asks seldom would learn late that an outage is over. So a probe that is answered with an error asks again within a
-second, between those starts, once for each such answer. One that waits for an API does so once, and not again before
-a regular request was answered promptly: that tells one lost request from an outage. With one more for each that waited,
-two busy cores answered nobody for a minute. One that waits for a guest asks again while nobody gets a connection to it:
-a guest that thinks would have even more to do. A standing prober never does, for shares of its requests are counted.
+Who asks seldom would learn late that an outage is over, and so asks between those starts as `again.py` says. One that
+waits for a guest asks again while nobody gets a connection to it: a guest that thinks would have even more to do. A
+standing prober never does, for shares of its requests are counted.
 
 At 100 requests a second one on a fresh connection costs 2.6 ms of a core, on a kept one 1.2 ms; at 1,000 a second
 0.5 ms, for then one turn of the loop serves several (as `scripts/bench prober` measures; more on a loaded machine).
@@ -43,11 +41,9 @@ import aiohttp
 
 from fournines.probes import Api, ApiProbe, Connections, HostProbe, Probe, ProbeError, Session, api_probe, describe
 from fournines.probes._lasting import undo
+from fournines.prove.again import AGAIN_S, Again
 from fournines.prove.samples import Sample
 
-AGAIN_S = 1.0
-"""At most, from an error to the next request, where the rhythm has none so soon. So long a connection to a guest may
-take, too."""
 HEARTBEAT_S = 0.02
 STALL_S = 0.1
 _WARM = 6
@@ -157,10 +153,8 @@ class Prober:
         self._stop = asyncio.Event()
         self._open: set[asyncio.Task[None]] = set()
         self._open_max = 0
-        self._failed: set[str] = set()
-        """Probes whose latest answer was an error that they have not followed up."""
-        self._prompt: set[str] = set()
-        """Probes that may follow up a request that waits."""
+        probes = [api_probe(beat.probe) for beat in plan.beats]
+        self._again = Again({probe.name: probe.service for probe in probes if not probe.guest_path})
         self._stalls: deque[tuple[float, float]] = deque(maxlen=_STALLS)
 
     def stop(self) -> None:
@@ -196,13 +190,13 @@ class Prober:
         task: asyncio.Task[None] | None = None
         # Not what costs much, nor where shares of bad requests are counted; and shards ask more often anyway.
         again = not (probe.lasting or self._plan.standing or shards > 1)
-        regular = False
         while True:
             due = first + turn * beat.interval_s
-            intended = await self._next(probe, due, task, regular) if again else due
+            intended = await self._next(probe, due, task) if again else due
             if (early := intended - loop.time()) > 0:
                 await asyncio.sleep(early)
             regular = intended == due
+            self._again.asked(beat.probe, intended, regular)
             turn += shards if regular else 0
             task = asyncio.create_task(self._attempt(probe, beat, seq, intended))
             self._open.add(task)
@@ -210,22 +204,15 @@ class Prober:
             task.add_done_callback(self._open.discard)
             seq += shards
 
-    async def _next(self, probe: ApiProbe, due: float, latest: asyncio.Task[None] | None, regular: bool) -> float:
-        """The next start: `due`, or earlier where the latest answer was an error, an API that was prompt is silent, or
-        a guest cannot be reached. Who stays slow is not asked more for that: it may have too much to do."""
+    async def _next(self, probe: ApiProbe, due: float, latest: asyncio.Task[None] | None) -> float:
+        """The next start: `due`, or earlier."""
         loop = asyncio.get_running_loop()
         asked = loop.time()
         while due - loop.time() > AGAIN_S:
             await asyncio.sleep(AGAIN_S)
             waits = latest is not None and not latest.done()
-            if regular and not waits:
-                self._prompt.add(probe.name)
-            regular = False
-            if waits and (self._session.guest_reached < asked if probe.guest_path else probe.name in self._prompt):
-                self._prompt.discard(probe.name)
-                return loop.time()
-            if probe.name in self._failed:
-                self._failed.discard(probe.name)
+            unreached = probe.guest_path and waits and self._session.guest_reached < asked
+            if unreached or self._again.due(probe.name, loop.time()):
                 return loop.time()
         return due
 
@@ -253,10 +240,7 @@ class Prober:
             ack=ack,
         )
         self._writer.put(sample.as_line())
-        if sample.ok or sample.slow:
-            self._failed.discard(beat.probe)
-        else:
-            self._failed.add(beat.probe)
+        self._again.ended(sample)
         if probe.lasting:
             # What is left the drill removes, or says so.
             with contextlib.suppress(ProbeError, aiohttp.ClientError, OSError):

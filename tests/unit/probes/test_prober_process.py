@@ -135,19 +135,19 @@ def test_who_asks_seldom_and_is_refused_asks_again_soon(after_s: float, keystone
     assert all(regular(sample) for before, sample in pairwise(taken) if before.ok and before.latency < 1)
 
 
-def test_an_api_that_falls_silent_is_asked_once_more_and_no_oftener(keystone: LittleCloud, tmp_path: Path) -> None:
-    """Else one lost request looks like an outage of two intervals."""
-    beat = Beat(probe="token", interval_s=4, deadline_s=3)
+def test_an_api_that_falls_silent_is_asked_three_times_more_and_no_oftener(keystone: LittleCloud, tmp_path: Path) -> None:
+    """Else a few lost requests look like an outage of two intervals."""
+    beat = Beat(probe="token", interval_s=5, deadline_s=3)
     plan = Plan(api=keystone.api(), beats=(beat,), samples=tmp_path / "samples.jsonl")
     with ProbeFleet(plan) as fleet:
         while await_samples(fleet, 1, None)[-1].latency > 0.5:
             pass
         keystone.become("hang")
-        seen = await_samples(fleet, 4, "deadline")
+        seen = await_samples(fleet, 6, "deadline")
         keystone.become("up")
         fleet.stop()
     turns = [(sample.intended - fleet.t0) / beat.interval_s for sample in seen if not sample.ok]
-    assert [abs(turn - round(turn)) > 1e-4 for turn in turns[:4]] == [False, True, False, False]
+    assert [abs(turn - round(turn)) > 1e-4 for turn in turns[:6]] == [False, True, True, True, False, False]
 
 
 @pytest.mark.parametrize(("mode", "again"), [("dark", True), ("hang", False)])

@@ -170,6 +170,19 @@ def test_clients_go_to_the_member_that_all_take_instead(monkeypatch: pytest.Monk
     assert servers["c1"].said == [IDLE, LET_GO.format(7), LET_GO.format(8)], "its questions are lost, and it knows"
 
 
+def test_a_member_without_clients_does_not_have_the_kernel_look_for_them(monkeypatch: pytest.MonkeyPatch):
+    looked: list[str] = []
+
+    def counted(address: str) -> int:
+        looked.append(address)
+        return 0
+
+    monkeypatch.setattr(galera_farewell, "clients_now", counted)
+    for alone in (True, False):
+        Farewell("c2", {"c1": "10.0.0.1", "c2": "10.0.0.2"}).hand_over(Server(), State("c2", "running"), alone)
+        assert bool(looked) != alone
+
+
 def test_no_start_takes_its_state_where_an_earlier_one_did():
     """A start and its end take 3 s at least; the earlier one's donor knocks for half a minute."""
     for now in range(1_000_000, 1_000_400):
