@@ -26,7 +26,7 @@ The bound is for the outage itself. A measured upper bound may exceed it by the 
 at each end. So: upper <= bound holds it; lower > bound breaks it; in between the measurement cannot tell.
 
 `floor` is the other side. A VIP whose holder is silent cannot move before the survivors have lost the token and waited
-for consensus, whatever the machine. The token may have been lost up to one retransmit (a quarter of it) before
+for consensus, whatever the machine. The token may have been lost up to one retransmit (a quarter at most) before
 the power. A write that the silent host must store too waits until its neighbours' grace has passed, which counts from
 the first heartbeat without an answer; that one may have been under way since one interval. A good answer between the
 fault and the floor was not measured right: the fault did not happen, or a clock is wrong.

@@ -2,6 +2,10 @@
 
 Its members are not restarted for another configuration, for until the last one had been they would not agree who the
 members are: one command has all of them read their files at the same moment.
+
+A member that loses packets is to hand the VIP over, by messages that go through Corosync. By default a token that was
+lost is sent again after a quarter of its time, and a link is down when one or two pings were. So tokens are sent again
+sooner and pings twice as often; silence counts after as long as ever.
 """
 
 from __future__ import annotations
@@ -23,6 +27,8 @@ _CONF = "/etc/corosync/corosync.conf"
 _KEY = "/etc/corosync/authkey"
 _DROP_IN = "/etc/systemd/system/corosync.service.d/fournines.conf"
 _ORDER = "/etc/systemd/system/corosync.service.d/order.conf"
+_RETRANSMIT_MS = 75
+"""At least, between two tries with one token: an idle token goes round about as often, and Corosync refuses under 50."""
 
 
 class Corosync(Service):
@@ -113,10 +119,13 @@ class Corosync(Service):
 
 def _configuration(cloud: Cloud, vault: Vault) -> str:
     hosts = cloud.services["corosync"].hosts
+    token_ms = int(cloud.timers.corosync_token * 1000)
     return template(
         "corosync.conf.j2",
         cloud=cloud,
         timers=cloud.timers,
+        token_ms=token_ms,
+        retransmits=min(max(token_ms // _RETRANSMIT_MS, 4), 20),
         hosts=hosts,
         # Kept for ever, whatever becomes of hosts above it. Clouds have been built with their places in the file.
         ids={host.name: vault.number("corosync", host.name, first=host.index) for host in hosts},

@@ -135,7 +135,9 @@ def test_who_asks_seldom_and_is_refused_asks_again_soon(after_s: float, keystone
     assert all(regular(sample) for before, sample in pairwise(taken) if before.ok and before.latency < 1)
 
 
-def test_an_api_that_falls_silent_is_asked_three_times_more_and_no_oftener(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_an_api_that_falls_silent_is_asked_three_times_more_and_no_oftener(
+    keystone: LittleCloud, tmp_path: Path
+) -> None:
     """Else a few lost requests look like an outage of two intervals."""
     beat = Beat(probe="token", interval_s=5, deadline_s=3)
     plan = Plan(api=keystone.api(), beats=(beat,), samples=tmp_path / "samples.jsonl")

@@ -6,6 +6,7 @@ import json
 import re
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -48,8 +49,11 @@ totem.crypto_cipher (str) = aes256
 totem.crypto_hash (str) = sha256
 totem.crypto_model (str) = openssl
 totem.interface.0.bindnetaddr (str) = 10.9.0.11
+totem.interface.0.knet_ping_interval (u32) = 187
+totem.interface.0.knet_ping_timeout (u32) = 750
 totem.token (u32) = 1500
 totem.token_coefficient (u32) = 0
+totem.token_retransmits_before_loss_const (u32) = 20
 totem.transport (str) = knet
 totem.version (u32) = 2
 """
@@ -96,6 +100,20 @@ def test_what_corosync_runs_with_is_compared_with_its_file(tmp_path: Path) -> No
     assert "nodelist.node.2.name: None -> c3" in found
     found = differences(declared(configuration(vault, tmp_path, "c1")), has)
     assert "nodelist.node.1.name: c2 -> None" in found
+
+
+@pytest.mark.parametrize("token", [0.3, 0.5, 1, 1.5, 10])
+def test_whatever_the_token_corosync_may_hold_it_for_as_long_as_it_insists_on(
+    cloud: Cloud, vault: Vault, token: float
+) -> None:
+    """It refuses a file by which that is under 30 ms (totemconfig.c)."""
+    cloud = replace(cloud, own_timers=cloud.timers.but({"corosync_token": token}))
+    first, *_ = catalogue()["corosync"].resources(cloud, cloud.services["corosync"].hosts[0], vault)
+    assert isinstance(first, File)
+    said = declared(first.content)
+    retransmit = int(said["totem.token"]) / (int(said["totem.token_retransmits_before_loss_const"]) + 0.2)
+    assert 0.8 * retransmit - 10 >= 30
+    assert int(said["totem.interface.0.knet_ping_timeout"]) <= token * 1000 / 2, "the other link takes over in time"
 
 
 def test_another_list_of_members_restarts_none(cloud: Cloud, vault: Vault) -> None:

@@ -21,7 +21,10 @@ def declared(text: str) -> dict[str, str]:
             path.pop()
         elif ":" in line:
             key, _, value = line.partition(":")
-            found[".".join([*path, key.strip()])] = value.strip()
+            if key == "linknumber":
+                path[-1] = f"interface.{value.strip()}"
+            else:
+                found[".".join([*path, key.strip()])] = value.strip()
     return found
 
 
