@@ -193,6 +193,10 @@ class Service(ABC):
         balancer gives it no more, so that its checks are answered however busy it is."""
         return None
 
+    def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
+        """That one of its endpoints, where it depends on the cloud how requests are to be spread."""
+        return endpoint
+
     def fault_class(self, unit: str) -> Letter:
         """What the loss of that one daemon is, in the budget table."""
         return "A"

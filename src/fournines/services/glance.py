@@ -7,6 +7,7 @@ image to one controller. When that one is down its images are too, the API is no
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Literal
 from uuid import UUID
 
@@ -48,10 +49,7 @@ class Glance(OpenStack):
     name = user = "glance"
     administers = False
     needs = (*NEEDS, *_ceph.NEEDS)
-    endpoints = (
-        # Of /v2/images/ID/file the first three parts: whatever is done to one image is done by one controller.
-        Endpoint("glance", 9292, "", "image", balance="uri depth 3", idle_s=300, lasting="/file"),
-    )
+    endpoints = (Endpoint("glance", 9292, "", "image", idle_s=300, lasting="/file"),)
     oslo = ("glance.api", "glance.multi_store", "oslo.db", "oslo.messaging", *_oslo.LIBRARIES)
     packages = ("glance-api", *_ceph.CLIENT_PACKAGES)
     ceph = (_ceph.Client("glance", _ceph.rbd_caps("images"), (_ceph.Pool("images"),)),)
@@ -80,6 +78,15 @@ class Glance(OpenStack):
             first=f"GET /v2/images/{UUID(int=0)}",
             options={"wsgi-manage-chunked-input": True},
         )
+
+    def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
+        """By a hash only where a controller keeps images, or stages them. It leads every listing to the same one, and
+        costs healthy servers their place when the balancer's host loses packets."""
+        options = GlanceOptions.model_validate(cloud.services[self.name].options)
+        if _ceph.used(cloud) and not options.import_methods:
+            return endpoint
+        # Of /v2/images/ID/file the first three parts: whatever is done to one image is done by one controller.
+        return replace(endpoint, balance="uri depth 3")
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield Directory(path=_IMAGES, owner="glance", group="glance", mode=0o750)

@@ -7,9 +7,10 @@ is, and those of a controller in standby still do. Clients reach the one of the 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from fournines.cloud.columns import Letter
-from fournines.cloud.model import Cloud, Host, Needs, Public
+from fournines.cloud.model import Cloud, Host, Needs, Placement, Public
 from fournines.cloud.ports import Port, Pulse
 from fournines.cloud.strategies import ADDRESS
 from fournines.converge.resources import Directory, File, Resource, Sysctl, Unit
@@ -43,7 +44,7 @@ class Haproxy(Service):
         return "B"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        placements = [placement for placement in cloud.services.values() if placement.endpoints]
+        placements = [_balanced(cloud, placement) for placement in cloud.services.values() if placement.endpoints]
         # The VIP on the loopback is nobody's business on the network: neither asked for nor shown in ARP.
         yield Sysctl(key="net.ipv4.conf.all.arp_ignore", value="1")
         yield Sysctl(key="net.ipv4.conf.all.arp_announce", value="2")
@@ -96,6 +97,11 @@ def at_a_time(capacity: int) -> int:
     """How many requests a server is given that serves `capacity`: three quarters, so that a check finds a thread free.
     A server whose checks fail is then hung, not busy."""
     return max(1, capacity * 3 // 4)
+
+
+def _balanced(cloud: Cloud, placement: Placement) -> Placement:
+    service = catalogue()[placement.name]
+    return replace(placement, endpoints=tuple(service.balanced(cloud, each) for each in placement.endpoints))
 
 
 def _shown(cloud: Cloud) -> int | None:

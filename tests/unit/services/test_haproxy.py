@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 from fournines.cloud import Cloud
 from fournines.converge.resources import File
@@ -59,3 +60,16 @@ def test_every_api_is_given_no_more_than_it_can_serve(cloud: Cloud, vault: Vault
     """Nova's console proxy would fork for each connection until there is no memory."""
     servers = re.findall(r"^    server (?!own).*$", configuration(cloud, vault), re.MULTILINE)
     assert [line for line in servers if " maxconn " not in line] == []
+
+
+def test_images_are_hashed_only_where_a_controller_keeps_or_stages_them(cloud: Cloud, vault: Vault) -> None:
+    def balance(of: Cloud) -> set[str]:
+        sections = re.split(r"\n\n", configuration(of, vault))
+        glance = [each for each in sections if re.search(r"^(listen|backend) glance", each, re.MULTILINE)]
+        return {how for each in glance for how in re.findall(r"balance (.*)", each)}
+
+    staging = replace(cloud.services["glance"], options={"import_methods": ["glance-direct"]})
+    without_ceph = replace(cloud, services={name: each for name, each in cloud.services.items() if "ceph" not in name})
+    assert balance(cloud) == {"leastconn"}
+    assert balance(replace(cloud, services={**cloud.services, "glance": staging})) == {"uri depth 3"}
+    assert balance(without_ceph) == {"uri depth 3"}
