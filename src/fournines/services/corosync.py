@@ -28,7 +28,7 @@ _KEY = "/etc/corosync/authkey"
 _DROP_IN = "/etc/systemd/system/corosync.service.d/fournines.conf"
 _ORDER = "/etc/systemd/system/corosync.service.d/order.conf"
 _RETRANSMIT_MS = 75
-"""At least, between two tries with one token: an idle token goes round about as often, and Corosync refuses under 50."""
+"""At least, between two tries with one token. An idle one goes round as often; Corosync refuses under 50."""
 
 
 class Corosync(Service):
