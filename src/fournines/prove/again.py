@@ -20,7 +20,7 @@ from fournines.prove.samples import Sample
 AGAIN_S = 1.0
 """How often a probe considers it, and within what an answer is prompt. So long a guest may take to connect, too."""
 MORE = 2
-"""A server that hangs is passed over after two seconds, in which three requests may be lost."""
+"""A server that hangs is passed over within three seconds (`Timers.api_hung`); three requests may be lost by then."""
 
 
 @dataclass(slots=True)
