@@ -8,6 +8,7 @@ import os
 import pytest
 from standing_lab import Standing, until
 
+from fournines.cloud.model import Host
 from fournines.faults import named
 from fournines.probes import Session, api_probe
 from fournines.prove.asked import api_of
@@ -144,7 +145,8 @@ def test_an_api_that_hangs_is_passed_over_before_it_is_down(standing: Standing) 
     fault, target = named("freeze").aimed("placement-api"), [standing.fleet["c2"]]
 
     def prompt() -> set[str]:
-        return {name for name, row in standing.servers(holder, "placement-prompt").items() if row["status"] == "UP"}
+        rows = standing.servers(holder, "placement-prompt")
+        return {name for name, row in rows.items() if row["status"] == "UP" and row["act"] == "1"}
 
     until(lambda: standing.servers(holder, "placement")["c2"]["status"] == "UP", "it to be up")
     # However slow this machine is, the patient check does not run out meanwhile.
@@ -158,3 +160,34 @@ def test_an_api_that_hangs_is_passed_over_before_it_is_down(standing: Standing) 
         fault.heal(target)
         standing.balancer(holder, "enable health placement/c2")
     until(lambda: "c2" in prompt(), "it to be prompt again")
+
+
+def test_a_request_is_served_by_a_late_api_when_the_prompt_ones_fail_it(standing: Standing) -> None:
+    """It was given a 503, with every server up."""
+    holder, placement = standing.vip_holder(), standing.cloud.services["placement"]
+    port, closed = standing.cloud.endpoints["placement"].port, 9
+
+    def lead(host: Host, to: int, checks: int) -> None:
+        server = f"set server placement-prompt/{host.name}"
+        standing.balancer(holder, f"{server} check-port {checks}; {server} addr {host.management} port {to}")
+
+    def late() -> int:
+        rows = standing.servers(holder, "placement-prompt").values()
+        return sum(int(row["stot"]) for row in rows if row["bck"] == "1")
+
+    def served_late() -> bool:
+        ask(standing, "placement-read")
+        return late() > before
+
+    until(lambda: all(row["status"] == "UP" for row in standing.servers(holder, "placement").values()), "all to be up")
+    before, (slow, *others) = late(), placement.hosts
+    try:
+        # One fails the check, and the others pass it and refuse what follows.
+        lead(slow, port, checks=closed)
+        for host in others:
+            lead(host, closed, checks=port)
+        until(served_late, "a request to meet that")
+    finally:
+        for host in placement.hosts:
+            lead(host, port, checks=port)
+    standing.well()

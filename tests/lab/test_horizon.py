@@ -58,7 +58,10 @@ def served(standing: Standing) -> dict[str, int]:
     """Controller -> requests to Horizon that it was sent through the VIP."""
     holder = standing.vip_holder()
     usual, prompt = standing.servers(holder, "horizon"), standing.servers(holder, "horizon-prompt")
-    return {name: int(row["stot"]) + int(prompt[name]["stot"]) for name, row in usual.items()}
+    return {
+        name: sum(int(each["stot"]) for each in (row, prompt[name], prompt[f"{name}-late"]))
+        for name, row in usual.items()
+    }
 
 
 def log_in(page: Page, url: str, password: str) -> None:
