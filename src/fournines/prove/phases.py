@@ -6,6 +6,8 @@ longer than its probe may take to begin and end one.
 
 Who is asked so seldom has just been answered when the baseline is over, and a failover would be over too before it is
 asked again. So the fault waits until a request is under way.
+
+It also waits while a request has used up half of its deadline: that one is the baseline's, however it ends.
 """
 
 from __future__ import annotations
@@ -13,6 +15,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from itertools import count
 from random import random
 
 from fournines.prove.fleet import ProbeFleet
@@ -63,11 +66,24 @@ class Phases:
             self.last("baseline", self.windows.baseline, since)
             if seldom:
                 self.last("baseline", self._under_way(rarest) - since, since)
+            while clean and not self.bad(since) and (now := time.monotonic()) < latest and self._overdue(now):
+                time.sleep(_TICK_S)
+                self.follow()
             bad = self.bad(since)
             if not (clean and bad) or time.monotonic() >= latest:
                 return since
             # Later by more than files round times to.
             since = max(sample.end for sample in bad) + _TICK_S
+
+    def _overdue(self, now: float) -> bool:
+        """Whether a request has been open for half of its deadline. It began an interval after the one before it, at
+        the latest."""
+        for beat in self.beats:
+            ended = {sample.seq: sample.intended for sample in self.seen if sample.probe == beat.probe}
+            oldest = next(seq for seq in count() if seq not in ended)
+            if now > ended.get(oldest - 1, self.probing.t0) + beat.interval_s + beat.deadline_s / 2:
+                return True
+        return False
 
     def _under_way(self, beat: Beat) -> float:
         """A moment of that probe's next request, if it takes as long as those before: any of them is as likely."""

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import time
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import count
 from typing import Any
 
 import pytest
@@ -25,9 +27,10 @@ class Timed:
     def __init__(self, *samples: tuple[str, float, float, bool]) -> None:
         self.t0 = time.monotonic()
         quick = [("token", n / 10, n / 10 + 0.01, True) for n in range(40)]
+        seq: defaultdict[str, count[int]] = defaultdict(count)
         self._left = [
-            Sample(probe=probe, seq=0, intended=self.t0 + at, start=self.t0 + at, end=self.t0 + end, ok=ok)
-            for probe, at, end, ok in (*quick, *samples)
+            Sample(probe=name, seq=next(seq[name]), intended=self.t0 + at, start=self.t0 + at, end=self.t0 + end, ok=ok)
+            for name, at, end, ok in sorted((*quick, *samples))
         ]
 
     def new_samples(self) -> list[Sample]:
@@ -90,6 +93,16 @@ def test_a_baseline_begins_anew_after_a_bad_request() -> None:
     assert since == pytest.approx(timed.t0 + 0.3)
     assert found.bad(since) == []
     assert time.monotonic() - since >= WINDOWS.baseline
+
+
+@pytest.mark.parametrize("ok", [True, False])
+def test_a_fault_waits_for_a_request_that_is_overdue(ok: bool) -> None:
+    """One that failed a moment before the fault was charged to it. Here later ones have overtaken it."""
+    prompt = (("create", n / 2, n / 2 + 0.1, True) for n in range(-3, 8) if n != -2)
+    timed = Timed(("create", -1, 1, ok), *prompt)
+    since = phases(timed, windows=replace(WINDOWS, clean=30)).baseline(clean=True)
+    assert time.monotonic() - timed.t0 >= 1
+    assert since == pytest.approx(timed.t0 + (0 if ok else 1.1), abs=0.01)
 
 
 def test_a_baseline_that_never_is_clean_ends_in_time() -> None:
