@@ -164,30 +164,29 @@ def test_an_api_that_hangs_is_passed_over_before_it_is_down(standing: Standing) 
 
 def test_a_request_is_served_by_a_late_api_when_the_prompt_ones_fail_it(standing: Standing) -> None:
     """It was given a 503, with every server up."""
-    holder, placement = standing.vip_holder(), standing.cloud.services["placement"]
+    holder, hosts = standing.vip_holder(), standing.cloud.services["placement"].hosts
     port, closed = standing.cloud.endpoints["placement"].port, 9
 
-    def lead(host: Host, to: int, checks: int) -> None:
+    def lead(host: Host, to: int) -> None:
         server = f"set server placement-prompt/{host.name}"
-        standing.balancer(holder, f"{server} check-port {checks}; {server} addr {host.management} port {to}")
+        standing.balancer(holder, f"{server} check-port {port}; {server} addr {host.management} port {to}")
 
     def late() -> int:
         rows = standing.servers(holder, "placement-prompt").values()
         return sum(int(row["stot"]) for row in rows if row["bck"] == "1")
 
-    def served_late() -> bool:
-        ask(standing, "placement-read")
-        return late() > before
-
     until(lambda: all(row["status"] == "UP" for row in standing.servers(holder, "placement").values()), "all to be up")
-    before, (slow, *others) = late(), placement.hosts
+    before = late()
     try:
-        # One fails the check, and the others pass it and refuse what follows.
-        lead(slow, port, checks=closed)
-        for host in others:
-            lead(host, closed, checks=port)
-        until(served_late, "a request to meet that")
+        # Between two checks: the first was late at the last, and the others have closed since.
+        for host in hosts:
+            server, health = f"placement-prompt/{host.name}", "down" if host == hosts[0] else "up"
+            standing.balancer(holder, f"disable health {server}; set server {server} health {health}")
+            lead(host, closed)
+        ask(standing, "placement-read")
+        assert late() > before
     finally:
-        for host in placement.hosts:
-            lead(host, port, checks=port)
+        for host in hosts:
+            lead(host, port)
+            standing.balancer(holder, f"enable health placement-prompt/{host.name}")
     standing.well()
