@@ -10,6 +10,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
@@ -78,6 +79,19 @@ def test_what_was_acknowledged_outlives_power_losses(built: Path, tmp_path: Path
         assert resumed
         assert (before.counter or 0) <= int(resumed[1])
         assert float(guest.wait_line("nines guest: ready").split()[-2]) > 0
+
+
+def test_its_clock_is_right_though_it_took_its_processor_for_a_slow_one(built: Path, tmp_path: Path) -> None:
+    """As one did that booted on full cores: its clock ran 21 times too fast, and it gave up waiting for its name."""
+    unneeded, disk = b"cgroup_disable=memory", tmp_path / "disk.raw"
+    assert unneeded in built.read_bytes()
+    disk.write_bytes(built.read_bytes().replace(unneeded, b"tsc_early_khz=124644".ljust(len(unneeded))))
+    with machine(disk) as guest:
+        guest.wait_status("counting", lambda seen: (seen.counter or 0) >= 3)
+        began = time.monotonic()
+        first = guest.status().uptime
+        later = guest.wait_status("time to pass", lambda seen: seen.uptime > first + 5).uptime
+        assert later - first < 1.1 * (time.monotonic() - began)
 
 
 def test_its_address_is_acknowledged_as_often_as_asked_and_nothing_changes(built: Path, tmp_path: Path) -> None:

@@ -61,8 +61,8 @@ _PARAMETERS = (
     "quiet",
     "panic=5",
     "mitigations=off",
+    # But no tsc=reliable: on full cores Linux may measure its processor wrong, and must then take another clock.
     "no_timer_check",
-    "tsc=reliable",
     # Linux leaves it running once it has a better timer, and qemu woke 250 times a second for nobody.
     "hpet=disable",
     # Emulated, each new process is costly: its pages are cleared once, and its code is found where it was translated.
