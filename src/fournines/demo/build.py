@@ -106,6 +106,8 @@ class _Building:
             allow_duplicates=True,
             nines_recipe=digest,
             hw_rng_model="virtio",
+            # Else USB, whose controller wakes qemu a thousand times a second: this guest has no driver to suspend it.
+            hw_input_bus="virtio",
         ).id
 
     def _outside(self) -> str:
