@@ -133,6 +133,8 @@ class Service(ABC):
     leaves: ClassVar[tuple[str, ...] | None] = None
     """Units that end on a controller which takes itself out of service (`outlier.py`). None: all of `log_units` that
     are daemons, servers of APIs aside."""
+    leaves_first: ClassVar[bool] = False
+    """They end at once, and those of other services seconds later: every request waits until its clients have moved."""
     primary: ClassVar[str] = ""
     """Target of a drill that means the member which does for all what only one does (`fournines.prove.targets`)."""
 

@@ -87,6 +87,7 @@ class Galera(Service):
     log_units = ("mariadb.service", "galera-member.service")
     # Peers go on asking galera-member.
     leaves = ("mariadb.service",)
+    leaves_first = True
     primary = "writer"
 
     def fault_class(self, unit: str) -> Letter:

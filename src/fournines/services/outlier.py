@@ -124,6 +124,7 @@ class Outlier(Service):
             "health": f"http://127.0.0.1:{haproxy.HEALTH_PORT}/",
             "servers": sorted(f"{host.management}:{port}" for port in _ports(cloud, host)),
             "own": [one for service in here for one in service.log_units],
+            "first": [one for service, _ in _left(cloud, host) if service.leaves_first for one in _units(service)],
             "units": [one for service, _ in _left(cloud, host) for one in _units(service)],
         }
         return json.dumps(config, indent=1) + "\n"

@@ -17,7 +17,7 @@ from fournines.cloud.timers import HEALTH_FRESH
 from fournines.services.galera import Galera
 from fournines.services.onhost import galera_data, galera_farewell, galera_member, galera_peers
 from fournines.services.onhost.galera_data import read_grastate, read_view
-from fournines.services.onhost.galera_farewell import IDLE, LET_GO, Farewell, clients
+from fournines.services.onhost.galera_farewell import EVERYBODY, HASTE, IDLE, LET_GO, NOTICE, Farewell, clients
 from fournines.services.onhost.galera_member import FRESH, TRANSFER_PORTS, transfer_port
 from fournines.services.onhost.galera_peers import ask_all
 from fournines.services.onhost.galera_rule import NO_HISTORY, State
@@ -170,6 +170,24 @@ def test_clients_go_to_the_member_that_all_take_instead(monkeypatch: pytest.Monk
     assert servers["c1"].said == [IDLE, LET_GO.format(7), LET_GO.format(8)], "its questions are lost, and it knows"
 
 
+def test_in_haste_clients_are_let_go_at_each_look_and_at_last_all(monkeypatch: pytest.MonkeyPatch, tmp_path: Path):
+    """Seven were left when a writer that lost packets shut down, and a request that then took one of them failed."""
+    for name in ("LEAVING", "OUT"):
+        (tmp_path / name).touch()
+        monkeypatch.setattr(galera_farewell, name, str(tmp_path / name))
+
+    def counted(address: str) -> int:
+        return 2
+
+    monkeypatch.setattr(galera_farewell, "clients_now", counted)
+    monkeypatch.setattr(galera_farewell.time, "monotonic", lambda: 100 + look / 2)
+    farewell, asked = Farewell("c1", {"c1": "10.0.0.1", "c2": "10.0.0.2"}), list[str]()
+    for look in range(int(2 * (NOTICE + HASTE))):  # noqa: B007 - the clock's
+        farewell.hand_over(server := Server(), State("c1", "running"))
+        asked += server.said[:1] or [""]
+    assert asked == 4 * [""] + 4 * [IDLE] + 2 * [EVERYBODY]
+
+
 def test_a_member_without_clients_does_not_have_the_kernel_look_for_them(monkeypatch: pytest.MonkeyPatch):
     looked: list[str] = []
 
@@ -257,6 +275,32 @@ def test_a_link_that_comes_and_goes_does_not_bring_the_clients_back_each_time(
     returns = [second for second, (was, serves) in enumerate(pairwise(served)) if serves and not was]
     assert len([second for second in returns if second < 600]) == times
     assert served[-1], "in the end it has them"
+
+
+@pytest.mark.parametrize(("another", "out_s", "waits_s"), [(True, 100, 100), (True, 999, 300), (False, 100, 0)])
+def test_a_host_that_returns_to_service_is_given_the_clients_when_all_of_it_is_back(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, another: bool, out_s: int, waits_s: int
+) -> None:
+    """It was the writer for the two minutes in which its broker and workers started."""
+
+    def asked(whom: dict[str, str], name: str, mine: State) -> dict[str, State]:
+        return {each: State(each, "running", serves=another) for each in whom}
+
+    (out := tmp_path / "out").touch()
+    second = 0
+    watch = galera_member.Watch("c1", {"c1": "10.0.0.1", "c2": "10.0.0.2", "c3": "10.0.0.3"})
+    monkeypatch.setattr(galera_member, "OUT", str(out))
+    monkeypatch.setattr(galera_member, "ask_all", asked)
+    monkeypatch.setattr(galera_member, "host_starts", lambda: False)
+    monkeypatch.setattr(galera_member.time, "monotonic", lambda: 1000.0 + second)
+    monkeypatch.setattr(watch, "synced", lambda: (True, ""))
+    for second in range(1000):
+        if second == out_s:
+            out.unlink()
+        watch._settle()  # pyright: ignore[reportPrivateUsage]
+        if watch.serving()[0]:
+            break
+    assert second == waits_s
 
 
 def test_a_crashed_member_is_given_as_long_as_its_disk_takes(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import select
 import socket
 import subprocess
@@ -152,6 +153,7 @@ CONFIG: dict[str, Any] = {
     "limit": LIMIT,
     "calm": 0.0,
     "servers": ["10.0.0.1:5000"],
+    "first": ["mariadb.service"],
     "units": ["mariadb.service", "keystone.service"],
     "health": "http://127.0.0.1:1/",
     "disks": ["/var/lib/mysql", "/var/lib/rabbitmq"],
@@ -162,23 +164,39 @@ WELL: dict[str, float | None] = {"c2": 0.0, "c3": 0.0}
 PEERS = {"c2": said({"c1": 0.3, "c3": 0.0}), "c3": said({"c1": 0.3, "c2": 0.0})}
 
 
-def test_leaving_tells_pacemaker_first_then_closes_then_stops(ran: list[tuple[str, ...]]) -> None:
+STOP_ALL = ("systemctl", "stop", "--no-block", "mariadb.service", "keystone.service")
+
+
+def test_leaving_tells_pacemaker_first_then_the_database_then_closes(ran: list[tuple[str, ...]]) -> None:
     peers = Scripted(SICK, PEERS)
     program.Outlier(CONFIG).look(peers)
-    assert [command[0] for command in ran] == ["attrd_updater", program.sys.executable, "systemctl"]
+    assert [command[0] for command in ran] == ["attrd_updater", "systemctl", program.sys.executable]
     assert ran[0][1:] == ("--name", "unfit", "--update", "loss")
-    assert ran[1][-2:] == ("close", "10.0.0.1:5000")
-    assert ran[2][1:] == ("stop", "--no-block", "mariadb.service", "keystone.service")
+    assert ran[1][1:] == ("stop", "--no-block", "mariadb.service")
+    assert ran[2][-2:] == ("close", "10.0.0.1:5000")
     assert peers.out
     assert program.OUT.exists()
     assert json.loads(program.FACTS.read_text()) == {"out": True, "unfit": "loss", "lost": SICK, "full": ""}
 
 
-def test_it_leaves_once(ran: list[tuple[str, ...]]) -> None:
+def test_it_leaves_once_and_all_else_ends_later(ran: list[tuple[str, ...]], now: list[float]) -> None:
     host, peers = program.Outlier(CONFIG), Scripted(SICK, PEERS)
     for _ in range(5):
         host.look(peers)
     assert len(ran) == 3
+    for _ in range(5):
+        now[0] += program.LATER
+        host.look(peers)
+    assert ran[3:] == [STOP_ALL]
+
+
+@pytest.mark.parametrize("age", [1, 3600])
+def test_all_else_ends_though_the_program_was_started_anew_in_between(ran: list[tuple[str, ...]], age: int) -> None:
+    """Not where it left long ago: it may be on its way back."""
+    program.OUT.touch()
+    os.utime(program.OUT, (0, time.time() - age))
+    program.Outlier(CONFIG).look(Scripted(SICK, PEERS, out=True))
+    assert (STOP_ALL in ran) == (age == 1)
 
 
 class Starting:
@@ -226,6 +244,20 @@ def test_it_is_out_until_all_has_started_again(ran: list[tuple[str, ...]], start
     assert ran[-1] == ("attrd_updater", "--name", "unfit", "--delete")
 
 
+def test_who_is_back_at_once_ends_nothing_later(
+    ran: list[tuple[str, ...]], starting: list[Starting], now: list[float]
+) -> None:
+    host, peers = program.Outlier(CONFIG), Scripted(SICK, PEERS)
+    host.look(peers)
+    peers._said = WELL  # pyright: ignore[reportPrivateUsage]
+    host.look(peers)
+    host.look(peers)
+    assert starting
+    now[0] += program.LATER
+    host.look(peers)
+    assert STOP_ALL not in ran
+
+
 def test_losses_while_it_returns_have_it_leave_again(ran: list[tuple[str, ...]], starting: list[Starting]) -> None:
     program.OUT.touch()
     host, peers = program.Outlier(CONFIG), Scripted(WELL, PEERS, out=True)
@@ -235,7 +267,7 @@ def test_losses_while_it_returns_have_it_leave_again(ran: list[tuple[str, ...]],
     host.look(peers)
     assert starting[0].killed
     assert peers.out
-    assert ran[-1][:2] == ("systemctl", "stop")
+    assert ran[-2][:2] == ("systemctl", "stop")
 
 
 def test_who_returns_goes_on_with_it_while_it_hears_nobody_or_loses_little(
@@ -346,7 +378,7 @@ def test_a_host_whose_disk_is_full_leaves_until_there_is_room(
     host.look(peers)
     assert peers.out
     assert ran[1] == ("attrd_updater", "--name", "unfit", "--update", "disk")
-    assert ran[-1][:2] == ("systemctl", "stop")
+    assert ran[-2][:2] == ("systemctl", "stop")
     facts = json.loads(program.FACTS.read_text())
     assert (facts["out"], facts["unfit"], facts["full"]) == (True, "disk", "/var/lib/rabbitmq")
     # Its program may be started anew meanwhile, and what ended may have freed a little.

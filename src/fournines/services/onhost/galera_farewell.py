@@ -20,6 +20,9 @@ FAREWELL = 15.0
 """Seconds at most, after that, until a leaving member's clients are gone."""
 HASTE = 3.0
 """Instead, on a host that is out: every commit waits for this member's word, which may be lost."""
+LAST = 1.0
+"""Seconds before the end of a farewell in which also those are let go who are never idle. A member that shuts down
+answers a pool's ping, and refuses the query after it: for seconds, where it loses packets."""
 IDLE = """
 SELECT id FROM information_schema.processlist
 WHERE host LIKE '%:%' AND command = 'Sleep' AND time_ms > 200
@@ -94,13 +97,14 @@ class Farewell:
         connection, which spares the kernel a walk through all of the host's (10 ms).
         """
         now = time.monotonic()
-        if now < self._next_look:
-            return
-        self._next_look = now + 1
         leaving = os.path.exists(LEAVING)
-        instead = self._members if leaving else self._preferred
         # As in `leave`: else each question that is lost would begin the wait anew, and no client be let go in time.
         out = leaving and os.path.exists(OUT)
+        # In haste it looks whenever it may: a busy client is idle for moments only.
+        if now < self._next_look and not out:
+            return
+        self._next_look = now + 1
+        instead = self._members if leaving else self._preferred
         due = instead and not alone and self._visited()
         if not (due and (out or another_serves(ask_all(instead, self._name, mine), self._name))):
             self._taken_since = None
@@ -111,7 +115,7 @@ class Farewell:
             return
         import pymysql
 
-        patient = now - self._taken_since < FAREWELL
+        patient = now - self._taken_since < (NOTICE + HASTE - LAST if out else FAREWELL)
         with connection.cursor() as cursor:
             cursor.execute(IDLE if patient else EVERYBODY)
             for (client,) in cursor.fetchall():

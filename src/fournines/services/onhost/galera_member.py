@@ -11,8 +11,9 @@ Port 9200 answers HAProxy and the other members:
 
     GET /synced  200 while this member is Synced (or a donor) in the primary component, else 503; the body says why.
                  After a silence it is when it has heard from the others
-    GET /        the same, but 503 also while another member serves and its host starts, or it has lost its group more
-                 than once lately; 404 while it is about to leave: its clients may stay until it lets them go
+    GET /        the same, but 503 also while another member serves and its host starts or returns to service, or it
+                 has lost its group more than once lately; 404 while it is about to leave: its clients may stay until it
+                 lets them go
     GET /state   JSON, see `State`
 
 Who may found the cluster, and what a member that has lost it is told, says `galera_rule.py`.
@@ -34,7 +35,7 @@ from typing import Any
 from uuid import uuid1 as new_uuid
 
 from fournines.services.onhost.galera_data import GRASTATE, keep_view, last_view, recover
-from fournines.services.onhost.galera_farewell import LEAVING, Farewell, leave
+from fournines.services.onhost.galera_farewell import LEAVING, OUT, Farewell, leave
 from fournines.services.onhost.galera_peers import LOST, PORT, ask_all, configuration
 from fournines.services.onhost.galera_rule import (
     NO_HISTORY,
@@ -249,9 +250,11 @@ class Watch:
             self._back_since = now
         since = now - self._back_since
         self._starts = self._starts and since < SETTLES and host_starts()
+        # One that returns to service starts its daemons too, and may yet lose packets again.
+        starts = self._starts or (since < SETTLES and os.path.exists(OUT))
         # The last one takes nobody's clients, and stands by at once.
         after = {other: self._members[other] for other in [*self._members][[*self._members].index(self._name) + 1 :]}
-        others = self._members if self._starts else after if since < rests(self._losses, now) else {}
+        others = self._members if starts else after if since < rests(self._losses, now) else {}
         self._instead = another_serves(ask_all(others, self._name, self.state()), self._name)
         self._settled = not self._instead
 

@@ -65,6 +65,9 @@ LACK = 5.0
 """Seconds for which too few others have served before this host returns as it is."""
 FULL = 3.0
 """Seconds for which a disk is nearly full before this host leaves. Those that have the same one say so by then."""
+LATER = 3.0
+"""Seconds from when it leaves until all else ends, in which the VIP and the database's clients move. When a broker ends
+all its clients connect anew, on all hosts: in a lab these moves then waited for cores."""
 STALE = 15.0
 """Seconds after which what was noted last is no news."""
 DRAIN = "/usr/local/lib/fournines/drain.py"
@@ -151,6 +154,7 @@ class Outlier:
         self._limit: float = config["limit"]
         self._calm: float = config["calm"]
         self._servers: list[str] = config["servers"]
+        self._first: list[str] = config["first"]
         self._units: list[str] = config["units"]
         self._health: str = config["health"]
         self._disks: list[str] = config["disks"]
@@ -158,6 +162,9 @@ class Outlier:
         self._full = ""
         self._full_since = 0.0
         self._out_for = (OUT.read_text(encoding="utf-8") if OUT.exists() else "") or LOSS
+        # Who began to leave just before this program was started anew may not have ended all.
+        lately = OUT.exists() and time.time() - OUT.stat().st_mtime < STALE
+        self._ends_at = time.monotonic() if lately else math.inf
         self._well_since: float | None = None
         self._lacking_since: float | None = None
         self._left: list[float] = []
@@ -183,6 +190,9 @@ class Outlier:
         elif self._lacking_since is None:
             self._lacking_since = now
         lacking = self._lacking_since is not None and now - self._lacking_since >= LACK
+        if now >= self._ends_at:
+            self._ends_at = math.inf
+            _say(_run("systemctl", "stop", "--no-block", *self._units))
         if self._starting is not None or not peers.out:
             # On its way back by the same rule: its own cores are so busy then that it hears nobody for a second.
             if outlier(shares, told, self._limit):
@@ -255,16 +265,13 @@ class Outlier:
             self._starting = None
         # The VIP first. Nobody connects to its servers any more, while database, broker and workers end in order.
         self._tell(unfit)
-        for argv in (
-            [sys.executable, DRAIN, "close", *self._servers],
-            ["systemctl", "stop", "--no-block", *self._units],
-        ):
-            if why := _run(*argv):
-                print(why, flush=True)
+        self._ends_at = time.monotonic() + LATER
+        _say(_run("systemctl", "stop", "--no-block", *self._first))
+        _say(_run(sys.executable, DRAIN, "close", *self._servers))
 
     def _return(self, why: str) -> None:
         print(f"{why}: back to service", flush=True)
-        self._well_since = None
+        self._well_since, self._ends_at = None, math.inf
         # One after another, what others need first: the others serve meanwhile. `exec`: killed, it opens no more.
         opens = shlex.join([sys.executable, DRAIN, "open", *self._servers])
         self._starting = subprocess.Popen(
@@ -318,6 +325,11 @@ def _run(*argv: str) -> str:
     except subprocess.TimeoutExpired:
         return f"{' '.join(argv[:3])}: no end within 10 s"
     return f"{' '.join(argv[:3])}: {done.stderr.strip()[-200:]}" if done.returncode else ""
+
+
+def _say(why: str) -> None:
+    if why:
+        print(why, flush=True)
 
 
 def run() -> int:
