@@ -239,7 +239,7 @@ systemctl add-wants multi-user.target nines-test.service
 """
 
 
-def test_a_host_gives_way_to_the_others_while_it_boots(stand: Stand) -> None:
+def test_a_host_gives_way_to_the_others_while_it_boots_or_serves_nobody(stand: Stand) -> None:
     """On shared cores its daemons would else cost the others' clients seconds, which on real machines they cannot."""
     victim = stand.host("c2")
     if (weight := victim.machine.group.weight()) is None:
@@ -258,6 +258,11 @@ def test_a_host_gives_way_to_the_others_while_it_boots(stand: Stand) -> None:
         victim.power_on()
         awaited(usual // 4)
         run(victim, ["touch", "/run/nines-test"])
+        awaited(usual)
+        victim.give_way_while("/run/nines-test-out", 0)
+        run(victim, ["touch", "/run/nines-test-out"])
+        awaited(usual // 4)
+        run(victim, ["rm", "/run/nines-test-out"])
         awaited(usual)
     finally:
         run(

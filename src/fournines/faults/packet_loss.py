@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from fournines.faults._filter import Filter
-from fournines.hosts import Host
+from fournines.hosts import Host, Sharing
+from fournines.services.onhost.outlier import LATER, OUT
 
 PERCENT = 30
 
@@ -18,6 +19,13 @@ class PacketLoss(Filter):
     target = "control"
     severs = True
     bounded = False
+
+    def inject(self, targets: Sequence[Host]) -> None:
+        for host in targets:
+            if isinstance(host, Sharing):
+                # A controller that leaves ends its daemons and loads them again: a real one on its own cores.
+                host.give_way_while(str(OUT), LATER)
+        super().inject(targets)
 
     def dropped(self, host: Host, targets: Sequence[Host]) -> Mapping[str, Sequence[str]]:
         return {"input": [f"numgen random mod 100 < {PERCENT} drop"]}

@@ -50,6 +50,11 @@ class Sharing(Protocol):
         command may run into its time limit."""
         ...
 
+    def give_way_while(self, path: str, after: float) -> None:
+        """It takes less from the others, from so many seconds `after` it has that file until that is gone: a file that
+        says that it serves nobody, and comes within minutes or never. Returns at once."""
+        ...
+
 
 @runtime_checkable
 class Power(Protocol):

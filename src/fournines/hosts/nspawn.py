@@ -30,6 +30,9 @@ class Nspawn:
         """The same, but its commands are counted beside the hosts, with the least weight of the lab."""
         return replace(self, spares=True)
 
+    def give_way_while(self, path: str, after: float) -> None:
+        self.machine.give_way_while(path, after)
+
     def power(self) -> PowerState:
         return self.machine.power()
 

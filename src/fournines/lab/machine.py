@@ -73,6 +73,18 @@ until [ $calm -ge 3 ] || [ "$(date +%s)" -ge "$end" ]; do
 done
 echo "$usual" >"$file"
 """
+# Likewise: from `$5` seconds after the file `$4` has come, for which it waits `$6` at most, until that is gone.
+_GIVE_WAY_WHILE = """
+file=$1 less=$2 usual=$3 flag=$4 end=$(($(date +%s) + $6))
+until [ -e "$flag" ]; do
+    [ "$(date +%s)" -lt "$end" ] || exit
+    sleep 0.5
+done
+sleep "$5"
+echo "$less" >"$file"
+while [ -e "$flag" ]; do sleep 1; done
+echo "$usual" >"$file"
+"""
 _GIVES_WAY_S = 300
 _LOADS_S = 90
 _NSPAWN = (
@@ -376,13 +388,27 @@ class Machine:
     def _give_way(self, definition: Definition) -> None:
         """While it boots it has a quarter of its weight: a real one brings its own cores, and its starting daemons take
         nothing from those that serve."""
-        if weight := self.group.weight():
-            file, full = weight[0], weight[1] * definition.cpu_weight
+        if lowered := self._weights(definition):
             with contextlib.suppress(HostError, subprocess.SubprocessError):
-                given = [str(file), str(full // 4), str(full), str(self.leader()), str(_GIVES_WAY_S)]
+                given = [*lowered, str(self.leader()), str(_GIVES_WAY_S)]
                 given += [str(_LOADS_S if definition.loads_late else 0), str(self.group.unified / "cpu.stat")]
                 started = self.argv(["timeout", str(_GIVES_WAY_S), "systemctl", "is-system-running", "--wait"])
                 self.group.start(["sh", "-c", _GIVE_WAY, "nines", *given, *started], EXEC)
+
+    def give_way_while(self, path: str, after: float) -> None:
+        """As one that boots, from so many seconds `after` it has that file, if within five minutes, until that is
+        gone. Returns at once. Raises HostError when it is off."""
+        flag, definition = f"/proc/{self.leader()}/root{path}", self.definition()
+        if definition and (lowered := self._weights(definition)):
+            given = [*lowered, flag, str(after), str(_GIVES_WAY_S)]
+            self.group.start(["sh", "-c", _GIVE_WAY_WHILE, "nines", *given], EXEC)
+
+    def _weights(self, definition: Definition) -> list[str]:
+        """The file of its weight, what is in it while it gives way, and else; nothing where there are no weights."""
+        if not (weight := self.group.weight()):
+            return []
+        full = weight[1] * definition.cpu_weight
+        return [str(weight[0]), str(full // 4), str(full)]
 
     def _console(self) -> str:
         """The end of what it printed, for an error."""

@@ -5,6 +5,7 @@ this machine
 └── a lab                                            `of_lab`
     ├── a host                                       `of_host`
     ├── a host that boots                            a quarter of that (`machine.py`)
+    ├── one that a drill has put out of service      the same
     └── who looks at hosts while clients ask         `SPARING`
 """
 

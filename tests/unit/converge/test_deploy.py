@@ -308,6 +308,9 @@ def test_a_glance_takes_a_host_s_own_share_only_when_what_was_left_was_too_littl
             return ["false"]
 
     class Shared(LocalHost):
+        def give_way_while(self, path: str, after: float) -> None:
+            raise AssertionError("a look changes no host's weight")
+
         def sparing(self) -> LocalHost:
             return Starved(self.name, NOWHERE, NOWHERE)
 
