@@ -57,8 +57,7 @@ _ROTATION_S = 43_200
 """Between two fernet keys. No option: keys are derived from it. With another one nobody could read a token of before,
 and controllers that are changed one by one could not read each other's."""
 _CACHE_S = 60
-"""What Keystone has looked up holds for so long. The controllers tell each other at once what has changed
-(`memcached.py`); for so long one that could not be told may believe what was."""
+"""For so long at most a controller that could not be told believes a token that was revoked, or an old catalog."""
 _REGION_ID_S = 600
 """Each key of its caches contains the id of its region, which is made anew to invalidate all of it. Controllers that
 were parted may have different ids, and then invalidate nothing of each other's: for so long at most."""
@@ -70,6 +69,10 @@ class KeystoneOptions(Options):
     """Default 16: so many passwords are checked at once, each on a core. 4 in a lab, where all hosts share few cores
     and what had waited for a failover was all answered at its end."""
     token_expiration_seconds: PositiveInt = 3600
+    cache_seconds: int | None = Field(default=None, ge=1, le=_REGION_ID_S)
+    """What Keystone has looked up holds for so long, 600 at most. Controllers tell each other at once what has changed
+    (`memcached.py`); for so long one that could not be told may believe what was, a role that is gone too. Default 60;
+    600 in a lab, whose shared cores were filled each minute by looking all up again."""
     password_hash_rounds: int | None = Field(default=None, ge=4, le=31)
     """bcrypt cost, 4 to 31. Default 12; 4 in a lab, where 12 would measure bcrypt on shared cores, not failover."""
 
@@ -243,11 +246,13 @@ def _threads(cloud: Cloud, options: KeystoneOptions) -> int:
 def _config(
     cloud: Cloud, vault: Vault, options: KeystoneOptions, keep: int
 ) -> dict[str, dict[str, str | int | bool | float]]:
+    cache_s = options.cache_seconds or (_REGION_ID_S if cloud.provider == "lab" else _CACHE_S)
+    briefly_s = min(cache_s, _CACHE_S)
     return {
         # Where it says how it is reached: as it was asked, if it has two names.
         "DEFAULT": {"use_stderr": True, **({} if cloud.public else {"public_endpoint": f"https://{cloud.vip}:{PORT}"})},
         "database": {**_database.oslo_options(cloud, vault, "keystone")},
-        "token": {"provider": "fernet", "expiration": options.token_expiration_seconds},
+        "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": briefly_s},
         "fernet_tokens": {"key_repository": _FERNET_KEYS, "max_active_keys": keep + 1},
         "credential": {"key_repository": _CREDENTIAL_KEYS},
         "identity": {
@@ -262,11 +267,12 @@ def _config(
             "memcache_dead_retry": CACHE_DEAD_S,
             "memcache_socket_timeout": 1.0,
             "memcache_pool_connection_get_timeout": 2,
-            "expiration_time": _CACHE_S,
+            "expiration_time": cache_s,
             "backend_expiration_time": _REGION_ID_S,
         },
         # Its own default is an hour, in which a revoked token would go on being good where nobody was told.
-        "revoke": {"cache_time": _CACHE_S},
+        "revoke": {"cache_time": briefly_s},
+        "catalog": {"cache_time": briefly_s},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_messaging_notifications": {"driver": "noop"},
     }
