@@ -72,7 +72,7 @@ class KeystoneOptions(Options):
     cache_seconds: int | None = Field(default=None, ge=1, le=_REGION_ID_S)
     """What Keystone has looked up holds for so long, 600 at most. Controllers tell each other at once what has changed
     (`memcached.py`); for so long one that could not be told may believe what was, a role that is gone too. Default 60;
-    600 in a lab, whose shared cores were filled each minute by looking all up again."""
+    600 in a lab, where looking all up again each minute takes the cores from other hosts."""
     password_hash_rounds: int | None = Field(default=None, ge=4, le=31)
     """bcrypt cost, 4 to 31. Default 12; 4 in a lab, where 12 would measure bcrypt on shared cores, not failover."""
 

@@ -21,7 +21,7 @@ FAREWELL = 15.0
 HASTE = 3.0
 """Instead, on a host that is out: every commit waits for this member's word, which may be lost."""
 LAST = 1.0
-"""Seconds before the end of a farewell in which also those are let go who are never idle. A member that shuts down
+"""Seconds before the end of `HASTE` in which also those are let go who are never idle. A member that shuts down
 answers a pool's ping, and refuses the query after it: for seconds, where it loses packets."""
 IDLE = """
 SELECT id FROM information_schema.processlist

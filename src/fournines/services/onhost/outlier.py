@@ -263,7 +263,7 @@ class Outlier:
             self._starting.kill()
             self._starting.wait()
             self._starting = None
-        # The VIP first. Nobody connects to its servers any more, while database, broker and workers end in order.
+        # The VIP first, then the database. Nobody connects to its servers any more; `look` ends broker and workers.
         self._tell(unfit)
         self._ends_at = time.monotonic() + LATER
         _say(_run("systemctl", "stop", "--no-block", *self._first))
