@@ -85,7 +85,7 @@ echo "$less" >"$file"
 while [ -e "$flag" ]; do sleep 1; done
 echo "$usual" >"$file"
 """
-_GIVES_WAY_S = 300
+_GIVES_WAY_S = 600
 _LOADS_S = 90
 _NSPAWN = (
     "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1",
@@ -396,7 +396,7 @@ class Machine:
                 self.group.start(["sh", "-c", _GIVE_WAY, "nines", *given, *started], EXEC)
 
     def give_way_while(self, path: str, after: float) -> None:
-        """As one that boots, from so many seconds `after` it has that file, if within five minutes, until that is
+        """As one that boots, from so many seconds `after` it has that file, if within ten minutes, until that is
         gone. Returns at once. Raises HostError when it is off."""
         flag, definition = f"/proc/{self.leader()}/root{path}", self.definition()
         if definition and (lowered := self._weights(definition)):

@@ -20,7 +20,7 @@ from fournines.services._begin import begin
 from fournines.services._daily import daily
 from fournines.services._database import Database
 from fournines.services._oslo import Sections
-from fournines.services._render import IniValue, ini, on_host, unit
+from fournines.services._render import LOADS, IniValue, ini, on_host, unit
 from fournines.services._uwsgi import ARENAS, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.state import Vault
 
@@ -235,7 +235,7 @@ def worker_unit(worker: Worker, user: str, *, reloads: bool = False) -> str:
             *([("ExecStartPre", f"-/usr/bin/find {worker.scratch} -mindepth 1 -delete")] if worker.scratch else []),
             ("ExecStart", worker.command),
             *([("ExecReload", "/bin/kill -HUP $MAINPID")] if reloads else []),
-            ("TimeoutStartSec", "300"),
+            LOADS,
             ("TimeoutStopSec", "30"),
             ("KillMode", "process" if worker.leaves_children else "mixed"),
             ("Restart", "always"),

@@ -72,6 +72,10 @@ def timer(description: str, *when: str) -> str:
     return f"[Unit]\nDescription={description}\n\n[Timer]\n{lines}\n\n[Install]\nWantedBy=timers.target\n"
 
 
+LOADS = ("TimeoutStartSec", "600")
+"""Of a daemon of OpenStack. All of a host start together, and on full cores some were ended after 300 s, to load once
+more from the beginning."""
+
 FIRST = ("Nice", "-15")
 """Of a daemon whose peers give it up after seconds of silence: it comes before the host's APIs, which all start at once
 when the host returns. With -5 the database's member on such a host once waited 2.7 s for a core, and all three lost

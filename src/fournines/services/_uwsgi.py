@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from fournines.cloud.model import ALIVE
 from fournines.converge.resources import Directory, File, Resource
 from fournines.converge.steps import Command
-from fournines.services._render import IniValue, ini, on_host, unit
+from fournines.services._render import LOADS, IniValue, ini, on_host, unit
 
 ARENAS = "MALLOC_ARENA_MAX=2"
 """A heap for each of many threads keeps memory that none of them needs."""
@@ -125,8 +125,7 @@ def uwsgi_unit(
             ("ExecStart", f"/usr/bin/uwsgi_python3 --ini {ini_path}"),
             ("ExecStartPost", f"{drain} open {ini_path}"),
             ("ExecStop", f"{drain} drain {ini_path}"),
-            # All daemons of a host start together, and those that are ended and begun anew cost the others their cores.
-            ("TimeoutStartSec", "300"),
+            LOADS,
             # Each for itself: draining, which bounds itself, and then ending.
             ("TimeoutStopSec", "40"),
             ("KillMode", "mixed"),

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import fcntl
 import http.server
+import math
 import os
 import socket
 import subprocess
 import threading
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -84,7 +86,7 @@ def test_nobody_waits_for_a_server_that_has_ended(capsys: pytest.CaptureFixture[
 def test_waiting_for_the_first_answer_is_bounded(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]):
     monkeypatch.setattr(drain, "FIRST", 0.3)
     assert drain.wait_for_the_first("127.0.0.1", 9, str(os.getpid()))
-    assert "gives no answer after 0.3 s" in capsys.readouterr().out
+    assert "gives no answer after" in capsys.readouterr().out
 
 
 _STATS = """\
@@ -141,11 +143,46 @@ def test_where_no_haproxy_is_nobody_else_is_known_to_serve(tmp_path: Path, monke
     assert not drain.all_others_serve("10.0.0.2", 5000)
 
 
+@pytest.mark.parametrize(
+    ("boots", "missed_after", "opens_after"), [(True, 300, 300), (True, 0, 100), (False, 300, 100), (True, 999, 540)]
+)
+def test_a_server_that_still_loads_stays_closed_while_its_host_boots_and_others_serve(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    haproxy: dict[str, str],
+    boots: bool,
+    missed_after: int,
+    opens_after: int,
+):
+    now, opened = [0.0], list[float]()
+
+    def answers(address: str, port: int) -> bool:
+        now[0] += 5
+        haproxy["status"] = "UP" if now[0] < missed_after else "DOWN"
+        return False
+
+    def nft(script: str) -> None:
+        opened.append(now[0])
+
+    def sleep(seconds: float) -> None:
+        pass
+
+    monkeypatch.setenv("MAINPID", str(os.getpid()))
+    monkeypatch.setattr(drain, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=sleep))
+    monkeypatch.setattr(drain, "LOADS", str(tmp_path / "loads"))
+    monkeypatch.setattr(drain, "host_starts", lambda: boots)
+    monkeypatch.setattr(drain, "answers", answers)
+    monkeypatch.setattr(drain, "nft", nft)
+    drain.open_when_ready("10.0.0.2", 5000)
+    assert opened == [opens_after]
+
+
 def test_a_server_waits_for_what_loads_beside_it_only_while_others_serve(tmp_path: Path, haproxy: dict[str, str]):
     lock = tmp_path / "loads"
     with open(lock, "w") as loading, open(lock, "w") as loaded:
         fcntl.flock(loading, fcntl.LOCK_SH)
-        waits = threading.Thread(target=drain.wait_for_the_rest, args=(loaded, "10.0.0.2", 5000, str(os.getpid())))
+        own = (loaded, "10.0.0.2", 5000, str(os.getpid()))
+        waits = threading.Thread(target=drain.wait_for_the_rest, args=(*own, math.inf), daemon=True)
         waits.start()
         time.sleep(0.5)
         assert waits.is_alive(), "its host still loads another application"
@@ -156,7 +193,8 @@ def test_a_server_waits_for_what_loads_beside_it_only_while_others_serve(tmp_pat
         fcntl.flock(loading, fcntl.LOCK_SH)
         with subprocess.Popen(["true"]) as ended:
             pass
-        drain.wait_for_the_rest(loaded, "10.0.0.2", 5000, str(ended.pid))
+        drain.wait_for_the_rest(loaded, "10.0.0.2", 5000, str(ended.pid), math.inf)
+        drain.wait_for_the_rest(*own, time.monotonic() + 0.1)
         haproxy["status"] = "DOWN"
-        drain.wait_for_the_rest(loaded, "10.0.0.2", 5000, str(os.getpid()))
+        drain.wait_for_the_rest(*own, math.inf)
         fcntl.flock(loading, fcntl.LOCK_EX | fcntl.LOCK_NB)  # Whoever opens keeps nobody from loading.

@@ -277,7 +277,7 @@ def test_a_link_that_comes_and_goes_does_not_bring_the_clients_back_each_time(
     assert served[-1], "in the end it has them"
 
 
-@pytest.mark.parametrize(("another", "out_s", "waits_s"), [(True, 100, 100), (True, 999, 300), (False, 100, 0)])
+@pytest.mark.parametrize(("another", "out_s", "waits_s"), [(True, 100, 100), (True, 999, 600), (False, 100, 0)])
 def test_a_host_that_returns_to_service_is_given_the_clients_when_all_of_it_is_back(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, another: bool, out_s: int, waits_s: int
 ) -> None:

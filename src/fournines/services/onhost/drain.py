@@ -3,9 +3,9 @@
     drain.py close WHERE...  no new connections
     drain.py wait WHERE      until the old ones have ended, for LAST seconds at most
     drain.py drain WHERE     both
-    drain.py open WHERE...   waits until the application answers, for FIRST seconds at most, and on a host that boots
-                             for its other servers, and takes connections; none, once the server has ended ($MAINPID,
-                             where systemd says it)
+    drain.py open WHERE...   waits until the application answers, for FIRST seconds at most, on a host that boots for
+                             longer and for its other servers, and takes connections; none, once the server has ended
+                             ($MAINPID, where systemd says it)
 
 WHERE is ADDRESS:PORT, or the path of uWSGI's INI, whose `http-socket` says them. Run as root by the server's unit.
 On the host it is one file with host_starts.py.
@@ -17,7 +17,7 @@ The rule is in an nftables table of its own, which a reboot clears. Connections 
 
 A controller that boots loads a dozen applications at once, for a minute and more. One that took connections as soon as
 it could let each client wait for a share of what cores the rest left it: a token took 8 s. So all wait for the last,
-for TOGETHER seconds at most, but only while no other controller is missed: where all boot, one Keystone would have to
+for BOOT seconds at most, but only while no other controller is missed: where all boot, one Keystone would have to
 answer alone what all their applications ask as they load.
 """
 
@@ -37,8 +37,8 @@ from fournines.services.onhost.host_starts import host_starts
 
 LAST = 30.0
 FIRST = 100.0
-TOGETHER = 150.0
-"""With FIRST less than the 300 s that a unit's start may take."""
+BOOT = 540.0
+"""Less than a unit's start may take. On full cores applications took 170 s and more to load."""
 QUIET = 8
 """Looks on end, 0.05 s apart, that find no connection."""
 NOTICE = 1.5
@@ -124,17 +124,18 @@ def has_ended(server: "str | None") -> bool:
     return server is not None and not os.path.exists(f"/proc/{server}")
 
 
-def wait_for_the_first(address: str, port: int, server: "str | None") -> bool:
-    """False once the process `server` has ended."""
-    end = time.monotonic() + FIRST
-    while time.monotonic() < end:
+def wait_for_the_first(address: str, port: int, server: "str | None", spared_until: float = 0.0) -> bool:
+    """False once the process `server` has ended. Longer than FIRST, until `spared_until` (monotonic seconds), while
+    no other server of this API is missed."""
+    began = time.monotonic()
+    while (now := time.monotonic()) < began + FIRST or (now < spared_until and all_others_serve(address, port)):
         if answers(address, port):
             return True
         if has_ended(server):
             print(f"the server of {address}:{port} has ended", flush=True)
             return False
         time.sleep(0.1)
-    print(f"{address}:{port} gives no answer after {FIRST:g} s", flush=True)
+    print(f"{address}:{port} gives no answer after {now - began:.0f} s", flush=True)
     return True
 
 
@@ -156,10 +157,10 @@ def all_others_serve(address: str, port: int) -> bool:
     return bool(others) and all(status.startswith("UP") for status in others)
 
 
-def wait_for_the_rest(loads: io.TextIOBase, address: str, port: int, server: str) -> None:
-    """Until no application of this host loads, another server of this API is missed, or the server has ended."""
-    end = time.monotonic() + TOGETHER
-    while time.monotonic() < end and not has_ended(server):
+def wait_for_the_rest(loads: io.TextIOBase, address: str, port: int, server: "str | None", spared_until: float) -> None:
+    """Until no application of this host loads, another server of this API is missed, the server has ended, or
+    `spared_until` (monotonic seconds)."""
+    while time.monotonic() < spared_until and not has_ended(server):
         try:
             fcntl.flock(loads, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
@@ -175,11 +176,12 @@ def open_when_ready(address: str, port: int) -> None:
     server = os.environ.get("MAINPID")
     with open(LOADS, "w", encoding="ascii") as loads:
         fcntl.flock(loads, fcntl.LOCK_SH)
-        answered = wait_for_the_first(address, port, server)
-        fcntl.flock(loads, fcntl.LOCK_UN)
         # Who opens by hand, as after maintenance, waits for no more than the application.
-        if answered and server and host_starts():
-            wait_for_the_rest(loads, address, port, server)
+        spared_until = time.monotonic() + BOOT if server and host_starts() else 0.0
+        answered = wait_for_the_first(address, port, server, spared_until)
+        fcntl.flock(loads, fcntl.LOCK_UN)
+        if answered:
+            wait_for_the_rest(loads, address, port, server, spared_until)
     if answered and not has_ended(server):
         nft(rules(address, port, refuse=False))
 

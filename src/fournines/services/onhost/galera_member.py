@@ -70,7 +70,7 @@ ABOUT_TO_LEAVE = "about to leave"
 HEAR = "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1"
 """Returns when word of this member has gone round its group. One that hung takes itself for a member for seconds after:
 it was given all the clients of the cloud, and answered none."""
-SETTLES = 300.0
+SETTLES = 600.0
 """Seconds at most for which others keep the clients of a member whose host still starts."""
 
 
