@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import select
 import socket
 import subprocess
 import sys
@@ -54,10 +53,7 @@ def rounds(every: Mapping[str, program.Peers], number: int) -> None:
         # Questions, then their answers.
         for _ in range(2):
             for each in every.values():
-                # Until all is read: on busy cores 5 ms may pass before anything is.
                 each.listen(time.monotonic() + 0.005)
-                while select.select([each._socket], [], [], 0)[0]:  # pyright: ignore[reportPrivateUsage]
-                    each.listen(time.monotonic() + 0.005)
 
 
 def test_peers_answer_each_other_and_say_what_they_lose(free_port: int) -> None:
@@ -103,6 +99,33 @@ def test_who_is_silent_is_not_known_and_begins_anew(free_port: int, monkeypatch:
     silent.listen(time.monotonic() + 0.1)
     every["c3"] = silent
     assert shares({"c2", "c3"}) == {"c2": 0.0, "c3": 0.0}, "what was asked meanwhile was not lost"
+
+
+def test_a_host_that_reads_slowly_takes_that_for_no_loss(free_port: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its own socket ran over, and a controller that booted on full cores took itself out of service."""
+    every = peers(free_port)
+    slow = every.pop("c1")
+    now, loads = [time.monotonic()], json.loads
+
+    def reads(data: bytes) -> Any:
+        now[0] += 0.02
+        return loads(data)
+
+    monkeypatch.setattr(time, "monotonic", lambda: now[0])
+    monkeypatch.setattr(json, "loads", reads)
+    monkeypatch.setattr(program, "FRESH", 1e9)
+    for turn in range(400):
+        # Now and then it stands still for longer than its socket holds.
+        for _ in range(300 if turn % 100 == 50 else 1):
+            for each in every.values():
+                each.ask()
+                each.listen(0)
+        slow.ask()
+        for each in every.values():
+            each.listen(0)
+        slow.listen(now[0] + 0.05)
+        assert not any(slow.shares().values()), turn
+    assert slow.shares() == {"c2": 0.0, "c3": 0.0}
 
 
 def test_what_is_no_message_of_a_peer_is_passed_over(free_port: int) -> None:

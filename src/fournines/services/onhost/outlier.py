@@ -26,6 +26,7 @@ import contextlib
 import json
 import math
 import os
+import select
 import shlex
 import socket
 import subprocess
@@ -70,6 +71,8 @@ LATER = 3.0
 all its clients connect anew, on all hosts: in a lab these moves then waited for cores."""
 STALE = 15.0
 """Seconds after which what was noted last is no news."""
+HELD = 2000
+"""Messages that are read at one go at most: more than a socket holds, and an end where they come faster."""
 DRAIN = "/usr/local/lib/fournines/drain.py"
 GATE = "/usr/local/lib/fournines/outlier-gate"
 
@@ -93,21 +96,30 @@ class Peers:
         self._heard = dict.fromkeys(self._addresses, 0.0)
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._socket.bind((config["address"], self._port))
+        self._socket.setblocking(False)
 
     def ask(self) -> None:
-        """One question to each."""
+        """One question to each, when there is room for the answers."""
+        self._read()
         for name, lost in self._lost.items():
             self._send(name, {"ask": lost.ask()})
 
     def listen(self, until: float) -> None:
-        """Answer, and take in answers, until then (monotonic seconds)."""
-        while (left := until - time.monotonic()) > 0:
-            self._socket.settimeout(left)
+        """Answer, and take in answers, until then (monotonic seconds), and all that has come by then."""
+        while select.select([self._socket], [], [], max(0.0, until - time.monotonic()))[0]:
+            self._read()
+            if time.monotonic() >= until:
+                return
+
+    def _read(self) -> None:
+        """All that waits, however late it is: what a full socket drops would count as lost on the way."""
+        for _ in range(HELD):
             try:
                 data, (address, _) = self._socket.recvfrom(4096)
                 said: Any = json.loads(data)
+            except BlockingIOError:
+                return
             except (OSError, ValueError):
-                # Nobody asked, or a peer's port was closed.
                 continue
             name = self._names.get(address)
             if name is not None:
