@@ -18,7 +18,7 @@ from fournines.errors import DrillError, HostError
 from fournines.faults import named
 from fournines.probes import Api
 from fournines.prove.audits import Evidence, Verdict, audit_all, catalogue
-from fournines.prove.facts import Trouble, carried, in_short, struck, unhealthy
+from fournines.prove.facts import Trouble, Views, carried, in_short, struck, unhealthy
 from fournines.prove.remote import Books
 from fournines.prove.targets import resolve
 
@@ -356,6 +356,19 @@ def test_a_client_that_fails_is_unknown(tmp_path: Path) -> None:
     there = [name for name, audit in catalogue().items() if audit.service is None]
     assert [verdict.name for verdict in verdicts] == there, "and none of a service that the cloud has not"
     assert {verdict.name: verdict.verdict for verdict in verdicts}["acknowledged-writes"] == "unknown"
+
+
+def test_a_member_that_did_not_answer_in_time_is_asked_again(tmp_path: Path) -> None:
+    fleet = {name: Broken(name, tmp_path) for name in ("c1", "c2", "c3")}
+    late = Evidence(
+        CLOUD, fleet, with_facts(well(), "c3", "galera", {"status": None, "error": "timed out"}), {}, NOBODY
+    )
+
+    def seen(later: Views) -> Verdict:
+        return next(each for each in audit_all(late, lambda: later) if each.name == "one-primary-component")
+
+    assert seen(well()).verdict == "ok"
+    assert seen(late.views) == Verdict("one-primary-component", "unknown", "could not look on c3; c3: timed out")
 
 
 def test_what_moves_while_hosts_are_asked_is_looked_for_again(tmp_path: Path) -> None:

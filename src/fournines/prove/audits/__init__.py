@@ -70,11 +70,12 @@ class Audit(ABC):
 def audit_all(evidence: Evidence, again: Callable[[], Views]) -> list[Verdict]:
     """The verdict of every audit that this cloud can have, in the order of their names. All look at the same time.
 
-    `again` looks at all hosts once more: of what moves, a failure is none when all is well then.
+    `again` looks at all hosts once more: of what moves, a failure is none when all is well then, and what could
+    not be seen is known.
     """
     there = [audit for audit in catalogue().values() if audit.service in (None, *evidence.cloud.services)]
     verdicts = parallel(lambda audit: _audit(audit, evidence), there)
-    doubtful = [audit for audit, seen in zip(there, verdicts, strict=True) if audit.moves and seen.verdict == "fail"]
+    doubtful = [audit for audit, seen in zip(there, verdicts, strict=True) if audit.moves and seen.verdict != "ok"]
     if doubtful:
         later = replace(evidence, views=again())
         settled = {seen.name: seen for audit in doubtful if (seen := _audit(audit, later)).verdict == "ok"}

@@ -22,7 +22,8 @@ class OnePrimaryComponent(Audit):
             listed = "; ".join(f"{name} in {fact['uuid']}:{fact['conf_id']}" for name, fact in primary.items())
             return "fail", f"{len(components)} primary components: {listed}"
         if unseen := [name for name in members if name not in known]:
-            return "unknown", f"could not look on {', '.join(unseen)}"
+            why = "".join(f"; {name}: {error}" for name in unseen if (error := (said[name] or {}).get("error")))
+            return "unknown", f"could not look on {', '.join(unseen)}{why}"
         if outside := [name for name in members if name not in primary]:
             listed = ", ".join(f"{name} ({known[name]['status']})" for name in outside)
             return "fail", f"not in the primary component: {listed}"
