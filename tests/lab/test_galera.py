@@ -359,3 +359,27 @@ def test_two_of_three_go_on_without_one_that_is_off_when_all_had_lost_each_other
     assert status(standing, "c1") == "running Primary Synced"
     count = "SELECT COUNT(*) FROM keystone.project"
     assert len({standing.on(host, "mariadb", "-N", "-e", count) for host in every}) == 1
+
+
+def test_two_of_three_go_on_without_one_that_has_left_when_all_had_lost_each_other(standing: Standing) -> None:
+    """One that loses packets may split the group as it leaves. Its keeper still answers, and tells no position."""
+    every, others = ["c1", "c2", "c3"], ["c2", "c3"]
+    heal = f"nft delete table inet {_CUT} 2> /dev/null || true"
+    standing.on("c1", "touch", _LEAVING)
+    try:
+        for host in every:
+            standing.on(host, "nft", "-f", "-", stdin=_APART)
+        awaited(standing, every, "non-Primary")
+        standing.on("c1", "systemctl", "stop", "--no-block", "mariadb")
+        awaited(standing, ["c1"], "down")
+        for host in every:
+            standing.on(host, "sh", "-c", heal)
+        awaited(standing, others, "running Primary Synced")
+    finally:
+        for host in every:
+            standing.on(host, "sh", "-c", heal)
+        standing.on("c1", "systemctl", "restart", "--no-block", "mariadb")
+    awaited(standing, every, "running Primary Synced")
+    standing.well()
+    count = "SELECT COUNT(*) FROM keystone.project"
+    assert len({standing.on(host, "mariadb", "-N", "-e", count) for host in every}) == 1

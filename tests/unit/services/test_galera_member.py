@@ -365,6 +365,31 @@ def test_a_member_is_given_a_minute_to_find_back_once_there_is_a_group(
     assert server.said[-1] == "SHUTDOWN"
 
 
+@pytest.mark.parametrize("had_left", [False, True])
+def test_who_had_left_does_not_found_while_others_may_do_so_without_it(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, had_left: bool
+) -> None:
+    for name in ("GRASTATE", "POSITION", "ENVIRONMENT", "LEAVING", "TRANSFER"):
+        monkeypatch.setattr(galera_member, name, str(tmp_path / name))
+    if had_left:
+        (tmp_path / "LEAVING").touch()
+    asked: list[State] = []
+
+    def ask(members: object, name: str, mine: State) -> dict[str, State | None]:
+        asked.append(mine)
+        return {"c1": mine, "c2": State("c2", "running", UUID, 17, "Primary" if len(asked) > 1 else "non-Primary")}
+
+    monkeypatch.setattr(galera_member, "RETURNS", 1e9)
+    monkeypatch.setattr(
+        galera_member, "configuration", lambda: ("c1", "10.0.0.1", {"c1": "10.0.0.1", "c2": "10.0.0.2"})
+    )
+    monkeypatch.setattr(galera_member, "recover", lambda: (UUID, 17))
+    monkeypatch.setattr(galera_member, "last_view", lambda: ("", 0))
+    monkeypatch.setattr(galera_member, "ask_all", ask)
+    assert galera_member.start() == 0
+    assert ("--wsrep-new-cluster" in (tmp_path / "ENVIRONMENT").read_text()) is not had_left
+
+
 @pytest.mark.parametrize("lost", [False, True])
 def test_who_founds_without_one_that_may_be_ahead_begins_a_history_of_another_name(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, lost: bool

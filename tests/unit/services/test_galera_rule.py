@@ -157,6 +157,21 @@ class TestSplitIntoPieces:
     def test_whoever_may_have_missed_something_waits_for_the_silent(self, c3: State):
         assert decisions({"c1": None, "c2": orphan("c2", 7), "c3": c3}) == {"c2": "wait", "c3": "wait"}
 
+    @pytest.mark.parametrize("phase", ["down", "starting", "running"])
+    def test_they_go_on_without_one_that_has_left_but_wait_for_one_that_died(self, phase: str):
+        """One that lost packets split the group as it left. The others waited for its position."""
+        two: dict[str, State | None] = {"c2": orphan("c2", 7), "c3": orphan("c3", 7)}
+        states = {"c1": State("c1", phase, left=True), **two}
+        assert [decide(name, ORDER, states).verb for name in two] == ["found", "wait"]
+        assert decide("c2", ORDER, states).needs == 2
+        assert decide("c2", ORDER, {**states, "c1": State("c1", phase)}).verb == "wait"
+
+    def test_one_that_leaves_counts_where_it_is_primary_or_the_others_are_not_together(self):
+        states: dict[str, State | None] = {"c2": orphan("c2", 7, size=1), "c3": orphan("c3", 7, size=1)}
+        assert decide("c2", ORDER, {"c1": State("c1", "down", left=True), **states}).verb == "wait"
+        states = {"c2": orphan("c2", 7), "c3": orphan("c3", 7)}
+        assert decide("c2", ORDER, {"c1": State("c1", "running", status="Primary", left=True), **states}).verb == "join"
+
     def test_one_of_their_component_that_did_not_answer_may_be_anywhere(self):
         states: dict[str, State | None] = {"c1": None, "c2": orphan("c2", 7, size=3), "c3": orphan("c3", 7, size=3)}
         assert set(decisions(states).values()) == {"wait"}

@@ -40,6 +40,7 @@ from fournines.services.onhost.galera_peers import LOST, PORT, ask_all, configur
 from fournines.services.onhost.galera_rule import (
     NO_HISTORY,
     SHUT_DOWN,
+    Decision,
     Handover,
     State,
     another_serves,
@@ -66,6 +67,8 @@ PATIENCE = 10.0
 """Seconds for which a running member that has lost its component, or is stuck, is left to Galera, before `cure`."""
 STRANDED = 30.0
 """Seconds for which nobody was there to be joined before a member that joins is ended: it may be taking a full copy."""
+RETURNS = 5.0
+"""Seconds for which a member that had left does not found: others may be doing so without it, on what it said before."""
 ABOUT_TO_LEAVE = "about to leave"
 HEAR = "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1"
 """Returns when word of this member has gone round its group. One that hung takes itself for a member for seconds after:
@@ -99,9 +102,11 @@ def _write(path: str, text: str) -> None:
 
 def start() -> int:
     """Wait until this member may start; leave in ENVIRONMENT how. Run as the user mysql."""
+    had_left = os.path.exists(LEAVING)
     for left in (LEAVING, TRANSFER):
         with contextlib.suppress(FileNotFoundError):
             os.unlink(left)
+    may_found = time.monotonic() + (RETURNS if had_left else 0)
     name, address, members = configuration()
     uuid, seqno = recover()
     view, view_size = last_view()
@@ -109,8 +114,11 @@ def start() -> int:
     last = ""
     while True:
         _write(POSITION, json.dumps(replace(mine, awaits=last).told()))
+        early = time.monotonic() < may_found
         states = ask_all(members, name, mine)
         decision = decide(name, list(states), states)
+        if early and decision.verb == "found":
+            decision = Decision("wait", "it had left, and others may go on without it")
         if decision.why != last:
             print(f"{decision.verb}: {decision.why}", flush=True)
             last = decision.why
@@ -372,7 +380,8 @@ def serve() -> int:
 
         def do_GET(self) -> None:
             if self.path == "/state":
-                code, body = 200, json.dumps(asdict(replace(watch.state(), serves=watch.serving()[0])))
+                told = replace(watch.state(), serves=watch.serving()[0], left=os.path.exists(LEAVING))
+                code, body = 200, json.dumps(asdict(told))
             else:
                 good, body = watch.synced() if self.path == "/synced" else watch.serving()
                 code = 200 if good else 404 if body == ABOUT_TO_LEAVE else 503

@@ -8,6 +8,7 @@
    a. All members of the last primary component are known. Whoever was not in it has missed what it did: one in repair
       is not waited for when the others lose power, one after the other or together.
    b. Members that run and are together were all in the last primary component, and are more than half of all.
+      They go on without one that is silent, or that has left in good order: it starts when somebody starts it.
 3. Nobody is primary and all positions are known: the member with the highest sequence number founds the
    cluster; between equals, the one that stands first in the list. All members decide alike, so one does.
 4. Members with histories of different clusters never merge by themselves: wait for a human. One that was given up, and
@@ -53,6 +54,7 @@ class State:
     founds     while it is `starting`: it is to found the cluster, and joins nobody
     serves     clients are let in
     stuck      it is still the donor of a transfer that has ended, see `Handover`
+    left       it has let its clients go, to stop or stay stopped, and founds nothing for some seconds from now
     """
 
     name: str
@@ -69,6 +71,7 @@ class State:
     founds: bool = False
     serves: bool = False
     stuck: bool = False
+    left: bool = False
 
     def told(self) -> dict[str, Any]:
         """What differs from the defaults: an older program meets no field that it does not need."""
@@ -128,6 +131,9 @@ def decide(name: str, order: list[str], states: dict[str, State | None]) -> Deci
         if state is not None and state.status == "Primary":
             return Decision("join", f"{other} is in a primary component")
     known = {other: state for other in order if (state := states[other]) is not None}
+    stay = {other: state for other, state in known.items() if other == name or not state.left}
+    if 2 * len(together(name, stay)) > len(order):
+        known = stay
     present = together(name, known)
     silent = [other for other in order if other not in known]
     last = last_component(known)
