@@ -68,7 +68,7 @@ PATIENCE = 10.0
 STRANDED = 30.0
 """Seconds for which nobody was there to be joined before a member that joins is ended: it may be taking a full copy."""
 RETURNS = 5.0
-"""Seconds for which a member that had left does not found: others may be doing so without it, on what it said before."""
+"""Seconds for which a member that had left does not found: others may be doing so, on what it said before."""
 ABOUT_TO_LEAVE = "about to leave"
 HEAR = "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1"
 """Returns when word of this member has gone round its group. One that hung takes itself for a member for seconds after:
