@@ -124,7 +124,8 @@ def decide(name: str, order: list[str], states: dict[str, State | None]) -> Deci
 
     Invariants: with any member Primary the answer is join; `found` is answered to at most one member for one set of
     states, and only when none is Primary or founds, nobody's history is ahead of its own, and every member is known,
-    or all of the `last_component`, or `together` are more than half.
+    or all of the `last_component`, or `together` are more than half. Beside these, one that has `left` counts as
+    silent: its position is not looked at.
     """
     for other in order:
         state = states[other]
