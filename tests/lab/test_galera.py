@@ -316,70 +316,9 @@ def test_a_writer_that_leaves_and_comes_back_cuts_off_nobody(standing: Standing)
     standing.well()
 
 
-_APART = f"""table inet {_CUT} {{
-  chain input {{
-    type filter hook input priority raw - 10; policy accept;
-    iif lo accept
-    tcp dport 4567 drop
-    tcp sport 4567 drop
-  }}
-}}
-"""
-"""Members do not hear each other; everything else goes on."""
-
-
 def awaited(standing: Standing, hosts: list[str], wanted: str) -> None:
     end = time.monotonic() + 180
     for host in hosts:
         while wanted not in (said := status(standing, host)):
             assert time.monotonic() < end, f"{host}: {said}"
             time.sleep(0.5)
-
-
-def test_two_of_three_go_on_without_one_that_is_off_when_all_had_lost_each_other(standing: Standing) -> None:
-    """Galera by itself waits for the third. Seen on a lab that stood still for four seconds, when one was fenced."""
-    every, left = ["c1", "c2", "c3"], ["c2", "c3"]
-    try:
-        for host in every:
-            standing.on(host, "nft", "-f", "-", stdin=_APART)
-        awaited(standing, every, "non-Primary")
-        standing.power("c1").power_off()
-        for host in left:
-            standing.on(host, "nft", "delete", "table", "inet", _CUT)
-        awaited(standing, left, "running Primary Synced")
-        assert "more than half without c1" in standing.on("c2", "journalctl", "-u", "galera-member", "-n", "200") + (
-            standing.on("c3", "journalctl", "-u", "galera-member", "-n", "200")
-        )
-    finally:
-        # The table is gone with its power.
-        standing.power("c1").power_off()
-        for host in left:
-            standing.on(host, "sh", "-c", f"nft delete table inet {_CUT} 2> /dev/null || true")
-        standing.nines("up", "--no-guest", timeout=900)
-    assert status(standing, "c1") == "running Primary Synced"
-    count = "SELECT COUNT(*) FROM keystone.project"
-    assert len({standing.on(host, "mariadb", "-N", "-e", count) for host in every}) == 1
-
-
-def test_two_of_three_go_on_without_one_that_has_left_when_all_had_lost_each_other(standing: Standing) -> None:
-    """One that loses packets may split the group as it leaves. Its keeper still answers, and tells no position."""
-    every, others = ["c1", "c2", "c3"], ["c2", "c3"]
-    heal = f"nft delete table inet {_CUT} 2> /dev/null || true"
-    standing.on("c1", "touch", _LEAVING)
-    try:
-        for host in every:
-            standing.on(host, "nft", "-f", "-", stdin=_APART)
-        awaited(standing, every, "non-Primary")
-        standing.on("c1", "systemctl", "stop", "--no-block", "mariadb")
-        awaited(standing, ["c1"], "down")
-        for host in every:
-            standing.on(host, "sh", "-c", heal)
-        awaited(standing, others, "running Primary Synced")
-    finally:
-        for host in every:
-            standing.on(host, "sh", "-c", heal)
-        standing.on("c1", "systemctl", "restart", "--no-block", "mariadb")
-    awaited(standing, every, "running Primary Synced")
-    standing.well()
-    count = "SELECT COUNT(*) FROM keystone.project"
-    assert len({standing.on(host, "mariadb", "-N", "-e", count) for host in every}) == 1

@@ -200,7 +200,7 @@ class Galera(Service):
                 mend = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {undone}"'
                 yield Remark(f"the database on {host} refuses clients: {option}: {mend}", trouble=True)
         silent = [host for host, told in said.items() if not told]
-        if 0 < 2 * len(silent) < len(said) and not any(told.get("status") for told in said.values()):
+        if 0 < 2 * len(silent) < len(said) and not any(told.get("status") == "Primary" for told in said.values()):
             yield Remark(
                 f"the database may wait for {', '.join(silent)}, which may hold what was written last: switch it on; "
                 f"if it is dead: nines lost {' '.join(silent)}",

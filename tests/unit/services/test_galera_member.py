@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import threading
+from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 from subprocess import CompletedProcess
@@ -248,6 +249,56 @@ def test_who_still_runs_founds_in_place_unless_one_is_lost_that_may_be_ahead(
     now[0] += galera_member.PATIENCE
     watch._mend()  # pyright: ignore[reportPrivateUsage]
     assert server.said[-1] == told
+
+
+@pytest.mark.parametrize(
+    ("c1", "founds", "misses"),
+    [(State("c1", "down", UUID, 17), True, True), (State("c1", "down", UUID, 18), False, True), (None, False, False)],
+)
+def test_two_do_not_leave_it_to_galera_to_wait_for_one_that_is_stopped(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, c1: State | None, founds: bool, misses: bool
+) -> None:
+    mine = State("c2", "running", UUID, 17, "non-Primary", "Initialized", view=VIEW, view_size=3, size=2)
+
+    def ask(members: object, name: str, mine: State) -> dict[str, State | None]:
+        return {"c1": c1, "c2": mine, "c3": replace(mine, name="c3")}
+
+    server = Server()
+    watch = galera_member.Watch("c2", {"c1": "10.0.0.1", "c2": "10.0.0.2", "c3": "10.0.0.3"})
+    monkeypatch.setattr(galera_member, "ask_all", ask)
+    for name in ("LOST", "MISSES", "LEAVING"):
+        monkeypatch.setattr(galera_member, name, str(tmp_path / name))
+    monkeypatch.setattr(watch, "state", lambda: mine)
+    monkeypatch.setattr(watch, "_connection", server)
+    watch._mend()  # pyright: ignore[reportPrivateUsage]
+    assert server.said == ["SET GLOBAL wsrep_provider_pc_bootstrap = ON"] * founds
+    assert (tmp_path / "MISSES").exists() is misses
+    mine = replace(mine, status="Primary", state="Synced", ready=True)
+    watch._mend()  # pyright: ignore[reportPrivateUsage]
+    assert not (tmp_path / "MISSES").exists()
+
+
+@pytest.mark.parametrize(
+    ("left", "text", "told"),
+    [
+        (True, f"uuid: {UUID}\nseqno: 17\n", 17),
+        (True, f"uuid: {UUID}\nseqno: -1\n", None),
+        (True, "", None),
+        # It may start at any moment, and found.
+        (False, f"uuid: {UUID}\nseqno: 17\n", None),
+    ],
+)
+def test_who_has_left_in_good_order_tells_its_position(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, left: bool, text: str, told: int | None
+) -> None:
+    for name in ("POSITION", "LEAVING"):
+        monkeypatch.setattr(galera_member, name, str(tmp_path / name))
+    monkeypatch.setattr(galera_data, "GRASTATE", str(tmp_path / "GRASTATE"))
+    (tmp_path / "GRASTATE").write_text(text)
+    if left:
+        (tmp_path / "LEAVING").touch()
+    state = galera_member.Watch("c1", {"c1": "10.0.0.1"}).state()
+    assert (state.phase, state.seqno) == ("down", told)
 
 
 @pytest.mark.parametrize(("name", "times"), [("c1", 2), ("c3", 15)])

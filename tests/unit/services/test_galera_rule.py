@@ -18,6 +18,7 @@ from fournines.services.onhost.galera_rule import (
     another_serves,
     cure,
     decide,
+    only_stopped_are_missed,
     stranded,
 )
 
@@ -35,7 +36,9 @@ def running(name: str, seqno: int, status: str = "Primary") -> State:
 
 
 def decisions(states: dict[str, State | None]) -> dict[str, str]:
-    return {name: decide(name, ORDER, states).verb for name in ORDER if states[name] is not None}
+    """Of those that decide anything: a stopped one with a position does not."""
+    deciding = [name for name in ORDER if (state := states[name]) and (state.phase != "down" or state.seqno is None)]
+    return {name: decide(name, ORDER, states).verb for name in deciding}
 
 
 def fresh() -> dict[str, State | None]:
@@ -126,65 +129,41 @@ def crashed(name: str, seqno: int, view: str) -> State:
     return replace(waiting(name, seqno), view=view, view_size=SIZES[view])
 
 
+def stopped(name: str, seqno: int | None, uuid: str = UUID) -> State:
+    return State(name, "down", uuid, seqno)
+
+
 class TestSplitIntoPieces:
-    """Seen on a lab that stood still for four seconds: each was alone, two found each other, the third was fenced.
-    Galera by itself waits for all three."""
+    """Each was alone, and two have found each other. Galera by itself waits for all three."""
 
-    def test_more_than_half_of_all_that_were_in_the_last_component_go_on_without_the_rest(self):
-        states: dict[str, State | None] = {"c1": None, "c2": orphan("c2", 7), "c3": orphan("c3", 8)}
-        assert decisions(states) == {"c2": "wait", "c3": "found"}
-        found = decide("c3", ORDER, states)
-        assert "c2, c3" in found.why
-        assert "without c1" in found.why
-        assert found.needs == 2
+    C2, C3 = orphan("c2", 7), orphan("c3", 7)
 
-    @pytest.mark.parametrize(
-        "c3",
-        [
-            # It was in a later one, perhaps with who is silent now.
-            orphan("c3", 7, view=LATER),
-            # They cannot hear each other now: each could found one.
-            orphan("c3", 7, size=1),
-            # It was started anew, and waits.
-            waiting("c3", 7),
-            # It does not know.
-            orphan("c3", 7, view=""),
-            # It has more than the other, and was not with it.
-            waiting("c3", 9),
-            orphan("c3", 9, view=LATER),
-        ],
-    )
-    def test_whoever_may_have_missed_something_waits_for_the_silent(self, c3: State):
-        assert decisions({"c1": None, "c2": orphan("c2", 7), "c3": c3}) == {"c2": "wait", "c3": "wait"}
+    def verbs(self, c1: State | None) -> list[str]:
+        return [decide(name, ORDER, {"c1": c1, "c2": self.C2, "c3": self.C3}).verb for name in ("c2", "c3")]
 
-    @pytest.mark.parametrize("phase", ["down", "starting", "running"])
-    def test_they_go_on_without_one_that_has_left_but_wait_for_one_that_died(self, phase: str):
-        """One that lost packets split the group as it left. The others waited for its position."""
-        two: dict[str, State | None] = {"c2": orphan("c2", 7), "c3": orphan("c3", 7)}
-        states = {"c1": State("c1", phase, left=True), **two}
-        assert [decide(name, ORDER, states).verb for name in two] == ["found", "wait"]
-        assert decide("c2", ORDER, states).needs == 2
-        assert decide("c2", ORDER, {**states, "c1": State("c1", phase)}).verb == "wait"
+    def test_more_than_half_wait_for_one_that_is_silent(self):
+        """They went on. It had acknowledged rows that they had dropped, in three splits of three."""
+        assert self.verbs(None) == ["wait", "wait"]
 
-    def test_one_that_leaves_counts_where_it_is_primary_or_the_others_are_not_together(self):
-        states: dict[str, State | None] = {"c2": orphan("c2", 7, size=1), "c3": orphan("c3", 7, size=1)}
-        assert decide("c2", ORDER, {"c1": State("c1", "down", left=True), **states}).verb == "wait"
-        states = {"c2": orphan("c2", 7), "c3": orphan("c3", 7)}
-        assert decide("c2", ORDER, {"c1": State("c1", "running", status="Primary", left=True), **states}).verb == "join"
+    @pytest.mark.parametrize("seqno", [6, 7])
+    def test_they_go_on_without_one_that_is_stopped_and_holds_no_more(self, seqno: int):
+        assert self.verbs(stopped("c1", seqno)) == ["found", "wait"]
 
-    def test_one_of_their_component_that_did_not_answer_may_be_anywhere(self):
-        states: dict[str, State | None] = {"c1": None, "c2": orphan("c2", 7, size=3), "c3": orphan("c3", 7, size=3)}
-        assert set(decisions(states).values()) == {"wait"}
+    @pytest.mark.parametrize("c1", [stopped("c1", 8), stopped("c1", None), stopped("c1", 6, OTHER)])
+    def test_they_wait_for_one_that_is_stopped_and_may_hold_more(self, c1: State):
+        assert self.verbs(c1) == ["wait", "wait"]
 
-    def test_half_is_not_enough(self):
-        order = ["c1", "c2", "c3", "c4"]
-        states: dict[str, State | None] = {"c1": None, "c2": None, "c3": orphan("c3", 7), "c4": orphan("c4", 7)}
-        assert decide("c3", order, states).verb == "wait"
-
-    def test_with_everybody_there_nothing_more_must_be_proven(self):
+    def test_with_everybody_there_the_first_founds(self):
         states: dict[str, State | None] = {name: orphan(name, 7, size=3) for name in ORDER}
         assert decisions(states) == {"c1": "found", "c2": "wait", "c3": "wait"}
-        assert decide("c1", ORDER, states).needs == 0
+
+    @pytest.mark.parametrize(
+        ("c1", "size", "only"),
+        [(stopped("c1", 7), 2, True), (stopped("c1", 7), 1, False), (None, 2, False), (orphan("c1", 7), 3, False)],
+    )
+    def test_whether_galera_could_still_mend_it(self, c1: State | None, size: int, only: bool):
+        mine = replace(self.C2, size=size)
+        assert only_stopped_are_missed(mine, {"c1": c1, "c2": mine, "c3": self.C3}) is only
 
 
 class TestOneInRepair:
@@ -339,6 +318,7 @@ def members(draw: st.DrawFn, name: str) -> State | None:
     every: list[State | None] = [
         None,
         State(name, "down"),
+        stopped(name, seqno, uuid),
         State(name, "waiting", NO_HISTORY, -1),
         waiting(name, seqno, uuid),
         State(name, "starting", UUID, seqno),
@@ -368,11 +348,8 @@ def test_invariants(states: dict[str, State | None]):
         last = [s for s in known if s.view == LATER]
         if len(last) == SIZES[LATER]:
             assert mine in last or all((s.seqno or 0) < (mine.seqno or 0) for s in last), "it missed what they did"
-        elif len(known) < len(ORDER):
-            with_it = [s for s in known if s.phase == "running" and (s.view, s.size) == (mine.view, mine.size)]
-            assert 2 * len(with_it) > len(ORDER), "an unreachable member is not an absent one"
-            assert len(with_it) == mine.size
-            assert mine.view
+        else:
+            assert len(known) == len(ORDER), "an unreachable member is not an absent one"
         assert mine.seqno is not None
         others = [s for s in known if s.uuid == mine.uuid or len(last) != SIZES[LATER]]
         assert all(s.seqno is None or s.seqno <= mine.seqno for s in others), "acknowledged rows would be lost"

@@ -17,8 +17,8 @@ from test_outlier_rule import LIMIT, Shares, said
 
 from fournines.cli.clouds import load
 from fournines.services import catalogue
+from fournines.services.onhost import galera_member, outlier_canary
 from fournines.services.onhost import outlier as program
-from fournines.services.onhost import outlier_canary
 from fournines.services.onhost.outlier_rule import Told
 
 
@@ -551,6 +551,10 @@ def test_the_canary_tells_of_the_second_late_try_before_its_end_and_ends_with_it
 def test_where_there_is_no_such_folder_nothing_is_full(tmp_path: Path) -> None:
     assert program._free(str(tmp_path)) > 0  # pyright: ignore[reportPrivateUsage]
     assert program._free(str(tmp_path / "none")) == float("inf")  # pyright: ignore[reportPrivateUsage]
+
+
+def test_it_looks_where_the_database_says_that_it_misses_a_member() -> None:
+    assert str(program.MISSES) == galera_member.MISSES
 
 
 def test_status_says_who_has_little_room() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Mapping
+from dataclasses import replace
 
 import pytest
 from hypothesis import given
@@ -133,6 +134,14 @@ def test_it_stays(shares: Shares, told: Mapping[str, Shares]) -> None:
 def test_nobody_leaves_where_another_one_has() -> None:
     told = {"c2": said({"c1": 0.3, "c3": 0.3}, out=True), "c3": said({"c1": 0.3, "c2": 0.3})}
     assert not outlier({"c2": 0.3, "c3": 0.3}, told, LIMIT)
+
+
+def test_one_whose_database_the_others_wait_for_returns_and_stays() -> None:
+    shares: Shares = {"c2": 0.4, "c3": 0.4}
+    told = {"c2": said({"c3": 0}), "c3": said({"c2": 0})}
+    assert (outlier(shares, told, 0.15), spared(told, shares), needed(told, shares)) == (True, True, False)
+    told["c3"] = replace(told["c3"], misses=True)
+    assert (outlier(shares, told, 0.15), spared(told, shares), needed(told, shares)) == (False, False, True)
 
 
 def test_nobody_leaves_whom_the_majority_needs() -> None:

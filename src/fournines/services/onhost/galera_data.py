@@ -44,13 +44,18 @@ def keep_view() -> None:
         os.fsync(file.fileno())
 
 
-def recover() -> tuple[str, int]:
-    """The position that this member's data holds. Raises RuntimeError when mariadbd cannot tell."""
+def saved() -> tuple[str, int | None]:
+    """As `read_grastate`, of this member. While mariadbd runs its seqno is None too."""
     try:
         with open(GRASTATE, encoding="utf-8") as file:
-            uuid, seqno = read_grastate(file.read())
+            return read_grastate(file.read())
     except FileNotFoundError:
         return NO_HISTORY, -1
+
+
+def recover() -> tuple[str, int]:
+    """The position that this member's data holds. Raises RuntimeError when mariadbd cannot tell."""
+    uuid, seqno = saved()
     if seqno is not None:
         return uuid, seqno
     # It brings all of its data up to the last commit first, on a slow disk for as long as that takes. Ended in the

@@ -34,18 +34,18 @@ from dataclasses import asdict, replace
 from typing import Any
 from uuid import uuid1 as new_uuid
 
-from fournines.services.onhost.galera_data import GRASTATE, keep_view, last_view, recover
+from fournines.services.onhost.galera_data import GRASTATE, keep_view, last_view, recover, saved
 from fournines.services.onhost.galera_farewell import LEAVING, OUT, Farewell, leave
 from fournines.services.onhost.galera_peers import LOST, PORT, ask_all, configuration
 from fournines.services.onhost.galera_rule import (
     NO_HISTORY,
-    SHUT_DOWN,
     Decision,
     Handover,
     State,
     another_serves,
     cure,
     decide,
+    only_stopped_are_missed,
     rests,
     stranded,
 )
@@ -54,6 +54,8 @@ from fournines.services.onhost.kept_port import kept_port
 
 POSITION = "/run/mysqld/galera-position.json"
 ENVIRONMENT = "/run/mysqld/galera-start.env"
+MISSES = "/run/mysqld/galera-misses"
+"""There from when this member waits for one that is stopped, until it is synced: for that one's `outlier.py`."""
 UNIT = "mariadb.service"
 TRANSFER = "/var/lib/mysql/wsrep_sst.pid"
 """Of a state transfer. One that a loss of power ended leaves it, its number is soon another process's, and the next
@@ -64,7 +66,8 @@ half a minute more: the next one took it for its own donor and ended, and left a
 FRESH = 2.0
 """Seconds for which what the member last said counts."""
 PATIENCE = 10.0
-"""Seconds for which a running member that has lost its component, or is stuck, is left to Galera, before `cure`."""
+"""Seconds for which a running member that has lost its component, or is stuck, is left to Galera, before `cure`.
+None where more than half are together and the others stopped."""
 STRANDED = 30.0
 """Seconds for which nobody was there to be joined before a member that joins is ended: it may be taking a full copy."""
 RETURNS = 5.0
@@ -154,13 +157,13 @@ class Watch:
         self._stranded_since: float | None = None
         self._handover = Handover()
         self._next_look = 0.0
-        self._needs = 0
         self._starts = True
         """The host, as far as is known."""
         self._settled = False
         self._back_since: float | None = None
         self._losses: list[float] = []
         self._instead = ""
+        self._awaits = ""
         self._seen: dict[str, str] = {}
         self._view = ("", 0)
         self._seen_at = 0.0
@@ -194,29 +197,35 @@ class Watch:
         if state.status == "Primary":
             with contextlib.suppress(FileNotFoundError):
                 os.unlink(LOST)
-        if state.phase != "running" or (state.status == "Primary" and state.size >= self._needs):
-            self._needs = 0
-        if self._needs and state.status == "Primary" and self._connection is not None:
-            self._tell(SHUT_DOWN, "it founded a component without those that it needs; shut down")
-            return
+        if self._in_group()[0]:
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(MISSES)
         well = state.status == "Primary" and not state.stuck
         if state.phase != "running" or well or self._connection is None or os.path.exists(LEAVING):
             self._orphan_since = self._apart_since = None
+            self._awaits = ""
             return
         now = time.monotonic()
         if self._orphan_since is None:
             self._orphan_since = now
-        if now - self._orphan_since < PATIENCE:
+        early = now - self._orphan_since < PATIENCE
+        if early and (state.status == "Primary" or 2 * state.size <= len(self._members)):
             return
         states = ask_all(self._members, self._name, state)
         decision = decide(self._name, list(states), states)
+        if decision.verb != "join" and only_stopped_are_missed(state, states):
+            open(MISSES, "w", encoding="utf-8").close()
+        elif early:
+            return
+        if decision.verb == "wait" and decision.why != self._awaits:
+            print(f"wait: {decision.why}", flush=True)
+        self._awaits = decision.why
         # Not since its network failed: back after a minute, all members were shut down that had not yet met the first.
         if self._apart_since is None or decision.verb != "join":
             self._apart_since = now
         found = cure(state, decision, now - self._apart_since, lost=len(states) < len(self._members))
         if found and (state.stuck or self.state().status != "Primary"):
             self._orphan_since = None
-            self._needs = decision.needs
             self._tell(*found)
 
     def _end_stranded(self) -> None:
@@ -321,6 +330,11 @@ class Watch:
 
     def state(self) -> State:
         """What is no longer fresh counts as not running."""
+        if self._connection is None and os.path.exists(LEAVING):
+            uuid, seqno = saved()
+            # Galera writes that file anew in place: one that is empty for a moment holds no position.
+            if seqno is not None and uuid != NO_HISTORY:
+                return State(self._name, "down", uuid, seqno, awaits=self._error)
         seen = self._seen
         if seen and time.monotonic() - self._seen_at < FRESH:
             seqno = int(seen.get("wsrep_last_committed", "-1"))
@@ -332,6 +346,7 @@ class Watch:
                 seen.get("wsrep_cluster_status"),
                 seen.get("wsrep_local_state_comment", ""),
                 seen.get("wsrep_ready") == "ON",
+                "" if seen.get("wsrep_cluster_status") == "Primary" else self._awaits,
                 view=self._view[0],
                 view_size=self._view[1],
                 size=int(seen.get("wsrep_cluster_size", "0")),
@@ -355,8 +370,6 @@ class Watch:
         state = self.state()
         good = state.phase == "running" and state.status == "Primary" and state.ready
         good = good and state.state in ("Synced", "Donor/Desynced")
-        if good and self._needs:
-            return False, "has founded a component and not yet seen who is in it"
         why = f"{state.phase} {state.status or ''} {state.state}".strip()
         return good, why + (f": {state.awaits}" if state.awaits else "")
 
@@ -380,7 +393,7 @@ def serve() -> int:
 
         def do_GET(self) -> None:
             if self.path == "/state":
-                told = replace(watch.state(), serves=watch.serving()[0], left=os.path.exists(LEAVING))
+                told = replace(watch.state(), serves=watch.serving()[0])
                 code, body = 200, json.dumps(asdict(told))
             else:
                 good, body = watch.synced() if self.path == "/synced" else watch.serving()

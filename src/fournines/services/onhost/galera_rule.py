@@ -4,20 +4,19 @@
 
 1. A live primary component anywhere: join it.
 2. Any member that cannot be asked, or that does not know its own position yet: wait. Unreachable is not absent.
-   There are two exceptions, in which nobody else can have gone on without them:
-   a. All members of the last primary component are known. Whoever was not in it has missed what it did: one in repair
-      is not waited for when the others lose power, one after the other or together.
-   b. Members that run and are together were all in the last primary component, and are more than half of all.
-      They go on without one that is silent, or that has left in good order: it starts when somebody starts it.
+   There is one exception: all members of the last primary component are known. Whoever was not in it has missed what
+   it did: one in repair is not waited for when the others lose power, one after the other or together.
+   A majority of the last component is none. When a group falls to pieces, each drops what it does not know to have
+   reached all; one that did know has committed it, and told its client so.
 3. Nobody is primary and all positions are known: the member with the highest sequence number founds the
-   cluster; between equals, the one that stands first in the list. All members decide alike, so one does.
+   cluster; between equals, the one that stands first in the list. All members decide alike, so one does. One that has
+   left in good order and stays stopped tells its position too, and is waited for only when it alone holds the highest.
 4. Members with histories of different clusters never merge by themselves: wait for a human. One that was given up, and
    came back while all others had no power, does not count: more than half of all were in the last component.
 
 A member that still runs but has lost its primary component (its peers lost power, then came back; or all lost each
 other for some seconds, and one was fenced) is bound by the same rule: when Galera has not mended it by itself for a
-while, the one that may found does so in place. It serves when it is seen that as many are with it as there must be;
-should it have lost them in that very moment, it is shut down instead.
+while, the one that may found does so in place.
 
 A member that has left the group for good (what it missed was not handed over whole: "node restart required") goes on
 running, alone and useless: after the same while it is shut down, and systemd starts it again. Not every one says so:
@@ -46,7 +45,8 @@ class State:
     phase      `down` (mariadbd is not running and does not wait), `waiting` (before its start, position known),
                `starting` (allowed to start), `running` (answers SQL)
     uuid       history it holds; NO_HISTORY when it holds none
-    seqno      last committed transaction of that history; -1 when it holds none, None when unknown
+    seqno      last committed transaction of that history; -1 when it holds none, None when unknown. Of one that is
+               `down` known only when it has left in good order; it then founds nothing for some seconds from now
     status     wsrep_cluster_status: `Primary`, `non-Primary`, `Disconnected`; None when not running
     view       the last primary component that it was in; empty when unknown, and after it has left in good order
     view_size  members which that component had; 0 when unknown
@@ -54,7 +54,6 @@ class State:
     founds     while it is `starting`: it is to found the cluster, and joins nobody
     serves     clients are let in
     stuck      it is still the donor of a transfer that has ended, see `Handover`
-    left       it has let its clients go, to stop or stay stopped, and founds nothing for some seconds from now
     """
 
     name: str
@@ -71,7 +70,6 @@ class State:
     founds: bool = False
     serves: bool = False
     stuck: bool = False
-    left: bool = False
 
     def told(self) -> dict[str, Any]:
         """What differs from the defaults: an older program meets no field that it does not need."""
@@ -110,11 +108,10 @@ class Handover:
 
 @dataclass(frozen=True)
 class Decision:
-    """What to do now: `join`, `found` or `wait`, and why. `needs`: so many members must be in what it has founded."""
+    """What to do now: `join`, `found` or `wait`, and why."""
 
     verb: str
     why: str
-    needs: int = 0
 
 
 def decide(name: str, order: list[str], states: dict[str, State | None]) -> Decision:
@@ -124,18 +121,13 @@ def decide(name: str, order: list[str], states: dict[str, State | None]) -> Deci
 
     Invariants: with any member Primary the answer is join; `found` is answered to at most one member for one set of
     states, and only when none is Primary or founds, nobody's history is ahead of its own, and every member is known,
-    or all of the `last_component`, or `together` are more than half. Beside these, one that has `left` counts as
-    silent: its position is not looked at.
+    or all of the `last_component`.
     """
     for other in order:
         state = states[other]
         if state is not None and state.status == "Primary":
             return Decision("join", f"{other} is in a primary component")
     known = {other: state for other in order if (state := states[other]) is not None}
-    stay = {other: state for other, state in known.items() if other == name or not state.left}
-    if 2 * len(together(name, stay)) > len(order):
-        known = stay
-    present = together(name, known)
     silent = [other for other in order if other not in known]
     last = last_component(known)
     if last:
@@ -147,7 +139,7 @@ def decide(name: str, order: list[str], states: dict[str, State | None]) -> Deci
             for other, state in known.items()
             if other in last or (state.seqno is not None and (few or state.founds or state.uuid in theirs))
         }
-    if silent and 2 * len(present) <= len(order):
+    if silent:
         return Decision("wait", f"nobody is primary, and {', '.join(silent)} cannot be asked")
     for other, state in known.items():
         if state.phase == "starting" and other != name and (state.founds or other in last or not last):
@@ -163,19 +155,15 @@ def decide(name: str, order: list[str], states: dict[str, State | None]) -> Deci
             + "; ".join(f"{other} {state.uuid}:{state.seqno}" for other, state in known.items()),
         )
 
-    def rank(other: str) -> tuple[bool, int, bool, int]:
+    def rank(other: str) -> tuple[bool, int, bool, bool, int]:
         state = known[other]
         seqno = state.seqno if state.seqno is not None else -1
         # Each component so holds one of the last: while that one is away, the others do not take themselves for all.
-        return (state.uuid != NO_HISTORY, seqno, other in last, -order.index(other))
+        return (state.uuid != NO_HISTORY, seqno, state.phase != "down", other in last, -order.index(other))
 
     best = max(known, key=rank)
-    if best == name and (name in present or not silent):
-        why = f"highest position {known[name].uuid}:{known[name].seqno}, nobody is primary"
-        if not silent:
-            return Decision("found", why)
-        why += f", {', '.join(present)} were in the last component and are more than half without {', '.join(silent)}"
-        return Decision("found", why, len(order) // 2 + 1)
+    if best == name:
+        return Decision("found", f"highest position {known[name].uuid}:{known[name].seqno}, nobody is primary")
     return Decision("wait", f"{best} holds position {known[best].seqno} and is to found the cluster")
 
 
@@ -189,14 +177,10 @@ def last_component(known: dict[str, State]) -> list[str]:
     return found[0] if len(found) == 1 else []
 
 
-def together(name: str, known: dict[str, State]) -> list[str]:
-    """Who runs in the same component as `name`, itself too, and was with it in the last primary one; empty when not
-    all of that component are known to. Pure."""
-    mine = known[name]
-    if mine.phase != "running" or not mine.view:
-        return []
-    same = [other for other, state in known.items() if (state.view, state.size) == (mine.view, mine.size)]
-    return same if len(same) == mine.size else []
+def only_stopped_are_missed(mine: State, states: dict[str, State | None]) -> bool:
+    """Whether all that are not in the component of `mine` are stopped. Galera waits for these for ever. Pure."""
+    stopped = sum(state is not None and state.phase == "down" for state in states.values())
+    return stopped > 0 and mine.size + stopped == len(states)
 
 
 # As long as Galera has a say it refuses even this ("has not yet prepared node for application use").

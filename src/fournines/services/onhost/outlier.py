@@ -42,6 +42,8 @@ from fournines.services.onhost.outlier_rule import Lost, Told, needed, outlier, 
 CONFIG = Path("/etc/fournines/outlier.json")
 OUT = Path("/run/fournines-outlier")
 """There while this host is out of service; says why, as `unfit` does."""
+MISSES = Path("/run/mysqld/galera-misses")
+"""There while the database of this host waits for a member that is stopped (`galera_member.py`)."""
 FACTS = Path("/run/fournines-outlier.json")
 ATTRIBUTE = "unfit"
 LOSS, DISK = "loss", "disk"
@@ -88,6 +90,8 @@ class Peers:
         """A disk of this host, nearly, as far as is known."""
         self.busy = True
         """Its processors, as far as is known."""
+        self.misses = False
+        """Its database, a member that is stopped."""
         self._port: int = config["port"]
         self._addresses: dict[str, str] = config["peers"]
         self._names = {address: name for name, address in self._addresses.items()}
@@ -139,7 +143,7 @@ class Peers:
     def _take(self, name: str, said: dict[str, Any]) -> None:
         if "ask" in said:
             out = self.out or self.starts
-            own = {"shares": self.shares(), "out": out, "full": self.full, "busy": self.busy}
+            own = {"shares": self.shares(), "out": out, "full": self.full, "busy": self.busy, "misses": self.misses}
             self._send(name, {"answer": int(said["ask"]), **own})
             return
         number = int(said["answer"])
@@ -151,7 +155,7 @@ class Peers:
         self._heard[name] = now
         # An older program does not say whether it has room, and time.
         full, busy = bool(said.get("full", True)), bool(said.get("busy", True))
-        self._told[name] = now, Told(shares, bool(said["out"]), full, busy)
+        self._told[name] = now, Told(shares, bool(said["out"]), full, busy, bool(said.get("misses")))
 
     def _send(self, name: str, what: dict[str, Any]) -> None:
         # A host whose network is down cannot send: then nobody answers, which is no loss.
@@ -196,7 +200,7 @@ class Outlier:
         if peers.starts and now - self._asked_systemd >= 1:
             self._asked_systemd, peers.starts = now, host_starts()
         self._look_at_disks(now)
-        peers.full = bool(self._full)
+        peers.full, peers.misses = bool(self._full), MISSES.exists()
         if not needed(told, shares):
             self._lacking_since = None
         elif self._lacking_since is None:

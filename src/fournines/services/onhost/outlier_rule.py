@@ -11,7 +11,8 @@ peer that is silent, that was cut off or stood still has lost nothing by this me
 3. They are more than half of all controllers: database, broker and etcd can do without it.
 
 Nobody who has not said so lately is believed to be well. `needed` holds for one that is out when others have failed
-since, and it makes a majority of those that are left: one that loses packets is better than none.
+since, and it makes a majority of those that are left: one that loses packets is better than none. So it
+does when it split the database as it left, and alone holds what was committed last: it stays until the others have that.
 
 One whose disks fill up leaves while it is `spared`, which does not hold where all have the same disk, as in a lab. One
 that is starved of processors refuses clients while it is `relieved`, which does not hold where all are busy.
@@ -74,6 +75,8 @@ class Told:
     """Little room is left on its disks."""
     busy: bool
     """Strangers keep its programs waiting for processors."""
+    misses: bool = False
+    """Its database has no primary component, and waits for a member that is stopped."""
 
 
 def outlier(shares: Mapping[str, float | None], told: Mapping[str, Told], limit: float) -> bool:
@@ -81,22 +84,23 @@ def outlier(shares: Mapping[str, float | None], told: Mapping[str, Told], limit:
     that said nothing lately. `limit`: from which share on a link is bad; below half of it, it is well."""
     serving = {peer for peer in told if not told[peer].out}
     bad = {peer for peer in serving if (share := shares.get(peer)) is not None and share >= limit}
-    if len(bad) < 2 or bad != serving or not _majority(len(serving), shares):
+    if len(bad) < 2 or bad != serving or not _majority(len(serving), shares) or _missed(told):
         return False
     pairs = ((one, other) for one in bad for other in bad - {one})
     return all((share := told[one].shares.get(other)) is not None and share < limit / 2 for one, other in pairs)
 
 
 def needed(told: Mapping[str, Told], shares: Mapping[str, float | None]) -> bool:
-    """Whether those that serve are a majority with this controller alone. Arguments as for `outlier`."""
+    """Whether those that serve are a majority with this controller alone, or their database waits for one that is
+    stopped. Arguments as for `outlier`."""
     serving = sum(not each.out for each in told.values())
-    return _majority(serving + 1, shares) and not _majority(serving, shares)
+    return _missed(told) or (_majority(serving + 1, shares) and not _majority(serving, shares))
 
 
 def spared(told: Mapping[str, Told], shares: Mapping[str, float | None]) -> bool:
     """Whether those that serve and have room on their disks are a majority without this controller. Arguments as for
     `outlier`."""
-    return _majority(sum(not (each.out or each.full) for each in told.values()), shares)
+    return not _missed(told) and _majority(sum(not (each.out or each.full) for each in told.values()), shares)
 
 
 def relieved(told: Mapping[str, Told], shares: Mapping[str, float | None]) -> bool:
@@ -112,6 +116,10 @@ def patience(calm: float, left: Iterable[float], now: float) -> float:
     two times within an hour. Behind a cable that loses packets now and then each return would cost the next leaving."""
     often = sum(now - each < HOUR for each in left)
     return max(calm, min(calm * 2.0 ** (often - 2), LONGEST))
+
+
+def _missed(told: Mapping[str, Told]) -> bool:
+    return any(each.misses for each in told.values())
 
 
 def _majority(number: int, shares: Mapping[str, float | None]) -> bool:
