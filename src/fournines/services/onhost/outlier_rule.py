@@ -12,7 +12,7 @@ peer that is silent, that was cut off or stood still has lost nothing by this me
 
 Nobody who has not said so lately is believed to be well. `needed` holds for one that is out when others have failed
 since, and it makes a majority of those that are left: one that loses packets is better than none. So it
-does when it split the database as it left, and alone holds what was committed last: it stays until the others have that.
+does when it split the database as it left, and alone holds what was committed last: it stays until others have that.
 
 One whose disks fill up leaves while it is `spared`, which does not hold where all have the same disk, as in a lab. One
 that is starved of processors refuses clients while it is `relieved`, which does not hold where all are busy.
