@@ -8,14 +8,19 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 
 from fournines.cloud.model import Placement
 from fournines.converge.events import Event
+from fournines.converge.steps import Command
 from fournines.errors import HostError, NinesError
 from fournines.hosts import Power
 from fournines.maintain.site import ANSWER_S, Site
 from fournines.prove.facts import in_short, troubles
 from fournines.services import catalogue
+
+_THERE = Command(awaits="an answer", argv=("true",), timeout=30)
+"""No look at its services: that may take too long on a host that boots, as all do after a blackout."""
 
 
 def give_up(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
@@ -50,8 +55,9 @@ def _left(site: Site, members: Collection[Placement], lost: Sequence[str]) -> tu
     if strangers := [host for host in lost if host not in hosts]:
         raise NinesError(f"nobody waits for {', '.join(strangers)}", f"those that others wait for: {', '.join(hosts)}")
     left = tuple(host for host in hosts if host not in lost)
-    views = site.look(hosts)
-    if alive := [host for host in lost if views[host].reachable]:
+    with ThreadPoolExecutor(len(hosts)) as pool:
+        silence = dict(zip(hosts, pool.map(lambda host: _silence(site, host), hosts), strict=True))
+    if alive := [host for host in lost if not silence[host]]:
         raise NinesError(
             f"{alive[0]} is on: what it has must not be given up",
             f"nines status tells what it lacks; if it cannot be mended: nines ssh {alive[0]} -- poweroff",
@@ -62,9 +68,9 @@ def _left(site: Site, members: Collection[Placement], lost: Sequence[str]) -> tu
             f"{powered[0]} is on, though it does not answer: what it has must not be given up",
             "cut its power, at its BMC or by its plug, then run it again",
         )
-    if silent := [host for host in left if not views[host].reachable]:
+    if silent := [host for host in left if silence[host]]:
         raise NinesError(
-            f"{', '.join(silent)} cannot be asked either ({views[silent[0]].why})",
+            f"{', '.join(silent)} cannot be asked either ({silence[silent[0]]})",
             "switch it on, or name it too: nobody may go on while it does on its own",
         )
     for placement in members:
@@ -75,6 +81,15 @@ def _left(site: Site, members: Collection[Placement], lost: Sequence[str]) -> tu
                 "repair one of them, or take the others out of the cloud file",
             )
     return left
+
+
+def _silence(site: Site, host: str) -> str:
+    """Why that host does not answer; empty when it does."""
+    try:
+        site.run(host, _THERE)
+    except HostError as error:
+        return error.message
+    return ""
 
 
 def _on(site: Site, lost: Sequence[str]) -> Iterator[str]:

@@ -194,7 +194,7 @@ class Rabbitmq(Service):
 
     def without(self, lost: Collection[str]) -> Command:
         program = on_host("rabbitmq_lost.py")
-        return Command(awaits="", argv=("python3", "-IS", "-", _CHECK), stdin=program, timeout=330)
+        return Command(awaits="", argv=("python3", "-IS", "-", _CHECK), stdin=program, timeout=510)
 
     def quorum(self, said: Said) -> tuple[int, str]:
         """Brokers that the best-placed member sees running."""

@@ -12,7 +12,7 @@ from maintenance_views import GONE, cloud, ill, well
 from fournines.converge.events import silent
 from fournines.converge.inspect import HostView
 from fournines.converge.steps import Command
-from fournines.errors import NinesError
+from fournines.errors import HostError, NinesError
 from fournines.maintain.lost import give_up
 from fournines.maintain.site import Site
 from fournines.state import Vault
@@ -42,12 +42,16 @@ class Told(Site):
 
     views: dict[str, HostView] = field(default_factory=dict[str, HostView])
     ran: list[tuple[str, str]] = field(default_factory=list[tuple[str, str]])
+    off: tuple[str, ...] = ()
 
     def look(self, hosts: Collection[str] | None = None) -> Mapping[str, HostView]:
         return {name: view for name, view in self.views.items() if hosts is None or name in hosts}
 
     def run(self, host: str, command: Command) -> str:
-        self.ran.append((host, command.argv[0]))
+        if host in self.off:
+            raise HostError(host, "no answer", "is it up?")
+        if command.argv != ("true",):
+            self.ran.append((host, command.argv[0]))
         return ""
 
 
@@ -55,7 +59,7 @@ def site(folder: Path, *off: str, powered: str = "") -> Told:
     small = cloud(folder)
     fleet = {host.name: Switched(host.name, "on" if host.name == powered else "off") for host in small.hosts}
     views = {**well(small), **dict.fromkeys(off, GONE)}
-    return Told(small, fleet, Vault(folder / "vault"), silent, views)  # pyright: ignore[reportArgumentType]
+    return Told(small, fleet, Vault(folder / "vault"), silent, views, off=off)  # pyright: ignore[reportArgumentType]
 
 
 def test_all_others_are_told_one_after_another(tmp_path: Path) -> None:
@@ -91,6 +95,18 @@ def test_one_that_is_silent_and_has_power_may_be_at_work(tmp_path: Path) -> None
         give_up(here, ["n3"])
     assert "BMC" in caught.value.remedy, "nobody can log in there"
     assert not here.ran
+
+
+def test_one_that_is_too_busy_to_be_looked_at_is_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a blackout two that booted were said to be off. Nor must such a one be given up."""
+    monkeypatch.setattr("fournines.maintain.lost.ANSWER_S", 0)
+    here = site(tmp_path, "n3")
+    here.views["n2"] = GONE
+    with pytest.raises(NinesError, match="n2 is on: "):
+        give_up(here, ["n2"])
+    with pytest.raises(NinesError, match="in vain"):
+        give_up(here, ["n3"])
+    assert ("n2", "tee") in here.ran
 
 
 def test_it_waits_for_those_that_were_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,7 +13,7 @@ import sys
 import time
 
 PATIENCE = 240.0
-"""Seconds for a broker to start."""
+"""Seconds for a broker to start; and for its tool, which took more than a minute on a host that was booting."""
 
 
 def serves(member: str, port: int) -> bool:
@@ -31,7 +31,7 @@ def main(path: str) -> int:
     if any(serves(member, config["port"]) for member in config["members"]):
         print("there is one to join")
         return 0
-    subprocess.run(["rabbitmqctl", "--quiet", "force_boot"], check=True, timeout=60)
+    subprocess.run(["rabbitmqctl", "--quiet", "force_boot"], check=True, timeout=PATIENCE)
     # It waits, and serves nobody; systemd starts it again.
     subprocess.run(["systemctl", "kill", "--signal=KILL", "rabbitmq-server.service"], check=True)
     end = time.monotonic() + PATIENCE
