@@ -31,15 +31,17 @@ def main(path: str) -> int:
     if any(serves(member, config["port"]) for member in config["members"]):
         print("there is one to join")
         return 0
-    subprocess.run(["rabbitmqctl", "--quiet", "force_boot"], check=True, timeout=PATIENCE)
-    # It waits, and serves nobody; systemd starts it again.
-    subprocess.run(["systemctl", "kill", "--signal=KILL", "rabbitmq-server.service"], check=True)
+    # Refused where the broker has started by itself meanwhile: whether it serves is seen below.
+    forced = subprocess.run(["rabbitmqctl", "--quiet", "force_boot"], check=False, timeout=PATIENCE).returncode == 0
+    if forced:
+        # It waits, and serves nobody; systemd starts it again.
+        subprocess.run(["systemctl", "kill", "--signal=KILL", "rabbitmq-server.service"], check=True)
     end = time.monotonic() + PATIENCE
     while not serves(config["name"], config["port"]):
         if time.monotonic() > end:
             sys.exit(f"the broker did not start within {PATIENCE:.0f} s")
         time.sleep(1)
-    print("started without the others")
+    print("started without the others" if forced else "started by itself")
     return 0
 
 
