@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 from fournines.cloud.model import Placement
 from fournines.converge.events import Event
@@ -56,7 +57,7 @@ def _left(site: Site, members: Collection[Placement], lost: Sequence[str]) -> tu
         raise NinesError(f"nobody waits for {', '.join(strangers)}", f"those that others wait for: {', '.join(hosts)}")
     left = tuple(host for host in hosts if host not in lost)
     with ThreadPoolExecutor(len(hosts)) as pool:
-        silence = dict(zip(hosts, pool.map(lambda host: _silence(site, host), hosts), strict=True))
+        silence = dict(zip(hosts, pool.map(partial(_silence, site), hosts), strict=True))
     if alive := [host for host in lost if not silence[host]]:
         raise NinesError(
             f"{alive[0]} is on: what it has must not be given up",
