@@ -67,7 +67,7 @@ FRESH = 2.0
 """Seconds for which what the member last said counts."""
 PATIENCE = 10.0
 """Seconds for which a running member that has lost its component, or is stuck, is left to Galera, before `cure`.
-None where more than half are together and the others stopped."""
+It is not waited for where more than half are together and the others stopped."""
 STRANDED = 30.0
 """Seconds for which nobody was there to be joined before a member that joins is ended: it may be taking a full copy."""
 RETURNS = 5.0

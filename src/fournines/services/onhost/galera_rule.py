@@ -6,8 +6,8 @@
 2. Any member that cannot be asked, or that does not know its own position yet: wait. Unreachable is not absent.
    There is one exception: all members of the last primary component are known. Whoever was not in it has missed what
    it did: one in repair is not waited for when the others lose power, one after the other or together.
-   A majority of the last component is none. When a group falls to pieces, each drops what it does not know to have
-   reached all; one that did know has committed it, and told its client so.
+   A majority of the last component is not enough. When a group falls to pieces, each drops what it does not know to
+   have reached all; one that did know has committed it, and told its client so.
 3. Nobody is primary and all positions are known: the member with the highest sequence number founds the
    cluster; between equals, the one that stands first in the list. All members decide alike, so one does. One that has
    left in good order and stays stopped tells its position too, and is waited for only when it alone holds the highest.
