@@ -102,8 +102,6 @@ def without_peers(standing: Standing, host: str) -> Generator[None]:
         yield
     finally:
         standing.on(host, "sh", "-c", "nft delete table inet nines_test_cut; systemctl stop nines-test-cut.timer")
-        # Peers that were parted for less than RabbitMQ takes to notice everywhere stay parted until one starts anew.
-        standing.on(host, "systemctl", "restart", "rabbitmq-server")
 
 
 def test_a_member_accepts_what_it_is_given_and_nothing_once_it_is_alone(standing: Standing) -> None:
@@ -116,7 +114,8 @@ def test_a_member_accepts_what_it_is_given_and_nothing_once_it_is_alone(standing
     (verdict,) = watch.verdicts()
     assert verdict.verdict == "ok", verdict.detail
     assert verdict.detail.endswith("none accepted (etcd, galera, rabbitmq)"), "it was asked, for nobody fenced it"
-    end = time.monotonic() + 180
+    # Nobody helps: RabbitMQ starts the parted broker anew by itself (`autoheal`).
+    end = time.monotonic() + 240
     while sick := unhealthy(standing.views(), standing.cloud):
         assert time.monotonic() < end, sick
         time.sleep(2)
