@@ -10,6 +10,7 @@ import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -92,6 +93,8 @@ def test_power_loss_of_the_vip_holder_loses_no_acknowledged_write(standing: Stan
     assert complaints(report) == []
     now = standing.vip_holder()
     assert now != holder, "the address stays where it is when its old holder returns"
+    said = Path(report["results"], f"logs/{now}-corosync.log").read_text()
+    assert "Members left" in said, "why it took so long can be read when the lab is gone"
 
 
 def test_a_blackout_heals_by_itself(standing: Standing):

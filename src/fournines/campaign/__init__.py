@@ -7,6 +7,6 @@ outcome   what one drill came to
 tally     what drills of one kind came to
 run       one drill after the other, until asked, time, a violation, or three in a row that say nothing
 prepare   a real cloud under it: what is written down first, and what drills work with
-evidence  of what the cloud was made: digest of its configuration, versions, predictions; logs: its daemons' words
+evidence  of what the cloud was made: digest of its configuration, versions, predictions
 text      a line a drill, and the closing table
 """

@@ -7,7 +7,7 @@
         error.json             how it ended without a report
         defect.txt             a traceback, where that was a defect of nines
         events.jsonl           what it told while it ran
-        logs/                  what daemons said meanwhile (`campaign.logs`)
+        logs/                  what daemons said meanwhile (`prove.logs`)
 
 Every file comes into being whole, and a drill's folder with its plan: so after `kill -9` at any moment what is there
 says how to go on. A drill with neither report nor error is one that was killed.

@@ -9,7 +9,6 @@ from functools import partial
 from typing import Any
 
 from fournines import __version__
-from fournines.campaign import logs
 from fournines.campaign.choice import SPEEDS, Choice, Planned
 from fournines.campaign.evidence import configuration, predicted, versions
 from fournines.campaign.folder import DrillFolder, Folder
@@ -27,6 +26,7 @@ from fournines.faults import Fault, catalogue, named
 from fournines.hosts import Fleet
 from fournines.maintain import in_maintenance
 from fournines.probes import Connections
+from fournines.prove import logs
 from fournines.prove.asked import probes_of
 from fournines.prove.drill import drill
 from fournines.prove.facts import Views
@@ -191,11 +191,7 @@ class Site:
                     raise DrillError("the cloud file was changed meanwhile") from None
 
     def _keep_logs(self, folder: DrillFolder, since: float, until: float) -> None:
-        struck = set(folder.plan["hosts"])
-        names = [host.name for host in self.cloud.hosts if host.name in struck or "control" in host.roles]
-        self._tell("start", "logs", f"of {', '.join(names)}")
-        logs.keep(self.cloud, self.fleet, names, since, until, folder.path / "logs")
-        self._tell("done", "logs")
+        logs.of_drill(self.cloud, self.fleet, self.observer, folder.plan["hosts"], since, until, folder.path)
 
     def _rest(self, seconds: float) -> None:
         self._tell("start", "rest", f"{seconds:.0f} s: the last drill said nothing of the cloud")

@@ -6,5 +6,5 @@ outages    samples -> outages (pure)
 budgets    what a class of fault may cost; bounds: what the configured timers allow
 audits/    what must still be true afterwards
 errands    which hosts make the probes that only a host can make; leftovers: what probes leave, and its removal
-drill      the order of it all; report: what is told
+drill      the order of it all; report: what is told; logs: what daemons said meanwhile
 """

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from fournines.cloud.model import Cloud
+from fournines.converge.events import Event, Observer
 from fournines.errors import HostError
 from fournines.hosts import Fleet, Host, run
 from fournines.parallel import parallel
@@ -30,6 +31,16 @@ _READ = f"""
 journalctl --quiet --no-pager --output=json --output-fields={_FIELDS} --since="@$1" --until="@$2" | head -c "$3"
 """
 _TIMEOUT_S = 60
+
+
+def of_drill(
+    cloud: Cloud, fleet: Fleet, observer: Observer, struck: Collection[str], since: float, until: float, results: Path
+) -> None:
+    """`keep` those of the hosts that were struck and of all controllers, beside that drill's other evidence."""
+    names = [host.name for host in cloud.hosts if host.name in struck or "control" in host.roles]
+    observer(Event("start", "logs", f"of {', '.join(names)}"))
+    keep(cloud, fleet, names, since, until, results / "logs")
+    observer(Event("done", "logs"))
 
 
 def keep(
