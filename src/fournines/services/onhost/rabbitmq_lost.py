@@ -32,14 +32,18 @@ def main(path: str) -> int:
         print("there is one to join")
         return 0
     # Refused where the broker has started by itself meanwhile: whether it serves is seen below.
-    forced = subprocess.run(["rabbitmqctl", "--quiet", "force_boot"], check=False, timeout=PATIENCE).returncode == 0
+    force = ["rabbitmqctl", "--quiet", "force_boot"]
+    asked = subprocess.run(force, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    forced = asked.returncode == 0
     if forced:
         # It waits, and serves nobody; systemd starts it again.
         subprocess.run(["systemctl", "kill", "--signal=KILL", "rabbitmq-server.service"], check=True)
     end = time.monotonic() + PATIENCE
     while not serves(config["name"], config["port"]):
         if time.monotonic() > end:
-            sys.exit(f"the broker did not start within {PATIENCE:.0f} s")
+            said = " ".join((asked.stderr or asked.stdout).split())[:300]
+            refused = "" if forced else f", and could not be told to do without the others: {said}"
+            sys.exit(f"the broker did not start within {PATIENCE:.0f} s{refused}")
         time.sleep(1)
     print("started without the others" if forced else "started by itself")
     return 0
