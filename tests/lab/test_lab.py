@@ -188,6 +188,10 @@ def test_the_hosts_cannot_write_this_machines_kernel_settings(stand: Stand) -> N
     assert Path("/proc/sys/net/ipv4/ip_nonlocal_bind").read_text().strip() == "0"
 
 
+def test_hosts_do_not_inherit_a_congestion_control_that_debian_does_not_use(stand: Stand) -> None:
+    assert run(stand.host("c1"), ["cat", "/proc/sys/net/ipv4/tcp_congestion_control"]).strip() in {"cubic", "reno"}
+
+
 def test_an_idle_host_costs_less_than_a_tenth_of_a_core(stand: Stand) -> None:
     seconds = 5
     before = {host.name: stand.host(host.name).usage() for host in stand.cloud.hosts}

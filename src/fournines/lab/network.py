@@ -28,6 +28,9 @@ from fournines.lab.names import Names, nic
 
 _NETNS = Path("/run/netns")
 _MNT_DETACH = 2
+_BY_LOSS = 'now=/proc/sys/net/ipv4/tcp_congestion_control; grep -qx cubic "$now" || echo reno > "$now"'
+"""A namespace inherits this machine's congestion control, and may choose no other but Reno. Debian's is CUBIC; under
+BBR a connection that loses packets stands still for seconds (`converge/base.py`)."""
 _REACHED = ("management", "external")
 _SWITCHED = ("tunnel", "external")
 """Where hosts have an Open vSwitch of their own."""
@@ -208,6 +211,7 @@ def plug(names: Names, host: str, interfaces: Sequence[Nic], gateway: str | None
     unplug(names, host, interfaces)
     netns = names.netns(host)
     _ensure_netns(netns)
+    _ip("netns", "exec", netns, "sh", "-c", _BY_LOSS)
     inside: list[str] = []
     fabric: list[str] = []
     for one in interfaces:

@@ -35,9 +35,9 @@ _LEAST = 10
 
 class OutlierOptions(Options):
     ask_every_s: float = Field(default=0.1, gt=0, le=10)
-    """Between two questions to each other controller."""
+    """Between two questions to each other controller; a quarter of it while some are lost."""
     window_s: float = Field(default=2.5, gt=0, le=600)
-    """For so long the losses are counted."""
+    """Losses are counted among as many questions as are usually asked in so long."""
     limit_percent: float = Field(default=15, gt=0, le=100)
     """Of the questions to each other controller that are lost: then it leaves."""
     calm_s: float = Field(default=10, ge=0, le=86_400)

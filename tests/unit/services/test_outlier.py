@@ -191,8 +191,10 @@ STOP_ALL = ("systemctl", "stop", "--no-block", "mariadb.service", "keystone.serv
 
 
 def test_leaving_tells_pacemaker_first_then_the_database_then_closes(ran: list[tuple[str, ...]]) -> None:
-    peers = Scripted(SICK, PEERS)
-    program.Outlier(CONFIG).look(peers)
+    host, peers = program.Outlier(CONFIG), Scripted(SICK, PEERS)
+    host.look(peers)
+    ran.clear()
+    host.look(peers)
     assert [command[0] for command in ran] == ["attrd_updater", "systemctl", program.sys.executable]
     assert ran[0][1:] == ("--name", "unfit", "--update", "loss")
     assert ran[1][1:] == ("stop", "--no-block", "mariadb.service")
@@ -202,8 +204,25 @@ def test_leaving_tells_pacemaker_first_then_the_database_then_closes(ran: list[t
     assert json.loads(program.FACTS.read_text()) == {"out": True, "unfit": "loss", "lost": SICK, "full": ""}
 
 
+def test_it_stays_where_the_others_have_lost_some_too_by_the_next_look(ran: list[tuple[str, ...]]) -> None:
+    host = program.Outlier(CONFIG)
+    for told in (PEERS, {**PEERS, "c2": said({"c1": 0.3, "c3": 0.2})}, PEERS):
+        host.look(peers := Scripted(SICK, told))
+        assert not peers.out
+    assert not program.OUT.exists()
+
+
+def test_it_asks_faster_while_it_loses_some_and_serves() -> None:
+    peers = Scripted({"c2": 0.04, "c3": 0.0}, PEERS)
+    assert peers.haste() > 1
+    peers.out = True
+    assert peers.haste() == 1, "how long all has been well is measured at the usual pace"
+
+
 def test_it_leaves_once_and_all_else_ends_later(ran: list[tuple[str, ...]], now: list[float]) -> None:
     host, peers = program.Outlier(CONFIG), Scripted(SICK, PEERS)
+    host.look(peers)
+    ran.clear()
     for _ in range(5):
         host.look(peers)
     assert len(ran) == 3
@@ -272,6 +291,7 @@ def test_who_is_back_at_once_ends_nothing_later(
 ) -> None:
     host, peers = program.Outlier(CONFIG), Scripted(SICK, PEERS)
     host.look(peers)
+    host.look(peers)
     peers._said = WELL  # pyright: ignore[reportPrivateUsage]
     host.look(peers)
     host.look(peers)
@@ -287,6 +307,7 @@ def test_losses_while_it_returns_have_it_leave_again(ran: list[tuple[str, ...]],
     host.look(peers)
     host.look(peers)
     peers._said = SICK  # pyright: ignore[reportPrivateUsage]
+    host.look(peers)
     host.look(peers)
     assert starting[0].killed
     assert peers.out
@@ -611,7 +632,8 @@ def test_pacemaker_is_told_again_when_it_could_not_be_and_the_journal_once(
     for _ in range(4):
         host.look(peers)
     assert len(told) == 3
-    assert capsys.readouterr().out.splitlines()[1:] == ["attrd_updater: refused", "unfit: loss"]
+    said = [line for line in capsys.readouterr().out.splitlines() if not line.startswith("out of service")]
+    assert said == ["attrd_updater: refused", "unfit: loss"]
 
 
 def test_a_command_that_fails_says_why() -> None:

@@ -10,7 +10,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as some
 
-from fournines.services.onhost.outlier_rule import Lost, Told, needed, outlier, recovered, relieved, spared
+from fournines.services.onhost.outlier_rule import (
+    HASTE,
+    Lost,
+    Told,
+    haste,
+    needed,
+    outlier,
+    recovered,
+    relieved,
+    spared,
+)
 
 LIMIT = 0.15
 Shares = Mapping[str, float | None]
@@ -129,6 +139,21 @@ def test_one_that_loses_packets_to_all_others_leaves_and_they_stay() -> None:
 )
 def test_it_stays(shares: Shares, told: Mapping[str, Shares]) -> None:
     assert not outlier(shares, {peer: said(each) for peer, each in told.items()}, LIMIT)
+
+
+@pytest.mark.parametrize(
+    ("shares", "told", "times"),
+    [
+        pytest.param({"c2": 0.0, "c3": 0.0}, {"c2": said({}), "c3": said({})}, 1, id="nothing is lost"),
+        pytest.param({"c2": 0.04, "c3": 0.0}, {"c2": said({}), "c3": said({})}, HASTE, id="one question"),
+        pytest.param({"c2": 0.3, "c3": 0.0}, {"c2": said({}, out=True), "c3": said({})}, 1, id="that one has left"),
+        pytest.param({"c2": None, "c3": 0.0}, {"c3": said({})}, 1, id="that one is silent"),
+    ],
+)
+def test_it_asks_faster_while_there_is_something_to_decide(
+    shares: Shares, told: Mapping[str, Told], times: int
+) -> None:
+    assert haste(shares, told) == times
 
 
 def test_nobody_leaves_where_another_one_has() -> None:

@@ -36,7 +36,8 @@ class Broker:
         def wait() -> None:
             while not self.over.wait(0.02):
                 if self.ran():
-                    return self.port.listen()
+                    self.port.listen()
+                    return
 
         threading.Thread(target=wait, daemon=True).start()
 

@@ -37,7 +37,17 @@ from typing import Any
 
 from fournines.services.onhost.host_starts import host_starts
 from fournines.services.onhost.outlier_canary import Canary, Strangers
-from fournines.services.onhost.outlier_rule import Lost, Told, needed, outlier, patience, recovered, relieved, spared
+from fournines.services.onhost.outlier_rule import (
+    Lost,
+    Told,
+    haste,
+    needed,
+    outlier,
+    patience,
+    recovered,
+    relieved,
+    spared,
+)
 
 CONFIG = Path("/etc/fournines/outlier.json")
 OUT = Path("/run/fournines-outlier")
@@ -140,6 +150,10 @@ class Peers:
         now = time.monotonic()
         return {name: told for name, (at, told) in self._told.items() if now - at < FRESH}
 
+    def haste(self) -> int:
+        """How many times as often as usual to ask now."""
+        return 1 if self.out or self.starts else haste(self.shares(), self.told())
+
     def _take(self, name: str, said: dict[str, Any]) -> None:
         if "ask" in said:
             out = self.out or self.starts
@@ -181,6 +195,7 @@ class Outlier:
         # Who began to leave just before this program was started anew may not have ended all.
         lately = OUT.exists() and time.time() - OUT.stat().st_mtime < STALE
         self._ends_at = time.monotonic() if lately else math.inf
+        self._loses = False
         self._well_since: float | None = None
         self._lacking_since: float | None = None
         self._left: list[float] = []
@@ -209,9 +224,11 @@ class Outlier:
         if now >= self._ends_at:
             self._ends_at = math.inf
             _say(_run("systemctl", "stop", "--no-block", *self._units))
+        # At two looks on end: where the whole network is bad, the others may not have counted as much at the first.
+        lost_before, self._loses = self._loses, outlier(shares, told, self._limit)
         if self._starting is not None or not peers.out:
             # On its way back by the same rule: its own cores are so busy then that it hears nobody for a second.
-            if outlier(shares, told, self._limit):
+            if self._loses and lost_before:
                 peers.out = True
                 lost = ", ".join(f"{share:.0%} to {peer}" for peer, share in shares.items() if share)
                 self._leave(LOSS, f"packets are lost, {lost}, and not between these")
@@ -351,9 +368,10 @@ def _say(why: str) -> None:
 def run() -> int:
     config = json.loads(CONFIG.read_text(encoding="utf-8"))
     canary, strangers, peers, host = Canary(), Strangers(config["own"]), Peers(config), Outlier(config)
-    every, due, look = float(config["every"]), time.monotonic(), 0.0
+    due, look = time.monotonic(), 0.0
     while True:
         peers.ask()
+        every = float(config["every"]) / peers.haste()
         due = max(due + every, time.monotonic() + every / 2)
         peers.listen(due)
         if time.monotonic() >= look:

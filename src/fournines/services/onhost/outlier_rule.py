@@ -4,6 +4,9 @@ Every controller asks every other one ten times a second or so. `Lost` counts, f
 lost among those that were answered: a question counts as lost when a later one has been answered and it has not. A
 peer that is silent, that was cut off or stood still has lost nothing by this measure: who is gone is Corosync's to say.
 
+While a question is lost between two that serve they ask faster (`haste`). It takes as many lost ones as ever to
+leave, so a moment in which all is lost counts no more than before: it is over when the first one is missed.
+
 `outlier` holds for at most one controller of three:
 
 1. It loses packets to every peer that answers and serves, and these are at least two: with one it could be either.
@@ -88,6 +91,15 @@ def outlier(shares: Mapping[str, float | None], told: Mapping[str, Told], limit:
         return False
     pairs = ((one, other) for one in bad for other in bad - {one})
     return all((share := told[one].shares.get(other)) is not None and share < limit / 2 for one, other in pairs)
+
+
+HASTE = 4
+
+
+def haste(shares: Mapping[str, float | None], told: Mapping[str, Told]) -> int:
+    """How many times as often as usual a controller that serves asks. Both ends of a bad link do, so what a peer says
+    of its other links is as new as the doubt. Arguments as for `outlier`."""
+    return HASTE if any(shares.get(peer) and not each.out for peer, each in told.items()) else 1
 
 
 def needed(told: Mapping[str, Told], shares: Mapping[str, float | None]) -> bool:
