@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from standing_lab import Standing
+from standing_lab import Standing, until
 
 from fournines.hosts import run
 
@@ -23,6 +23,26 @@ pytestmark = [
 def status(standing: Standing, host: str) -> str:
     """As its health server tells it: also while mariadbd does not run."""
     return standing.on(host, "sh", "-c", "curl -s http://$(hostname):9200/synced").strip()
+
+
+def test_a_member_with_a_typo_in_its_configuration_does_not_open_its_data(standing: Standing) -> None:
+    """It did so without Galera, and only a port that the host's proxy held kept it from serving."""
+    file = "/etc/mysql/mariadb.conf.d/90-fournines.cnf"
+    standing.on("c3", "systemctl", "stop", "mariadb")
+    cursor = standing.on("c3", "journalctl", "-qn0", "--show-cursor").split()[-1]
+
+    def said() -> str:
+        return standing.on("c3", "journalctl", "-qu", "mariadb", "--after-cursor", cursor)
+
+    try:
+        standing.on("c3", "sed", "-i", "1i a typo {", file)
+        standing.on("c3", "systemctl", "start", "--no-block", "mariadb")
+        until(lambda: said().count("without preceding group") > 1, "two tries that say what is wrong")
+        assert "InnoDB" not in said()
+    finally:
+        standing.on("c3", "sed", "-i", "/^a typo {$/d", file)
+    awaited(standing, ["c3"], "Primary Synced")
+    standing.well()
 
 
 def test_a_member_that_left_the_group_for_good_comes_back_by_itself(standing: Standing) -> None:

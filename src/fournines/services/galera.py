@@ -272,6 +272,9 @@ def _mariadb_unit() -> str:
             ("RuntimeDirectory", "mysqld"),
             ("RuntimeDirectoryMode", "0755"),
             ("RuntimeDirectoryPreserve", "yes"),
+            # mariadbd passes over an included file that it cannot read, and opens its data without Galera. This asks
+            # for no group that is there, so that nothing is printed.
+            ("ExecStartPre", f"/usr/bin/my_print_defaults --defaults-file={_CNF} nothing"),
             ("ExecStartPre", f"/usr/bin/python3 {_MEMBER} start"),
             ("Environment", f"BASH_ENV={_SHELL}"),
             ("EnvironmentFile", "-/run/mysqld/galera-start.env"),
