@@ -38,7 +38,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
         # What is lost is sent again after 20 ms, not 200, and where little is under way six times at that pace: one
         # request to an API is dozens to the database. Since Linux 6.11; a lab has the kernel of its machine.
         Sysctl(key="net.ipv4.tcp_rto_min_us", value="20000", optional=True),
-        # Not under BBR: a connection that has little to send never leaves its slow start there, and is never thin.
+        # Under BBR the waits double all the same (docs/architecture.md).
         Sysctl(key="net.ipv4.tcp_thin_linear_timeouts", value="1"),
         # A client that is gone without a word, or whose last word was lost, holds its transaction's locks for as long
         # as the database takes it for alive: not two hours, but 13 s.

@@ -97,8 +97,8 @@ HASTE = 4
 
 
 def haste(shares: Mapping[str, float | None], told: Mapping[str, Told]) -> int:
-    """How many times as often as usual a controller that serves asks. Both ends of a bad link do, so what a peer says
-    of its other links is as new as the doubt. Arguments as for `outlier`."""
+    """How many times as often as usual a controller that serves asks. Both ends of a bad link do, each from the first
+    question that it misses itself. Arguments as for `outlier`."""
     return HASTE if any(shares.get(peer) and not each.out for peer, each in told.items()) else 1
 
 
