@@ -26,7 +26,6 @@ from fournines.faults import Fault, catalogue, named
 from fournines.hosts import Fleet
 from fournines.maintain import in_maintenance
 from fournines.probes import Connections
-from fournines.prove import logs
 from fournines.prove.asked import probes_of
 from fournines.prove.drill import drill
 from fournines.prove.facts import Views
@@ -129,7 +128,6 @@ class Site:
             asked=Asked(about["asked"]["drills"], about["asked"]["seconds"]),
             drill=partial(self._drill, folder.connections, about.get("probes", ()), changed),
             heal=self._heal_locked,
-            keep_logs=self._keep_logs,
             tell=tell,
             rest=self._rest,
             changed=changed,
@@ -189,9 +187,6 @@ class Site:
                 time.sleep(_ASK_S)
                 if changed():
                     raise DrillError("the cloud file was changed meanwhile") from None
-
-    def _keep_logs(self, folder: DrillFolder, since: float, until: float) -> None:
-        logs.of_drill(self.cloud, self.fleet, self.observer, folder.plan["hosts"], since, until, folder.path)
 
     def _rest(self, seconds: float) -> None:
         self._tell("start", "rest", f"{seconds:.0f} s: the last drill said nothing of the cloud")

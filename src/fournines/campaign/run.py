@@ -68,11 +68,9 @@ class Campaign:
     choice: Choice
     asked: Asked
     drill: Callable[[Planned, DrillFolder], None]
-    """Make it, and leave its report in the folder. Raises without one. Heals on every way out."""
+    """Make it, and leave its report and logs in the folder. Raises without one. Heals on every way out."""
     heal: Callable[[str, str], None]
     """Undo the fault of that name and target wherever it struck; safe to repeat. Raises NinesError."""
-    keep_logs: Callable[[DrillFolder, float, float], None]
-    """Into the folder: what daemons said between these times, in seconds since 1970."""
     tell: Callable[[Outcome], None]
     clock: Callable[[], float] = time.monotonic
     rest: Callable[[float], None] = time.sleep
@@ -118,7 +116,6 @@ class Campaign:
 
     def _one(self, planned: Planned) -> Outcome:
         drill = self.folder.begin(planned, named(planned.fault).aimed(planned.target).letter)
-        began = time.time()
         try:
             self.drill(planned, drill)
         except Exception as error:
@@ -136,7 +133,6 @@ class Campaign:
             if error.__cause__ is None:
                 drill.failed(type(error).__name__, str(error) or "nines was interrupted")
             raise
-        self.keep_logs(drill, began, time.time())
         outcome = drill.outcome
         if outcome is None:
             raise LookupError(f"drill {planned.number} left neither a report nor an error")

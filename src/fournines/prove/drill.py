@@ -4,6 +4,7 @@
     remove old rows and images, make the bucket ready -> probe
         baseline -> inject -> steady -> heal -> wait for a healthy cloud -> fail-back
     stop probing -> remove guests -> round trips, a last look -> audits -> remove rows, objects and images -> report
+    keep the daemons' logs, also where it came to no report
 
 Where a fault blocks what it takes there is no steady part: it must stand still for a while instead. Where it cuts a
 minority off, that is asked to accept something all the while, and must not.
@@ -20,6 +21,7 @@ from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, nullcontext
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any
 
 from fournines.cloud.model import Cloud
@@ -32,7 +34,7 @@ from fournines.faults import Fault, booted, undo_all
 from fournines.hosts import Fleet, Host
 from fournines.parallel import parallel
 from fournines.probes import GUEST, Api, Connections, HostProbe, Probe
-from fournines.prove import minority
+from fournines.prove import logs, minority
 from fournines.prove import samples as sampled
 from fournines.prove.asked import answerable, api_of, probes_of
 from fournines.prove.audits import Evidence, Verdict, audit_all
@@ -89,7 +91,8 @@ def drill(
     Raises DrillError (cloud not healthy before, a host in maintenance, no such target, baseline not clean, prober
     dead), LockedError, HostError (the fault could not be injected or healed). What was broken is healed in each case.
     """
-    with state.lock(f"drill {fault.name}"):
+    folder = results.folder if results else None
+    with state.lock(f"drill {fault.name}"), logs.of_drill(cloud, fleet, observer, folder) as aimed_at:
         vault = state.vault()
         run = Run(
             cloud=cloud,
@@ -114,6 +117,7 @@ def drill(
             undo=lambda: undo_all(fleet[host.name] for host in cloud.hosts),
             pace=lambda: now(cloud),
             neighbours=lambda note: watched(cloud, note),
+            aimed_at=aimed_at,
         )
         return run()
 
@@ -164,6 +168,8 @@ class Run:
     """How fast the hosts' cores are now, of what is usual."""
     neighbours: Callable[[Callable[[str], None]], AbstractContextManager[None]] = lambda note: nullcontext()
     """Notes what others took of them meanwhile."""
+    aimed_at: Callable[[Sequence[str], Path], None] = lambda names, folder: None
+    """Hears which hosts it will strike, and where its evidence goes."""
 
     def __call__(self) -> Report:
         # Before anything is healed, which would switch on what somebody has switched off.
@@ -196,6 +202,7 @@ class Run:
             fault.possible(hosts)
             lost = struck(fault, names, views, self.cloud)
             results = self.results()
+            self.aimed_at(names, results.folder)
             self._tell("start", "drill", f"{fault.name} of {', '.join(names) or 'nothing'}: {results.folder}")
             sent, nowhere = errands(every, self.cloud, self.fleet, names, self.speed)
             notes += nowhere

@@ -10,7 +10,9 @@ import datetime as dt
 import json
 import math
 import re
-from collections.abc import Collection, Iterator, Mapping
+import time
+from collections.abc import Callable, Collection, Generator, Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -33,14 +35,37 @@ journalctl --quiet --no-pager --output=json --output-fields={_FIELDS} --since="@
 _TIMEOUT_S = 60
 
 
+@contextmanager
 def of_drill(
-    cloud: Cloud, fleet: Fleet, observer: Observer, struck: Collection[str], since: float, until: float, results: Path
-) -> None:
-    """`keep` those of the hosts that were struck and of all controllers, beside that drill's other evidence."""
-    names = [host.name for host in cloud.hosts if host.name in struck or "control" in host.roles]
-    observer(Event("start", "logs", f"of {', '.join(names)}"))
-    keep(cloud, fleet, names, since, until, results / "logs")
-    observer(Event("done", "logs"))
+    cloud: Cloud, fleet: Fleet, observer: Observer, results: Path | None
+) -> Generator[Callable[[Collection[str], Path], None]]:
+    """Around a drill: `keep` those of all controllers and of whom it struck, beside its other evidence.
+
+    Also where it raises, when they are needed most; not where it is interrupted, for somebody waits then. The drill
+    tells what this yields whom it aims at, and its folder. Before that the folder is `results`; None: nothing is kept.
+    """
+    since = time.time()
+    struck: set[str] = set()
+
+    def aimed(hosts: Collection[str], folder: Path) -> None:
+        nonlocal results
+        struck.update(hosts)
+        results = folder
+
+    def kept() -> None:
+        if results is None:
+            return
+        names = [host.name for host in cloud.hosts if host.name in struck or "control" in host.roles]
+        observer(Event("start", "logs", f"of {', '.join(names)}"))
+        keep(cloud, fleet, names, since, time.time(), results / "logs")
+        observer(Event("done", "logs"))
+
+    try:
+        yield aimed
+    except Exception:
+        kept()
+        raise
+    kept()
 
 
 def keep(

@@ -34,7 +34,6 @@ class Watch:
 
     def __init__(self) -> None:
         self.healed: list[tuple[str, str]] = []
-        self.logged: list[int] = []
         self.told: list[Outcome] = []
         self.rested: list[float] = []
         self.now = 0.0
@@ -46,7 +45,6 @@ class Watch:
             asked=Asked(drills, seconds),
             drill=drill,
             heal=lambda fault, target: self.healed.append((fault, target)),
-            keep_logs=lambda drill, since, until: self.logged.append(drill.number),
             tell=self.told.append,
             clock=lambda: self.now,
             rest=self.rested.append,
@@ -75,7 +73,7 @@ def test_it_makes_as_many_as_asked(tmp_path: Path) -> None:
     folder, watch = begun(tmp_path), Watch()
     ending = watch.of(folder, drilled, drills=6)()
     assert (ending.how, ended(folder)) == ("done", "asked number done")
-    assert [outcome.number for outcome in watch.told] == watch.logged == [1, 2, 3, 4, 5, 6]
+    assert [outcome.number for outcome in watch.told] == [1, 2, 3, 4, 5, 6]
     assert ending.exit_code(watch.told) == 0
     assert (tmp_path / "latest").resolve() == folder.path
     planned = [choice().planned(number) for number in range(1, 7)]
@@ -114,7 +112,6 @@ def test_a_violation_ends_it_and_nothing_is_touched_after(tmp_path: Path) -> Non
     assert ending.why.startswith("violation: drill 2, ")
     assert "one-vip-holder: c1 and c2" in ending.why
     assert watch.healed == []
-    assert watch.logged == [1, 2], "its logs are kept"
 
 
 def test_a_violation_is_seen_also_when_nines_was_killed_before_it_could_say_so(tmp_path: Path) -> None:

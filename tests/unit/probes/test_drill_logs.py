@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from contextlib import nullcontext
 from pathlib import Path
+
+import pytest
 
 from fournines.cloud import load
 from fournines.converge.events import silent
+from fournines.errors import DrillError
 from fournines.prove.logs import keep, of_drill
 from fournines.services import catalogue
 
@@ -74,7 +78,24 @@ def test_a_host_that_cannot_be_asked_says_why(tmp_path: Path) -> None:
     assert "exit 1" in (tmp_path / "logs/c2-unread.log").read_text()
 
 
-def test_a_drill_keeps_those_of_the_controllers_and_of_whom_it_struck(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("own_folder", "aims", "raises", "kept"),
+    [
+        pytest.param(False, True, None, "c1 c2 c3 s2", id="to its report"),
+        pytest.param(False, True, DrillError("the baseline is not clean"), "c1 c2 c3 s2", id="to no report"),
+        pytest.param(True, False, DrillError("not healthy"), "c1 c2 c3", id="refused in a campaign"),
+        pytest.param(False, False, DrillError("not healthy"), "", id="refused before it has a folder"),
+        pytest.param(True, True, KeyboardInterrupt(), "", id="interrupted"),
+    ],
+)
+def test_a_drill_keeps_those_of_the_controllers_and_of_whom_it_struck(
+    tmp_path: Path, own_folder: bool, aims: bool, raises: BaseException | None, kept: str
+) -> None:
     fleet = {host.name: Journal(tmp_path, host.name, [entry("x", "y")]) for host in CLOUD.hosts}
-    of_drill(CLOUD, {**fleet}, silent, ["s2"], 0, 1, tmp_path)
-    assert {path.name for path in (tmp_path / "logs").iterdir()} == {"c1-x.log", "c2-x.log", "c3-x.log", "s2-x.log"}
+    ends = pytest.raises(type(raises)) if raises else nullcontext()
+    with ends, of_drill(CLOUD, {**fleet}, silent, tmp_path if own_folder else None) as aimed:
+        if aims:
+            aimed(["s2"], tmp_path)
+        if raises:
+            raise raises
+    assert {path.name for path in tmp_path.glob("logs/*")} == {f"{name}-x.log" for name in kept.split()}

@@ -15,6 +15,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from fournines.services._render import LOADS
 from fournines.services._uwsgi import uwsgi_ini
 from fournines.services.onhost import drain
 
@@ -198,3 +199,7 @@ def test_a_server_waits_for_what_loads_beside_it_only_while_others_serve(tmp_pat
         haproxy["status"] = "DOWN"
         drain.wait_for_the_rest(*own, math.inf)
         fcntl.flock(loading, fcntl.LOCK_EX | fcntl.LOCK_NB)  # Whoever opens keeps nobody from loading.
+
+
+def test_systemd_waits_for_an_api_longer_than_it_is_kept_closed():
+    assert float(LOADS[1]) > drain.BOOT

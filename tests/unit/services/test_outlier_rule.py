@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as some
 
 from fournines.services.onhost.outlier_rule import (
-    HASTE,
+    OFTENER,
     Lost,
     Told,
     haste,
@@ -145,7 +145,7 @@ def test_it_stays(shares: Shares, told: Mapping[str, Shares]) -> None:
     ("shares", "told", "times"),
     [
         pytest.param({"c2": 0.0, "c3": 0.0}, {"c2": said({}), "c3": said({})}, 1, id="nothing is lost"),
-        pytest.param({"c2": 0.04, "c3": 0.0}, {"c2": said({}), "c3": said({})}, HASTE, id="one question"),
+        pytest.param({"c2": 0.04, "c3": 0.0}, {"c2": said({}), "c3": said({})}, OFTENER, id="one question"),
         pytest.param({"c2": 0.3, "c3": 0.0}, {"c2": said({}, out=True), "c3": said({})}, 1, id="that one has left"),
         pytest.param({"c2": None, "c3": 0.0}, {"c3": said({})}, 1, id="that one is silent"),
     ],

@@ -3,8 +3,6 @@ from __future__ import annotations
 import json
 import shutil
 import sys
-import time
-from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -43,7 +41,6 @@ def drill(
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
     from fournines.maintain import in_maintenance
-    from fournines.prove import logs
     from fournines.prove.drill import drill as run
     from fournines.prove.pace import usual
     from fournines.prove.targets import NOWHERE
@@ -61,7 +58,6 @@ def drill(
         raise typer.BadParameter("of which fault? name it by --also", param_hint="--also-target")
     resolved, state, fleet = connect(cloud)
     with watch(f"drill {fault} on {resolved.name}") as observer:
-        began = time.time()
         report = run(
             *(resolved, fleet, state, injury, target or NOWHERE, observer),
             speed=speed or usual(resolved),
@@ -69,7 +65,6 @@ def drill(
             connections=connections or "fresh",
             requested=probe or (),
         )
-        logs.of_drill(resolved, fleet, observer, report.hosts, began, time.time(), Path(report.results))
     if as_json:
         typer.echo(json.dumps(report.as_json()))
     else:

@@ -93,13 +93,13 @@ def outlier(shares: Mapping[str, float | None], told: Mapping[str, Told], limit:
     return all((share := told[one].shares.get(other)) is not None and share < limit / 2 for one, other in pairs)
 
 
-HASTE = 4
+OFTENER = 4
 
 
 def haste(shares: Mapping[str, float | None], told: Mapping[str, Told]) -> int:
     """How many times as often as usual a controller that serves asks. Both ends of a bad link do, each from the first
     question that it misses itself. Arguments as for `outlier`."""
-    return HASTE if any(shares.get(peer) and not each.out for peer, each in told.items()) else 1
+    return OFTENER if any(shares.get(peer) and not each.out for peer, each in told.items()) else 1
 
 
 def needed(told: Mapping[str, Told], shares: Mapping[str, float | None]) -> bool:
