@@ -74,6 +74,8 @@ def test_the_null_drill_sees_no_outage(standing: Standing):
     assert all(probe["requests"] > 0 and set(probe["kinds"]) <= {"deadline"} for probe in report["probes"])
     assert all(probe["outage"]["lower_s"] < 10 for probe in report["probes"])
     assert complaints(report) == []
+    steps = [json.loads(line) for line in Path(report["results"], "cores.jsonl").read_text().splitlines()]
+    assert {"c1/keystone", "s1/ceph-osd", "outside"} <= {name for step in steps for name in step["busy"]}
 
 
 @pytest.mark.parametrize("fault", [("power-loss",), ("fence-device-dead", "--also", "power-loss")])

@@ -10,6 +10,7 @@
     bmc        the Redfish endpoint of each host: started, found, ended
     redfish    the same from inside
     cgroups    what belongs to a host
+    usage      what each daemon has had of the cores
     weights    who gets the cores when all are busy
 
 `up` and `down` are safe to repeat, and each repairs what a killed run of either left behind. The caller of both

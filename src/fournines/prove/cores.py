@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import os
 import time
+from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
@@ -29,10 +30,22 @@ def glimpse() -> float:
     return min(1.0, _MEASURED_S / _work())
 
 
-def stolen_s(stat: Path = Path("/proc/stat")) -> float:
-    """Seconds since this machine's boot for which a core had work and its hypervisor ran somebody else, all cores
-    together: `steal` of proc_stat(5). `pace` does not see these."""
-    return int(stat.read_text(encoding="ascii").split()[8]) / os.sysconf("SC_CLK_TCK")
+@dataclass(frozen=True, slots=True)
+class Times:
+    """Seconds since this machine's boot, all cores together."""
+
+    busy: float
+    idle: float
+    """Also while they waited for a disk."""
+    stolen: float
+    """A core had work and its hypervisor ran somebody else. `pace` does not see these."""
+
+
+def times(stat: Path = Path("/proc/stat")) -> Times:
+    """Source: proc_stat(5)."""
+    ticks, a_second = stat.read_text(encoding="ascii").split()[1:9], os.sysconf("SC_CLK_TCK")
+    user, nice, system, idle, iowait, irq, softirq, steal = (int(each) / a_second for each in ticks)
+    return Times(busy=user + nice + system + irq + softirq, idle=idle + iowait, stolen=steal)
 
 
 def _work() -> float:

@@ -116,7 +116,7 @@ def drill(
             requested=requested,
             undo=lambda: undo_all(fleet[host.name] for host in cloud.hosts),
             pace=lambda: now(cloud),
-            neighbours=lambda note: watched(cloud, note),
+            neighbours=lambda note, file: watched(cloud, state, note, file),
             aimed_at=aimed_at,
         )
         return run()
@@ -166,8 +166,8 @@ class Run:
     """Ends what drills of other faults left."""
     pace: Callable[[], float] = lambda: 1
     """How fast the hosts' cores are now, of what is usual."""
-    neighbours: Callable[[Callable[[str], None]], AbstractContextManager[None]] = lambda note: nullcontext()
-    """Notes what others took of them meanwhile."""
+    neighbours: Callable[[Callable[[str], None], Path], AbstractContextManager[None]] = lambda note, file: nullcontext()
+    """Notes what others took of them meanwhile, and writes who had them into the file."""
     aimed_at: Callable[[Sequence[str], Path], None] = lambda names, folder: None
     """Hears which hosts it will strike, and where its evidence goes."""
 
@@ -230,7 +230,7 @@ class Run:
                 if self.foretell:
                     self.foretell(forecast(self.cloud, fault, names, lost, probes, baseline))
 
-            with self.neighbours(notes.append), ProbeFleet(plan, sent) as probing:
+            with self.neighbours(notes.append, results.cores), ProbeFleet(plan, sent) as probing:
                 phases = Phases(probing=probing, beats=beats, windows=self.windows, tell=self._tell)
                 marks, told, audits = self._injure(fault, phases, results, hosts, failover, foretell)
                 t0, noise, books = probing.t0, probing.stop(), probing.books

@@ -3,22 +3,28 @@ drill in whose middle all daemons took twice their usual time, for minutes."""
 
 from __future__ import annotations
 
+import json
 import os
 import threading
 import time
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager
+from pathlib import Path
 from statistics import median
 
 from fournines.cloud.model import Cloud
-from fournines.prove import cores
+from fournines.lab.cgroups import Group
+from fournines.lab.names import Names
+from fournines.lab.usage import cpu_seconds
+from fournines.prove import cores, shares
+from fournines.state import State
 
 SLOW = 0.7
 """Share of their usual speed below which cores are worth a word: budgets are for those on which they were measured."""
 STOLEN = 0.03
 """Share of a drill's time from which it is worth a word that a hypervisor took the cores. It does so in bursts."""
 _EVERY_S = 2.0
-"""A look takes 7 ms of a core."""
+"""A look at ten hosts takes 30 ms of a core of half the usual speed."""
 _LOOKS = 5
 """So many must have found them slow: a single one often does."""
 
@@ -33,22 +39,36 @@ def notes(paces: Sequence[float], stolen_s: float, lasted_s: float) -> Iterator[
 
 
 @contextmanager
-def watched(cloud: Cloud, note: Callable[[str], None]) -> Generator[None]:
-    """`note` hears the `notes` of that time at its end. None of real hosts, whose cores are not this machine's."""
+def watched(cloud: Cloud, state: State, note: Callable[[str], None], file: Path) -> Generator[None]:
+    """`note` hears the `notes` of that time at its end, and those of `shares`, whose steps go into the file as they
+    come. Nothing of real hosts, whose cores are not this machine's."""
     if cloud.fidelity != "container":
         yield
         return
-    paces: list[float] = []
-    began, stolen, over = time.monotonic(), cores.stolen_s(), threading.Event()
+    lab = Group(Names.of(state).scope).unified
+
+    def read() -> shares.Reading:
+        return shares.Reading(time.monotonic(), cores.times(), cpu_seconds(lab))
+
+    steps: list[shares.Step] = []
+    first, over = read(), threading.Event()
 
     def look() -> None:
-        while not over.wait(_EVERY_S):
-            paces.append(cores.glimpse())
+        before = first
+        with file.open("a", encoding="utf-8", buffering=1) as lines:
+            while not over.wait(_EVERY_S):
+                now = read()
+                steps.append(shares.between(before, now, cores.glimpse()))
+                lines.write(json.dumps(steps[-1].as_json()) + "\n")
+                before = now
 
-    threading.Thread(target=look, name="neighbours", daemon=True).start()
+    looking = threading.Thread(target=look, name="neighbours", daemon=True)
+    looking.start()
     try:
         yield
     finally:
         over.set()
-    for text in notes([*paces], (cores.stolen_s() - stolen) / (os.cpu_count() or 1), time.monotonic() - began):
+    looking.join()
+    stolen = (cores.times().stolen - first.machine.stolen) / (os.cpu_count() or 1)
+    for text in (*notes([step.pace for step in steps], stolen, time.monotonic() - first.time), *shares.notes(steps)):
         note(text)

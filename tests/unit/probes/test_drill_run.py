@@ -250,7 +250,7 @@ def test_null_shows_the_noise_and_breaks_nothing(
     connections: Connections, keystone: LittleCloud, tmp_path: Path
 ) -> None:
     @contextmanager
-    def slow(note: Callable[[str], None]) -> Generator[None]:
+    def slow(note: Callable[[str], None], file: Path) -> Generator[None]:
         yield
         note("cores were slow")
 

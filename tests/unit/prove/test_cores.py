@@ -24,7 +24,7 @@ def test_work_takes_time() -> None:
     assert 0 < cores.pace() <= 1
 
 
-def test_what_a_hypervisor_took(tmp_path: Path) -> None:
+def test_what_the_cores_did_and_what_a_hypervisor_took(tmp_path: Path) -> None:
     stat = tmp_path / "stat"
-    stat.write_text("cpu  1 2 3 4 5 6 7 850 9 10\ncpu0 1 2 3 4 5 6 7 400 9 10\n")
-    assert cores.stolen_s(stat) == 8.5
+    stat.write_text("cpu  100 200 300 400 500 600 700 850 9 10\ncpu0 1 2 3 4 5 6 7 400 9 10\n")
+    assert cores.times(stat) == cores.Times(busy=19, idle=9, stolen=8.5)

@@ -1,11 +1,16 @@
 from __future__ import annotations
 
+import json
 import threading
+import time
+from itertools import chain, repeat
+from pathlib import Path
 
 import pytest
 
 from fournines.cli.clouds import load
 from fournines.prove import cores, neighbours
+from fournines.state import State
 
 
 def test_cores_that_were_slow_in_the_middle_alone_are_noted() -> None:
@@ -18,16 +23,26 @@ def test_moments_are_not() -> None:
     assert not [*neighbours.notes([], 0, 1)]
 
 
-def test_a_lab_is_watched_all_the_while_and_real_hosts_never(monkeypatch: pytest.MonkeyPatch) -> None:
-    looks, stolen = threading.Semaphore(0), iter([100.0, 125.0])
+def test_a_lab_is_watched_all_the_while_and_real_hosts_never(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    looks, stolen = threading.Semaphore(0), chain([100.0], repeat(125.0))
     monkeypatch.setattr(neighbours, "_EVERY_S", 0.001)
+    monkeypatch.setattr(neighbours, "cpu_seconds", lambda lab: {"c1": time.monotonic()})
     monkeypatch.setattr(cores, "glimpse", lambda: looks.release() or 0.5)
-    monkeypatch.setattr(cores, "stolen_s", lambda: next(stolen))
+    monkeypatch.setattr(cores, "times", lambda: cores.Times(busy=0, idle=time.monotonic(), stolen=next(stolen)))
     monkeypatch.setattr("os.cpu_count", lambda: 2)
+    monkeypatch.setenv("NINES_STATE", str(tmp_path))
     said: list[str] = []
-    with neighbours.watched(load("metal-example"), said.append), neighbours.watched(load("lab"), said.append):
+    state, of_metal, of_lab = State("lab"), tmp_path / "metal", tmp_path / "cores.jsonl"
+    with (
+        neighbours.watched(load("metal-example"), state, said.append, of_metal),
+        neighbours.watched(load("lab"), state, said.append, of_lab),
+    ):
         assert all(looks.acquire(timeout=30) for _ in range(6))
     assert [each.split(":")[0] for each in said] == [
         "cores had 50% of their usual speed for 100% of the time",
         "this machine's hypervisor took the cores for 12.5 s",
     ]
+    lines = [json.loads(line) for line in of_lab.read_text().splitlines()]
+    assert len(lines) >= 6
+    assert all(line["pace"] == 0.5 and "c1" in line["busy"] for line in lines)
+    assert not of_metal.exists()
