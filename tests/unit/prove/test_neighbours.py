@@ -23,10 +23,14 @@ def test_moments_are_not() -> None:
     assert not [*neighbours.notes([], 0, 1)]
 
 
+def one_busy_host(lab: Path) -> dict[str, float]:
+    return {"c1": time.monotonic()}
+
+
 def test_a_lab_is_watched_all_the_while_and_real_hosts_never(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     looks, stolen = threading.Semaphore(0), chain([100.0], repeat(125.0))
     monkeypatch.setattr(neighbours, "_EVERY_S", 0.001)
-    monkeypatch.setattr(neighbours, "cpu_seconds", lambda lab: {"c1": time.monotonic()})
+    monkeypatch.setattr(neighbours, "cpu_seconds", one_busy_host)
     monkeypatch.setattr(cores, "glimpse", lambda: looks.release() or 0.5)
     monkeypatch.setattr(cores, "times", lambda: cores.Times(busy=0, idle=time.monotonic(), stolen=next(stolen)))
     monkeypatch.setattr("os.cpu_count", lambda: 2)
