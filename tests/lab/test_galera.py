@@ -12,6 +12,7 @@ import pytest
 from standing_lab import Standing, until
 
 from fournines.hosts import run
+from fournines.services.onhost.galera_rule import LATELY
 
 pytestmark = [
     pytest.mark.lab,
@@ -23,6 +24,11 @@ pytestmark = [
 def status(standing: Standing, host: str) -> str:
     """As its health server tells it: also while mariadbd does not run."""
     return standing.on(host, "sh", "-c", "curl -s http://$(hostname):9200/synced").strip()
+
+
+def takes_clients(standing: Standing, host: str) -> bool:
+    """As the proxies ask it."""
+    return standing.on(host, "sh", "-c", "curl -so /dev/null -w '%{http_code}' http://$(hostname):9200/") == "200"
 
 
 def test_a_member_with_a_typo_in_its_configuration_does_not_open_its_data(standing: Standing) -> None:
@@ -309,6 +315,8 @@ _CLIENTS = ("python3", "-", _LOGIN, "40")
 
 def test_a_writer_that_leaves_and_comes_back_cuts_off_nobody(standing: Standing) -> None:
     """Its clients go to another one, and come back. Cut off at once, some were in the middle of a transaction."""
+    # One that earlier tests cost its group again and again is well, and yet leaves the clients to the next.
+    until(lambda: all(takes_clients(standing, host) for host in ("c1", "c2")), "c1 and c2 take clients", LATELY + 30)
     log_in(standing, "c2", _LOGIN)
     said: list[list[str]] = []
 
