@@ -1,5 +1,5 @@
 """How much processor time each daemon of a lab has had, from its cgroups: no host is asked, so a host that hangs is
-seen as well as any."""
+seen as well as any. Not by `Group.cpu_seconds`, which prefers the v1 hierarchy: units are read in the unified one."""
 
 from __future__ import annotations
 

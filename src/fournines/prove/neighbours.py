@@ -24,7 +24,7 @@ SLOW = 0.7
 STOLEN = 0.03
 """Share of a drill's time from which it is worth a word that a hypervisor took the cores. It does so in bursts."""
 _EVERY_S = 2.0
-"""A look at ten hosts takes 30 ms of a core of half the usual speed."""
+"""A glimpse takes 7 ms of a core; the cgroups of ten hosts took 15 to 18 ms of one of half the usual speed."""
 _LOOKS = 5
 """So many must have found them slow: a single one often does."""
 
