@@ -243,7 +243,7 @@ class Group:
             if "cpuacct" in hierarchies().accounting:
                 usage = hierarchies().accounting["cpuacct"] / self.path / "cpuacct.usage"
                 return int(usage.read_text()) / 1e9
-            return _table(self.unified / "cpu.stat").get("usage_usec", 0) / 1e6
+            return counters(self.unified / "cpu.stat").get("usage_usec", 0) / 1e6
         except OSError:
             return 0.0
 
@@ -252,10 +252,10 @@ class Group:
         try:
             if "memory" in hierarchies().accounting:
                 folder = hierarchies().accounting["memory"] / self.path
-                stat = _table(folder / "memory.stat")
+                stat = counters(folder / "memory.stat")
                 held = stat.get("total_rss", 0) + stat.get("total_shmem", 0)
                 return int((folder / "memory.usage_in_bytes").read_text()), held
-            stat = _table(self.unified / "memory.stat")
+            stat = counters(self.unified / "memory.stat")
             return int((self.unified / "memory.current").read_text()), stat.get("anon", 0) + stat.get("shmem", 0)
         except OSError:
             return 0, 0
@@ -299,5 +299,6 @@ def _state(pid: int) -> str:
         return "gone"
 
 
-def _table(path: Path) -> dict[str, int]:
+def counters(path: Path) -> dict[str, int]:
+    """Of a file with a name and a number a line, such as `cpu.stat`. Raises OSError."""
     return {key: int(value) for key, value in (line.split()[:2] for line in path.read_text().splitlines())}

@@ -20,6 +20,9 @@ from pathlib import Path
 from fournines.errors import NinesError
 from fournines.state import State
 
+SPARING = "sparing"
+"""Cgroup of commands that take what clients leave."""
+
 _DEFAULT_ROOT = Path("/var/lib/fournines")
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?")
 _LINK_LENGTH = 15
@@ -86,7 +89,7 @@ class Names:
 
     @property
     def sparing_group(self) -> str:
-        return f"{self.scope}/sparing"
+        return f"{self.scope}/{SPARING}"
 
     @property
     def trial_group(self) -> str:

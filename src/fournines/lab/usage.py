@@ -8,6 +8,8 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from fournines.lab.cgroups import counters
+
 _UNITS = "boot/payload/system.slice"
 _IDLE = (".mount", ".socket")
 
@@ -39,7 +41,7 @@ def _folders(folder: Path) -> list[Path]:
 
 def _seconds(name: str, folder: Path) -> Iterator[tuple[str, float]]:
     try:
-        words = (folder / "cpu.stat").read_bytes().split()
+        had = counters(folder / "cpu.stat")
     except OSError:
         return
-    yield name, int(words[words.index(b"usage_usec") + 1]) / 1e6
+    yield name, had["usage_usec"] / 1e6

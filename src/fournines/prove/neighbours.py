@@ -16,7 +16,7 @@ from fournines.cloud.model import Cloud
 from fournines.lab.cgroups import Group
 from fournines.lab.names import Names
 from fournines.lab.usage import cpu_seconds
-from fournines.prove import cores, shares
+from fournines.prove import core_usage, cores
 from fournines.state import State
 
 SLOW = 0.7
@@ -40,17 +40,17 @@ def notes(paces: Sequence[float], stolen_s: float, lasted_s: float) -> Iterator[
 
 @contextmanager
 def watched(cloud: Cloud, state: State, note: Callable[[str], None], file: Path) -> Generator[None]:
-    """`note` hears the `notes` of that time at its end, and those of `shares`, whose steps go into the file as they
-    come. Nothing of real hosts, whose cores are not this machine's."""
+    """`note` hears the `notes` of that time at its end, and those of `core_usage`, whose steps go into the file as
+    they come. Nothing of real hosts, whose cores are not this machine's."""
     if cloud.fidelity != "container":
         yield
         return
     lab = Group(Names.of(state).scope).unified
 
-    def read() -> shares.Reading:
-        return shares.Reading(time.monotonic(), cores.times(), cpu_seconds(lab))
+    def read() -> core_usage.Reading:
+        return core_usage.Reading(time.monotonic(), cores.times(), cpu_seconds(lab))
 
-    steps: list[shares.Step] = []
+    steps: list[core_usage.Step] = []
     first, over = read(), threading.Event()
 
     def look() -> None:
@@ -58,7 +58,7 @@ def watched(cloud: Cloud, state: State, note: Callable[[str], None], file: Path)
         with file.open("a", encoding="utf-8", buffering=1) as lines:
             while not over.wait(_EVERY_S):
                 now = read()
-                steps.append(shares.between(before, now, cores.glimpse()))
+                steps.append(core_usage.between(before, now, cores.glimpse()))
                 lines.write(json.dumps(steps[-1].as_json()) + "\n")
                 before = now
 
@@ -70,5 +70,6 @@ def watched(cloud: Cloud, state: State, note: Callable[[str], None], file: Path)
         over.set()
     looking.join()
     stolen = (cores.times().stolen - first.machine.stolen) / (os.cpu_count() or 1)
-    for text in (*notes([step.pace for step in steps], stolen, time.monotonic() - first.time), *shares.notes(steps)):
+    lasted = time.monotonic() - first.time
+    for text in (*notes([step.pace for step in steps], stolen, lasted), *core_usage.notes(steps)):
         note(text)

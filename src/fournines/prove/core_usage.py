@@ -11,12 +11,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from fournines.lab.names import SPARING
 from fournines.prove.cores import Times
 
 OUTSIDE = "outside"
 """All of this machine that is not the lab: the probes, `nines`, the kernel's threads, anybody."""
-SPARING = "sparing"
-"""Commands that take what clients leave: cores that they fill are not full."""
 OTHER = "other"
 """As a host's unit: its init, commands, and units that have ended."""
 
@@ -55,6 +54,7 @@ class Step:
 
     @property
     def full(self) -> bool:
+        """Not where commands fill them that take what clients leave."""
         cores = self.idle + self.stolen + sum(self.busy.values())
         return self.idle + self.busy.get(SPARING, 0) < _FULL * cores
 

@@ -1,7 +1,7 @@
 from __future__ import annotations
 
+from fournines.prove.core_usage import Reading, Step, between, notes
 from fournines.prove.cores import Times
-from fournines.prove.shares import Reading, Step, between, notes
 
 CALM = {"c1/keystone": 0.3, "c2/keystone": 0.3, "c1/mariadb": 0.7, "outside": 0.2}
 
