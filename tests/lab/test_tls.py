@@ -14,6 +14,7 @@ from standing_lab import Standing
 
 from fournines.probes import Session, api_probe
 from fournines.prove.asked import api_of
+from fournines.services import catalogue
 
 pytestmark = [
     pytest.mark.lab,
@@ -189,6 +190,21 @@ def test_certificates_are_renewed_without_a_failed_request_or_a_lost_member(stan
     status = standing.json("status")
     assert status["ok"] is True
     assert all(each["days_left"] > 390 for each in status["certificates"].values())
+
+
+def test_a_broker_whose_certificate_has_expired_takes_a_new_one_without_a_restart(standing: Standing):
+    """Nobody can reach it to tell it anything: its own tools refuse it like everybody."""
+    (own,) = catalogue()["rabbitmq"].certificates(standing.cloud, standing.cloud.host("c2"))
+    members = memberships(standing)
+    standing.on("c2", "tee", own.path, stdin="".join(standing.state.vault().expired(own.name, own.addresses)))
+    try:
+        for port in (5671, 25672):
+            assert "certificate has expired" in ask(standing, port, authority(standing), own.path)
+    finally:
+        standing.nines("certs", "rotate")
+    for port in (5671, 25672):
+        assert ask(standing, port, authority(standing), own.path).startswith(("answer", "silence"))
+    assert memberships(standing) == members
 
 
 def test_a_queue_that_lost_a_member_gets_it_back(standing: Standing):

@@ -139,10 +139,10 @@ class Rabbitmq(Service):
         yield Directory(path="/etc/systemd/system/epmd.socket.d")
         yield File(path=_EPMD, content=_epmd(host))
         yield Unit(name="epmd.socket", reads=(_EPMD,))
+        # It reads its certificate again for each connection: see `_environment`.
         yield Unit(
             name="rabbitmq-server.service",
             reads=(_CONF, _DEFINITIONS, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT),
-            reload_reads=(_PEM,),
         )
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
@@ -291,10 +291,12 @@ def _environment(host: Host, options: RabbitmqOptions) -> str:
     distribution = f"-proto_dist inet_tls -ssl_dist_optfile {_DISTRIBUTION}"
     interface = host.management.replace(".", ",")
     busy_wait = "+sbwt none +sbwtdcpu none +sbwtdio none"
+    # Who would tell it to empty its cache must pass the very certificate that is to go, which may have expired.
+    uncached = "-ssl bypass_pem_cache true"
     return (
         f"NODENAME=rabbit@{host.name}\n"
         f'SERVER_ADDITIONAL_ERL_ARGS="+S {options.schedulers}:{options.schedulers} +A 8 {busy_wait} {distribution} '
-        f'-kernel inet_dist_use_interface {{{interface}}}"\n'
+        f'{uncached} -kernel inet_dist_use_interface {{{interface}}}"\n'
         f'CTL_ERL_ARGS="{distribution}"\n'
     )
 
@@ -318,7 +320,6 @@ def _unit(host: Host, hosts: Iterable[Host]) -> str:
             ("WorkingDirectory", "/var/lib/rabbitmq"),
             ("ExecStartPre", f"/usr/bin/python3 {_BROKER} enter rabbit@{host.name} {others}".rstrip()),
             ("ExecStart", "/usr/lib/rabbitmq/bin/rabbitmq-server"),
-            ("ExecReload", f"/usr/bin/python3 {_BROKER} reload rabbit@{host.name}"),
             # A member waits for its peers' tables after a blackout; those who wait for it bound the wait.
             ("TimeoutStartSec", "infinity"),
             ("TimeoutStopSec", "60"),

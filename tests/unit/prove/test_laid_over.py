@@ -37,7 +37,7 @@ class Namespace:
         self.units = folder
         show = f'[ "$1" != show ] || if [ -e {folder}/"$2" ]; then cat {folder}/"$2"; else cat {self.state}; fi'
         self.broken = folder / "broken"
-        broken = f'case "$*" in *restart*) [ ! -e {self.broken} ] || exit 1;; esac'
+        broken = f'case "$*" in *restart*|reload*) [ ! -e {self.broken} ] || exit 1;; esac'
         fail = f'{broken}\ncase "$*" in "--no-block start"*) sed -i s/=.*active/=failed/ {self.state};; esac'
         for program, script in (("systemctl", f"{show}\n{fail}"), ("systemd-run", "true")):
             (self.bin / program).write_text(f'#!/bin/sh\necho {program} "$@" >> {self.told}\n{script}\n')
@@ -147,6 +147,19 @@ def test_the_timer_alone_undoes_it(tmp_path: Path, host: Namespace) -> None:
     assert "systemctl reload haproxy.service" in host.told.read_text().splitlines()
 
 
+def test_a_reload_that_is_refused_is_not_made_up_for_by_a_restart(tmp_path: Path, host: Namespace) -> None:
+    own = tmp_path / "api.pem"
+    own.write_text("good")
+    fault = struck("certificate-expired", Change(("haproxy.service",), {str(own): {"content": "bad"}}, "reload"))
+    host.broken.touch()
+    with pytest.raises(HostError, match=r"haproxy\.service refused to reload"):
+        fault.inject([host])
+    host.broken.unlink()
+    fault.heal([host])
+    assert host.read(own) == "good"
+    assert "restart" not in host.told.read_text()
+
+
 def test_what_reads_its_files_each_time_is_told_nothing(tmp_path: Path, host: Namespace) -> None:
     own = tmp_path / "member.pem"
     own.write_text("good")
@@ -232,6 +245,7 @@ def test_an_expired_certificate_is_right_but_for_its_date(means: Means) -> None:
     assert {*means.vault.certificates()} <= {"ca", "api"}, "it is kept nowhere"
     store = given(fault.aimed("etcd"), means, "c1")
     assert ([*store.files], store.how) == (["/etc/etcd/member.pem"], "nothing")
+    assert given(fault.aimed("rabbitmq"), means, "c1").how == "nothing"
     with pytest.raises(DrillError, match=r"galera-member\.service on c1 shows no certificate"):
         fault.aimed("galera-member").equipped(means, ["c1"])
     with pytest.raises(DrillError, match=r"keystone\.service on c1 shows no certificate"):

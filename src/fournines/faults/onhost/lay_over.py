@@ -41,9 +41,11 @@ def main() -> None:
     if asked["how"] == "nothing":
         return
     if not asked["down"]:
-        # Some are reloaded over a connection that such a certificate does not let through.
-        if asked["how"] == "restart" or subprocess.run(["systemctl", "reload", unit], check=False).returncode:
+        if asked["how"] == "restart":
             subprocess.run(["systemctl", "--no-block", "restart", unit], check=True)
+        elif subprocess.run(["systemctl", "reload", unit], check=False).returncode:
+            # A restart instead would be another fault under this one's name.
+            sys.exit(f"{unit} refused to reload them")
         return
     subprocess.run(["systemctl", "stop", unit], check=True)
     before = _said(unit)

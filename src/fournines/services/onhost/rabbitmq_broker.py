@@ -3,7 +3,6 @@
     rabbitmq_broker.py facts rabbit@HOST     prints its view of the cluster as JSON, see `facts`
     rabbitmq_broker.py queues rabbit@HOST    prints all quorum queues as JSON, see `QUEUES`; an audit sends this program
     rabbitmq_broker.py whole rabbit@HOST BROKER...    exits 1 where a queue has no living member on one of these
-    rabbitmq_broker.py reload rabbit@HOST    has it read its certificate again for new connections
     rabbitmq_broker.py enter rabbit@HOST rabbit@OTHER...    run before it starts: returns when it may, see `enter`
 
 A bare Erlang machine takes 0.3 CPU seconds for it, rabbitmqctl twice that and more. erl_call speaks no TLS.
@@ -153,11 +152,6 @@ def whole(node: str, *brokers: str) -> int:
     return 1 if lacking else 0
 
 
-def reload(node: str) -> int:
-    ask(node, "ssl:clear_pem_cache")
-    return 0
-
-
 def enter(node: str, *others: str) -> int:
     """A broker without a store, whom the others know, is refused by them and would go on alone, with the same users:
     clients would lose what they send there. So they forget it first, once a majority of them runs, or all others do.
@@ -229,5 +223,5 @@ def membership(node: str) -> tuple[list[str], list[str]]:
 
 
 if __name__ == "__main__":
-    does = {"facts": facts, "queues": queues, "whole": whole, "reload": reload, "enter": enter}
+    does = {"facts": facts, "queues": queues, "whole": whole, "enter": enter}
     sys.exit(does[sys.argv[1]](*sys.argv[2:]))
