@@ -122,7 +122,9 @@ def test_certificates_are_renewed_on_the_hosts_that_are_there_and_nothing_else(l
         if host.name in ("c1", "c2", "g1")
     }
     units = {(name, each) for name, part in parts for each in part.resources if isinstance(each, Unit)}
-    assert {name for name, _ in units} >= {"galera", "haproxy", "haproxy-local", "rabbitmq"}
+    reloaded = {name for name, _ in units}
+    assert reloaded >= {"galera", "haproxy", "haproxy-local"}
+    assert "rabbitmq" in {name for name, _ in parts} - reloaded, "a broker reads its own at each handshake"
     assert all((each.running, each.enabled) == (None, None) for _, each in units), "they are reloaded, no more"
 
 
