@@ -12,6 +12,7 @@ from contextlib import contextmanager
 import pytest
 from standing_lab import Standing
 
+from fournines.converge.resources import Unit
 from fournines.probes import Session, api_probe
 from fournines.prove.asked import api_of
 from fournines.services import catalogue
@@ -205,6 +206,32 @@ def test_a_broker_whose_certificate_has_expired_takes_a_new_one_without_a_restar
     for port in (5671, 25672):
         assert ask(standing, port, authority(standing), own.path).startswith(("answer", "silence"))
     assert memberships(standing) == members
+
+
+def expire_all(standing: Standing) -> None:
+    """As on the day on which they end: all were made on the same one."""
+    cloud, vault = standing.cloud, standing.state.vault()
+    for name, placement in cloud.services.items():
+        service = catalogue()[name]
+        for host in placement.hosts:
+            own = [*service.certificates(cloud, host)]
+            for one in own:
+                standing.on(host.name, "tee", one.path, stdin="".join(vault.expired(one.name, one.addresses)))
+            for unit in service.resources(cloud, host, vault):
+                if isinstance(unit, Unit) and any(one.path in unit.reload_reads for one in own):
+                    standing.on(host.name, "systemctl", "try-reload-or-restart", unit.name)
+
+
+def test_one_command_mends_a_cloud_whose_certificates_have_all_expired(standing: Standing):
+    try:
+        expire_all(standing)
+        shown = standing.json("certs", exits=(1,))
+        # No port shows these.
+        unseen = {"ca", "etcd-client", *(f"qemu-{host.name}" for host in standing.cloud.having("compute"))}
+        assert {name for name, one in shown.items() if one["refused"] != one["hosts"]} == unseen
+    finally:
+        standing.nines("certs", "rotate", timeout=1200)
+    standing.well()
 
 
 def test_a_queue_that_lost_a_member_gets_it_back(standing: Standing):

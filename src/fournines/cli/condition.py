@@ -201,7 +201,9 @@ def draw(found: Mapping[str, Any], console: Any) -> None:
     for remark in [*lines(found["maintenance"]), *found["remarks"]]:
         console.print(remark, markup=False)
     days = {name: each["days_left"] for name, each in found["certificates"].items() if each["days_left"] is not None}
-    if days:
+    if refused := [name for name, each in found["certificates"].items() if each["refused"]]:
+        console.print(f"certificates: {len(days)}, {len(refused)} refused", markup=False)
+    elif days:
         first = min(days, key=lambda name: days[name])
         console.print(f"certificates: {len(days)}, {first} ends first, in {days[first]} days", markup=False)
     if found["clouds_yaml"]:

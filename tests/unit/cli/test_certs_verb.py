@@ -1,4 +1,4 @@
-"""`nines certs rotate` on a cloud that is not there."""
+"""`nines certs` on a cloud that is not there."""
 
 from __future__ import annotations
 
@@ -23,3 +23,7 @@ def test_what_a_host_had_that_left_the_cloud_may_end(nines: Nines) -> None:
     for name in ("galera-c1", "galera-c9"):
         vault.certificate(name, [name])
     assert list(certificates.ends(load("lab"), vault)) == ["ca", "galera-c1"]
+
+
+def test_the_list_says_which_hosts_were_not_seen(nines: Nines) -> None:
+    assert "no answer from c1, c2, c3, " in nines("certs").out

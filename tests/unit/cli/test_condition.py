@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from fournines.cli import condition
+from fournines.cli import certificates, condition
 from fournines.cli.clouds import load
 from fournines.cloud.model import Cloud
 from fournines.converge.inspect import HostView, ServiceView
@@ -339,12 +339,26 @@ def test_a_certificate_near_its_end_is_a_problem(cloud: Cloud, state: State) -> 
     ]
 
 
-def test_a_certificate_that_cannot_be_trusted_is_a_problem_of_a_healthy_service_only(
-    cloud: Cloud, state: State
-) -> None:
-    bad = {"rabbitmq-c3": Seen(False, "CERTIFICATE_VERIFY_FAILED", 0.1)}
-    seen = showing(state, c3=bad)
-    assert of(cloud, state, seen)["problems"] == ["c3 shows no good certificate rabbitmq-c3: CERTIFICATE_VERIFY_FAILED"]
+def ill_broker(seen: dict[str, HostView]) -> dict[str, HostView]:
     services = dict(seen["c3"].services) | {"rabbitmq": member(RABBITMQ, ok=False, seen="refused")}
-    seen["c3"] = replace(seen["c3"], services=services)
-    assert of(cloud, state, seen)["problems"] == ["rabbitmq on c3 is not healthy: refused"]
+    return seen | {"c3": replace(seen["c3"], services=services)}
+
+
+def test_that_no_certificate_is_shown_is_a_problem_of_a_healthy_service_only(cloud: Cloud, state: State) -> None:
+    seen = showing(state, c3={"rabbitmq-c3": Seen(False, "timed out", 0.1)})
+    assert of(cloud, state, seen)["problems"] == ["c3 shows no good certificate rabbitmq-c3: timed out"]
+    assert of(cloud, state, ill_broker(seen))["problems"] == ["rabbitmq on c3 is not healthy: refused"]
+
+
+@pytest.mark.parametrize(
+    ("why", "mend"), [("certificate has expired", ": nines certs rotate"), ("certificate is not yet valid", "")]
+)
+def test_a_refused_certificate_is_told_also_of_a_service_that_is_ill(
+    cloud: Cloud, state: State, why: str, mend: str
+) -> None:
+    said = f"[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: {why} (_ssl.c:1029)"
+    found = of(cloud, state, ill_broker(showing(state, c3={"rabbitmq-c3": Seen(False, said, 0.1)})))
+    assert found["problems"][1:] == [f"c3's certificate rabbitmq-c3 is refused ({why}){mend}"]
+    assert "certificates: 8, 1 refused" in drawn(found)
+    listed = [line.split() for line in certificates.text(found["certificates"], ()).splitlines()]
+    assert ["rabbitmq-c3", "refused", "c3"] in listed, "the days of the vault's are not those of what is shown"

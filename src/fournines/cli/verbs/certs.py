@@ -23,7 +23,7 @@ def certs(
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """List the cloud's certificates, or renew them. Exit 0: all are good and shown."""
+    """List the cloud's certificates, or renew them. Exit 0: all that hosts show are good."""
     from fournines.cli import certificates
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
@@ -50,6 +50,8 @@ def certs(
                 observer(Event("note", "certs", later))
             else:
                 build(resolved, state, fleet, observer, always_prove=True)
-    found = certificates.of(resolved, vault, inspect(resolved, fleet))
-    typer.echo(json.dumps(found) if as_json else certificates.text(found))
+    views = inspect(resolved, fleet)
+    found = certificates.of(resolved, vault, views)
+    away = [name for name, view in views.items() if not view.reachable]
+    typer.echo(json.dumps(found) if as_json else certificates.text(found, away))
     raise typer.Exit(1 if any(one["problems"] for one in found.values()) else 0)
