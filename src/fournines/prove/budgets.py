@@ -29,7 +29,7 @@ CLASSES: Mapping[Letter, str] = MappingProxyType(
         "Q": "quorum of block storage lost: it may stop, must not lose a block, resumes unattended; the rest goes on",
         "S": "the switch of a host of routers or guests",
         "X": "quorum lost: may stop, must not corrupt, recovers unattended within 10 min of the cause clearing",
-        "-": "nothing",
+        "-": "nobody may notice",
     }
 )
 

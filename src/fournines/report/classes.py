@@ -14,7 +14,7 @@ from itertools import groupby
 
 from fournines.prove.budgets import CLASSES
 from fournines.prove.report import ProbeReport
-from fournines.report.evidence import NOTHING, Drill
+from fournines.report.evidence import Drill
 
 Span = tuple[float, float]
 """Least and most."""
@@ -86,16 +86,17 @@ def percentile(ascending: Sequence[float | None], part: float) -> float | None:
 
 
 def classes(drills: Iterable[Drill]) -> tuple[FaultClass, ...]:
-    """By letter; the one that injures nothing last. Only drills that count."""
-    counting = sorted((drill for drill in drills if drill.counts), key=lambda drill: _order(drill.letter))
-    return tuple(_class(letter, list(group)) for letter, group in groupby(counting, key=lambda drill: drill.letter))
+    """By letter; then what nobody may notice, and apart from that the null drill. Only drills that count."""
+    counting = sorted((drill for drill in drills if drill.counts), key=_order)
+    return tuple(_class(list(group)) for _, group in groupby(counting, key=_order))
 
 
-def _order(letter: str) -> tuple[bool, str]:
-    return (letter == NOTHING, letter or "~")
+def _order(drill: Drill) -> tuple[bool, bool, str]:
+    return (drill.null, drill.letter == "-", drill.letter or "~")
 
 
-def _class(letter: str, drills: Sequence[Drill]) -> FaultClass:
+def _class(drills: Sequence[Drill]) -> FaultClass:
+    letter = drills[0].letter
     titles = {str(key): title for key, title in CLASSES.items()}
     names: dict[str, list[ProbeReport]] = {}
     for drill in drills:
@@ -104,7 +105,7 @@ def _class(letter: str, drills: Sequence[Drill]) -> FaultClass:
                 names.setdefault(probe.name, []).append(probe)
     return FaultClass(
         letter=letter,
-        title="nothing injured: the measurement's own noise" if letter == NOTHING else titles.get(letter, "no class"),
+        title="nothing injured: the measurement's own noise" if drills[0].null else titles.get(letter, "no class"),
         faults=tuple(sorted(Counter(drill.kind for drill in drills).items())),
         drills=len(drills),
         probes=tuple(_probe(name, reports) for name, reports in names.items()),

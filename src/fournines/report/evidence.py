@@ -11,9 +11,6 @@ from fournines.prove.audits import Verdict
 from fournines.prove.report import ProbeReport
 from fournines.report.files import CampaignFile, EndFile, NoiseFile
 
-NOTHING = "-"
-"""Class of faults that injure nothing: what is seen then is the measurement's own noise."""
-
 Standing = Literal["failed", "broken", "unfinished", "void", "over", "unknown", "kept"]
 """What one drill comes to, the worst first.
 
@@ -77,8 +74,10 @@ class Drill:
         return known.kind if known else self.fault
 
     @property
-    def injures(self) -> bool:
-        return self.letter != NOTHING
+    def null(self) -> bool:
+        """Nothing was done to the cloud: what is seen is the measurement's own noise. Not so of the other faults of
+        its class, such as `standby`: an outage in these is the cloud's."""
+        return self.fault == "null"
 
     @property
     def counts(self) -> bool:

@@ -57,7 +57,7 @@ class Headline:
 
 def services(evidence: Evidence) -> tuple[ServiceVerdict, ...]:
     """In the order of `nines predict`: those that were probed, and those that were predicted and not probed."""
-    drills = [drill for drill in evidence.drills if drill.counts and drill.injures]
+    drills = [drill for drill in evidence.drills if drill.counts and not drill.null]
     predicted = {each.name: each for each in evidence.campaign.predicted.services} if evidence.campaign else {}
     found: list[ServiceVerdict] = []
     taken: set[str] = set()
@@ -118,7 +118,7 @@ def count(number: int, one: str, many: str = "") -> str:
 
 def headline(evidence: Evidence, found: Sequence[ServiceVerdict]) -> Headline:
     """The verdict in plain words: checks before durations, unknown before good."""
-    drills = [drill for drill in evidence.drills if drill.counts and drill.injures]
+    drills = [drill for drill in evidence.drills if drill.counts and not drill.null]
     failed = [drill for drill in evidence.drills if drill.standing == "failed"]
     broken = [drill for drill in evidence.drills if drill.broken]
     unfinished = [drill for drill in evidence.drills if drill.standing == "unfinished"]

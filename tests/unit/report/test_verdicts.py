@@ -139,10 +139,22 @@ def test_where_no_budget_is_set_none_is_kept(of: Of) -> None:
     assert of(blocks, QUICK).headline.title == "Every service that has a budget was back within it"
 
 
-def test_what_injures_nothing_is_noise_and_no_service_pays_for_it(of: Of) -> None:
+def test_the_null_drill_is_noise_and_no_service_pays_for_it(of: Of) -> None:
     found = of(NULL)
     assert found.classes[0].letter == "-"
     assert found.headline.title == "Nothing was measured that counts"
+
+
+@pytest.mark.parametrize("fault", ["standby", "dns-gone", "fence-device-dead"])
+def test_an_outage_in_a_fault_that_nobody_may_notice_is_no_noise(of: Of, fault: str) -> None:
+    found = of(QUICK, NULL, Told(fault=fault, down={"token": [(0.0, 6.0)]}))
+    assert found.headline.title == "Too slow to recover: 1 of 3 services over budget"
+    token = next(each for each in found.services if each.name == "token")
+    assert (token.over, token.drills, token.worst_drill) == (1, 2, 3)
+    assert [(each.title, each.faults) for each in found.classes[1:]] == [
+        ("nobody may notice", ((fault, 1),)),
+        ("nothing injured: the measurement's own noise", (("null", 1),)),
+    ]
 
 
 @pytest.mark.parametrize(
