@@ -366,6 +366,22 @@ class TestNovaIsAskedSeldom:
         assert asked
 
 
+def test_nova_is_left_to_its_work_while_guests_are_being_moved(there: There, clouded: Clouded):
+    """Asked without a pause, two lists of all of them each time, its API took a tenth of a lab's cores from the move."""
+    program, asked = clouded.program, list[str]()
+    there.before = lambda: asked.append("")
+    assert program.look()[0].waiting == ("a",)
+    there.guests[0]["OS-EXT-STS:task_state"], there.records = "rebuilding", [record("pre-migrating", "g2")]
+    assert program.look()[0].moving == ("a",), "while one waits it is asked each time"
+    asked.clear()
+    assert decide(program.look(), 2) == []
+    assert not asked
+    there.guests[0] |= {"OS-EXT-STS:task_state": None, "OS-EXT-STS:vm_state": "error"}
+    there.records = []
+    program.asked -= instance_ha.CALM_S
+    assert program.look()[0].waiting == ("a",), "a move that failed is seen"
+
+
 def test_it_outlives_answers_that_end_in_the_middle(there: There, clouded: Clouded, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(instance_ha_hosts, "PORT", there.server_port)
     there.cuts = True

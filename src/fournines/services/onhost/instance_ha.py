@@ -37,7 +37,7 @@ BARRED_S = 30 * 86400
 """For which Ceph refuses a host that nobody admits."""
 FRESH_S = 15.0
 CALM_S = 5.0
-"""Nova is not asked more often than this while every host is well, or away for long."""
+"""Nova is not asked more often than this while every host is well, or away with nothing left to be done for it."""
 DOUBT = 2
 """Answers on end that did not come, after which a host may be about to fall silent."""
 RETRY_S, SELDOM_S = 20.0, 1280.0
@@ -373,10 +373,10 @@ class Program:
 
 def _settled(seen: Compute, watch: Watch, fall: int) -> bool:
     """It is as well as it was, for as much as is known of one that is late: whoever waits for Nova counts slowly. Or it
-    is as far away, and only time can help its guests."""
+    is as far away, and only time can help its guests: those that are being moved need the Nova that would be asked."""
     if watch.said and watch.missed < fall:
         return seen.answers and seen.admitted and not seen.barred and bool(watch.said["admitted"])
-    moved = seen.fenced and seen.barred and not (seen.waiting or seen.moving or seen.unclear)
+    moved = seen.fenced and seen.barred and not (seen.waiting or seen.unclear)
     return not seen.answers and (seen.maintained or moved)
 
 
