@@ -26,6 +26,8 @@ from fournines.state import write_private
 
 LIMIT = 2_000_000
 """Bytes of text that are kept of one host."""
+PEERS = 8
+"""Of so many hosts at most that may have taken over from those that were struck."""
 _RAW = 4
 """So many bytes of JSON may be read for each of them: every line comes with a dozen fields that nobody asked for."""
 _FIELDS = "MESSAGE,UNIT,_SYSTEMD_UNIT,SYSLOG_IDENTIFIER,_PID"
@@ -39,7 +41,7 @@ _TIMEOUT_S = 60
 def of_drill(
     cloud: Cloud, fleet: Fleet, observer: Observer, results: Path | None
 ) -> Generator[Callable[[Collection[str], Path], None]]:
-    """Around a drill: `keep` those of all controllers and of whom it struck, beside its other evidence.
+    """Around a drill: `keep` those of the `witnesses`, beside its other evidence.
 
     Also where it raises, when they are needed most; not where it is interrupted, for somebody waits then. The drill
     tells what this yields whom it aims at, and its folder. Before that the folder is `results`; None: nothing is kept.
@@ -55,7 +57,7 @@ def of_drill(
     def kept() -> None:
         if results is None:
             return
-        names = [host.name for host in cloud.hosts if host.name in struck or "control" in host.roles]
+        names = witnesses(cloud, struck)
         observer(Event("start", "logs", f"of {', '.join(names)}"))
         keep(cloud, fleet, names, since, time.time(), results / "logs")
         observer(Event("done", "logs"))
@@ -66,6 +68,15 @@ def of_drill(
         kept()
         raise
     kept()
+
+
+def witnesses(cloud: Cloud, struck: Collection[str]) -> list[str]:
+    """All controllers, whom it struck, and the first `PEERS` others of their roles: why a guest or a router was late is
+    told where it went. Pure."""
+    roles = {role for name in struck for role in cloud.host(name).roles}
+    near = {host.name for host in cloud.hosts if host.name in struck or "control" in host.roles}
+    peers = [host.name for host in cloud.hosts if host.name not in near and roles & {*host.roles}][:PEERS]
+    return [host.name for host in cloud.hosts if host.name in near or host.name in peers]
 
 
 def keep(

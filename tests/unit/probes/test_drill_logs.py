@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,7 @@ import pytest
 from fournines.cloud import load
 from fournines.converge.events import silent
 from fournines.errors import DrillError
-from fournines.prove.logs import keep, of_drill
+from fournines.prove.logs import PEERS, keep, of_drill, witnesses
 from fournines.services import catalogue
 
 CLOUD = load(Path(__file__).parents[3] / "clouds/lab.yaml", catalogue())
@@ -81,14 +82,14 @@ def test_a_host_that_cannot_be_asked_says_why(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("own_folder", "aims", "raises", "kept"),
     [
-        pytest.param(False, True, None, "c1 c2 c3 s2", id="to its report"),
-        pytest.param(False, True, DrillError("the baseline is not clean"), "c1 c2 c3 s2", id="to no report"),
+        pytest.param(False, True, None, "c1 c2 c3 s1 s2 s3", id="to its report"),
+        pytest.param(False, True, DrillError("the baseline is not clean"), "c1 c2 c3 s1 s2 s3", id="to no report"),
         pytest.param(True, False, DrillError("not healthy"), "c1 c2 c3", id="refused in a campaign"),
         pytest.param(False, False, DrillError("not healthy"), "", id="refused before it has a folder"),
         pytest.param(True, True, KeyboardInterrupt(), "", id="interrupted"),
     ],
 )
-def test_a_drill_keeps_those_of_the_controllers_and_of_whom_it_struck(
+def test_a_drill_keeps_those_of_the_controllers_of_whom_it_struck_and_of_their_peers(
     tmp_path: Path, own_folder: bool, aims: bool, raises: BaseException | None, kept: str
 ) -> None:
     fleet = {host.name: Journal(tmp_path, host.name, [entry("x", "y")]) for host in CLOUD.hosts}
@@ -99,3 +100,10 @@ def test_a_drill_keeps_those_of_the_controllers_and_of_whom_it_struck(
         if raises:
             raise raises
     assert {path.name for path in tmp_path.glob("logs/*")} == {f"{name}-x.log" for name in kept.split()}
+
+
+def test_a_large_cloud_is_not_asked_whole() -> None:
+    many = tuple(replace(CLOUD.host("s1"), name=f"s{number}") for number in range(1, 41))
+    cloud = replace(CLOUD, hosts=(CLOUD.host("c1"), *many))
+    assert witnesses(cloud, ["s30"]) == ["c1", *(host.name for host in many[:PEERS]), "s30"]
+    assert witnesses(cloud, ["c1"]) == ["c1"]
