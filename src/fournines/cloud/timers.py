@@ -185,6 +185,11 @@ class Timers(BaseModel):
         been just before; then each question may take its whole time."""
         return self._guest_host_fenced() + self.guest_start
 
+    def guest_restarted(self) -> float:
+        """The same after its process ended on a host that lives: the agent there asks libvirt once a second, and is
+        asked itself. That nobody has to schedule it is not counted on."""
+        return 1 + self.guest_check_interval + self.guest_start
+
     def compute_left_out(self) -> float:
         """Upper bound for Nova to give a compute host that lost power no new guests: it has not told of itself for
         long enough, or has been fenced and is said to be down."""

@@ -13,6 +13,7 @@ the hosts that live, so what a request stands on is combined by **max**, not by 
     any API server           nothing            HAProxy gives the request to another one when a connection fails
     an active router         router_failover    three adverts missed, and what VRRP adds by priority
     guests were there        guest_failover     silent for long enough, fenced, scheduled elsewhere, booted there
+    guests' own processes    guest_restarted    missed by libvirt, booted again where they were
     guests' own switch       switch_back        it runs again and has its flows: they stay where they are
     others were to be made   compute_left_out   silent for long enough for Nova's schedulers, or fenced before that
     a network's DHCP agent   network_reassigned its only one; of several each answers, so that no client waits
@@ -50,6 +51,7 @@ Part = Literal[
     "osd",
     "router",
     "guests",
+    "qemu",
     "switch",
     "dhcp",
     "balancer",
@@ -57,9 +59,10 @@ Part = Literal[
     "hung",
 ]
 """What was injured: the VIP, the database writer, a database member at all; a host of OSDs, all hosts of which have a
-copy of every block, one OSD alone; the host where routers are active, one that runs guests which others can take, the
-switch of one that runs guests; the API's HAProxy beside the VIP, a broker; `dhcp`: the only DHCP agent of networks that
-another one could be given. `hung`: what was struck keeps its connections and says nothing more."""
+copy of every block, one OSD alone; the host where routers are active, one that runs guests which others can take,
+their processes alone, the switch of one that runs guests; the API's HAProxy beside the VIP, a broker; `dhcp`: the only
+DHCP agent of networks that another one could be given. `hung`: what was struck keeps its connections and says nothing
+more."""
 _APIS = frozenset[Part]({"vip", "writer", "member", "balancer", "hung"})
 
 
@@ -83,12 +86,13 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
         waits = [timers.router_failover()] if column == "fip" and "router" in lost else []
         waits += [timers.network_reassigned()] if column == "dhcp" and "dhcp" in lost else []
         waits += [timers.guest_failover()] if "guests" in lost else []
+        waits += [timers.guest_restarted()] if "qemu" in lost else []
         waits += [timers.switch_back] if "switch" in lost else []
         return max(waits, default=0.0)
     if "broker" in lost:
         return timers.bus_failover() if column in ("create", "attach") else 0.0
-    moved = _of_guests(timers, column) if "guests" in lost else 0.0
-    if not _APIS & set(lost) and not (column == "s3" and lost):
+    moved = _of_guests(timers, lost, column)
+    if not _APIS & set(lost) and not (column == "s3" and {"osds", "osd"} & {*lost}):
         return moved
     waits = [moved]
     if column == "s3" and "osds" in lost:
@@ -110,8 +114,10 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
     return max(waits) + timers.connect
 
 
-def _of_guests(timers: Timers, column: Column) -> float:
+def _of_guests(timers: Timers, lost: Collection[Part], column: Column) -> float:
     """Guests are no longer made on their host once Nova leaves it out; a volume may be for one that is away itself."""
+    if "guests" not in lost:
+        return timers.guest_restarted() if "qemu" in lost and column == "attach" else 0.0
     if column == "attach":
         return timers.guest_failover()
     return timers.compute_left_out() if column == "create" else 0.0

@@ -194,6 +194,11 @@ def _switch(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) ->
     return cut | carried(hosts, views, cloud) & frozenset[Part]({"router", "dhcp"})
 
 
+def _compute(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    """Guests run on without its daemon."""
+    return frozenset[Part]({"qemu"}) if fault.letter == "H" else _nothing(fault, hosts, views, cloud)
+
+
 def _osd(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
     """One that hangs is missed like a silent host."""
     return frozenset[Part]({"osds"} if fault.hangs else {"osd"})
@@ -203,6 +208,7 @@ _STOPPED = {
     "corosync": _member,
     GALERA: _database,
     "haproxy": _balancer,
+    "nova-compute": _compute,
     "rabbitmq": _broker,
     SWITCH: _switch,
     OSD: _osd,

@@ -103,6 +103,12 @@ def test_a_guest_is_back_when_its_host_was_fenced_and_another_one_booted_it(time
     assert bound(timers, {"guests"}, TOKEN, 0.1) == 0
 
 
+@pytest.mark.parametrize("timers", [LAB, METAL])
+def test_a_guest_that_crashed_waits_for_no_fence(timers: Timers) -> None:
+    assert timers.guest_start < bound(timers, {"qemu"}, GUEST, 0) < bound(timers, {"guests"}, GUEST, 0)
+    assert bound(timers, {"qemu"}, TOKEN, 0.1) == 0
+
+
 def test_nothing_lost_costs_nothing() -> None:
     assert bound(LAB, frozenset(), TOKEN, 0.2) == 0
 

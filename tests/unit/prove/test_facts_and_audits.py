@@ -255,6 +255,9 @@ def test_what_one_daemon_takes_with_it() -> None:
     assert lost("kill", "keystone", "c2") == set()
     assert lost("freeze", "keystone", "c2") == {"hung"}
     assert lost("freeze", "rabbitmq", "c2") == {"broker"}
+    assert lost("instance-kill", "guests", "g1") == {"qemu"}
+    assert lost("kill", "nova-compute", "g1") == set()
+    assert lost("freeze", "nova-compute", "g1") == {"hung"}
 
 
 def test_bad_targets_are_refused_with_what_there_is() -> None:
