@@ -179,6 +179,12 @@ def recorded(name: str, target: str) -> Fault | None:
         return None
 
 
+def recorded_letter(written: str, known: Fault | None) -> str:
+    """Class of a drill of which evidence says that. Before there was N its faults were written down as `-`, by which
+    their outages would pass for noise."""
+    return known.letter if known and written in ("", "-") else written
+
+
 def named(name: str) -> Fault:
     """The fault of that name, or of two names the two together. Raises DrillError naming those that there are."""
     one, also, other = name.partition(AND)

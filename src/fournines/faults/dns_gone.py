@@ -16,7 +16,7 @@ _PORTS = "{ 53, 853 }"
 
 class DnsGone(Filter):
     name = "dns-gone"
-    letter = "-"
+    letter = "N"
     target = "control"
 
     def dropped(self, host: Host, targets: Sequence[Host]) -> Mapping[str, Sequence[str]]:

@@ -17,7 +17,7 @@ from fournines.hosts import Host
 
 class FenceDeviceDead(Filter):
     name = "fence-device-dead"
-    letter = "-"
+    letter = "N"
     service = "pacemaker"
     unfenced = True
     _members: Sequence[Host] = ()

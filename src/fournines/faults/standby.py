@@ -18,7 +18,7 @@ from fournines.services.pacemaker import standby
 
 class Standby(Fault):
     name = "standby"
-    letter = "-"
+    letter = "N"
     service = "pacemaker"
 
     def inject(self, targets: Sequence[Host]) -> None:

@@ -107,7 +107,7 @@ def _base(name: str, plan: Data, report: Data, campaign: Data) -> Observation:
         # None could be kept before this was written down.
         report.get("connections") or campaign.get("connections", "fresh"),
     )
-    letter = report.get("letter") or plan.get("letter") or (known.letter if known else "?")
+    letter = faults.recorded_letter(report.get("letter") or plan.get("letter") or "", known) or "?"
     return Observation(
         drill=name,
         of=of,

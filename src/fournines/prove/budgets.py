@@ -1,8 +1,8 @@
 """What a class of fault may cost at most: seconds that a client sees, charged again at fail-back.
 
 Data, from the project's field notes ("Budgets"); None where the class has no number because that may stop.
-O, Q and S are ours: the notes have no class for one OSD or one switch, and X would let a token stop where only disks
-may.
+N, O, Q and S are ours: the notes have no class for what must go unnoticed, one OSD or one switch, and X would let a
+token stop where only disks may.
 """
 
 from __future__ import annotations
@@ -25,11 +25,12 @@ CLASSES: Mapping[Letter, str] = MappingProxyType(
         "F": "storage host power loss",
         "G": "network node power loss",
         "H": "compute power loss (its own guests)",
+        "N": "nobody may notice",
         "O": "one OSD",
         "Q": "quorum of block storage lost: it may stop, must not lose a block, resumes unattended; the rest goes on",
         "S": "the switch of a host of routers or guests",
         "X": "quorum lost: may stop, must not corrupt, recovers unattended within 10 min of the cause clearing",
-        "-": "nobody may notice",
+        "-": "nothing injured: the measurement's own noise",
     }
 )
 
@@ -44,6 +45,7 @@ _TABLE: Mapping[Letter, tuple[float | None, ...]] = {
     "F": (0, 0, 0, 30, 30, 30, 0, 0, 30, 30, 0),
     "G": (0, 0, 0, 60, 0, 0, 5, 15, 0, 0, 0),
     "H": (0, 0, 0, 10, 180, 180, 180, 180, 0, 0, 0),
+    "N": (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0),
     "O": (0, 0, 0, 5, 5, 2, 0, 0, 2, 2, 0),
     "Q": (0, 0, 0, None, None, None, 0, 0, None, None, 0),
     "S": (0, 0, 0, 10, 0, 0, 6, 15, 0, 0, 0),

@@ -86,13 +86,13 @@ def percentile(ascending: Sequence[float | None], part: float) -> float | None:
 
 
 def classes(drills: Iterable[Drill]) -> tuple[FaultClass, ...]:
-    """By letter; then what nobody may notice, and apart from that the null drill. Only drills that count."""
+    """By letter; the null drill last. Only drills that count."""
     counting = sorted((drill for drill in drills if drill.counts), key=_order)
     return tuple(_class(list(group)) for _, group in groupby(counting, key=_order))
 
 
-def _order(drill: Drill) -> tuple[bool, bool, str]:
-    return (drill.null, drill.letter == "-", drill.letter or "~")
+def _order(drill: Drill) -> tuple[bool, str]:
+    return (drill.null, drill.letter or "~")
 
 
 def _class(drills: Sequence[Drill]) -> FaultClass:
@@ -105,7 +105,7 @@ def _class(drills: Sequence[Drill]) -> FaultClass:
                 names.setdefault(probe.name, []).append(probe)
     return FaultClass(
         letter=letter,
-        title="nothing injured: the measurement's own noise" if drills[0].null else titles.get(letter, "no class"),
+        title=titles.get(letter, "no class"),
         faults=tuple(sorted(Counter(drill.kind for drill in drills).items())),
         drills=len(drills),
         probes=tuple(_probe(name, reports) for name, reports in names.items()),

@@ -75,9 +75,8 @@ class Drill:
 
     @property
     def null(self) -> bool:
-        """Nothing was done to the cloud: what is seen is the measurement's own noise. Not so of the other faults of
-        its class, such as `standby`: an outage in these is the cloud's."""
-        return self.fault == "null"
+        """Nothing was done to the cloud: what is seen is the measurement's own noise."""
+        return self.letter == "-"
 
     @property
     def counts(self) -> bool:

@@ -15,7 +15,7 @@ from typing import TypeVar
 from pydantic import BaseModel, ValidationError
 
 from fournines.errors import NinesError
-from fournines.faults import recorded
+from fournines.faults import recorded, recorded_letter
 from fournines.probes import catalogue as known_probes
 from fournines.prove import samples as sampled
 from fournines.prove.audits import Verdict
@@ -169,7 +169,7 @@ def _drill(files: _Folder, folder: Path, number: int) -> tuple[Drill, ReportFile
     fault = plan.fault if plan else said.drill if said else _named(files, folder)
     target = plan.target if plan else said.target if said else ""
     known = recorded(fault, target)
-    letter = (said.letter if said else "") or (plan.letter if plan else known.letter if known else "")
+    letter = recorded_letter((said.letter if said else "") or (plan.letter if plan else ""), known)
     began = next((one.utc for one in done if one.what == "inject"), "")
     logs = folder / "logs"
     drill = Drill(

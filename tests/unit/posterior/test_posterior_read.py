@@ -191,6 +191,12 @@ def test_a_fault_that_blocks_is_out_until_it_is_healed(tmp_path: Path) -> None:
     assert (found.blocks, found.recovered) == (True, True)
 
 
+@pytest.mark.parametrize(("fault", "letter"), [("standby", "N"), ("null", "-")])
+def test_evidence_from_before_class_n_is_no_noise(tmp_path: Path, fault: str, letter: str) -> None:
+    (found,) = read(write(tmp_path, report=report(letter="-") | {"drill": fault})).observations
+    assert found.letter == letter
+
+
 def test_the_class_of_two_at_a_time_is_known_only_when_they_have_struck(tmp_path: Path) -> None:
     told = report((INJECT, HEAL), letter="X") | {"drill": "fence-device-dead+power-loss", "target": "c1+c1"}
     (found,) = read(write(tmp_path, report=told)).observations

@@ -104,7 +104,7 @@ def test_the_vip_leaves_a_dead_host_that_cannot_be_fenced(tmp_path: Path) -> Non
 def test_each_part_takes_what_its_own_hosts_carry(tmp_path: Path) -> None:
     pair = ready(tmp_path, "dns-gone+power-loss", "c1+c3")
     assert struck(pair, ("c1", "c3"), well(vip="c1", writer="c1"), small()) == {"member"}
-    assert classes(pair, ["c1", "c3"], lab()) == {"-", "D"}
+    assert classes(pair, ["c1", "c3"], lab()) == {"N", "D"}
 
 
 def test_a_silent_host_cannot_suffer_more(tmp_path: Path) -> None:

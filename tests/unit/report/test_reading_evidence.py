@@ -66,6 +66,14 @@ def test_a_drill_alone_knows_its_class_and_its_predictions(tmp_path: Path) -> No
     assert set(drill.forecasts) == {"token", "read", "write"}
 
 
+def test_evidence_from_before_class_n_is_no_noise(tmp_path: Path) -> None:
+    write_drill(tmp_path, Told(fault="standby"))
+    file = tmp_path / "report.json"
+    file.write_text(json.dumps(json.loads(file.read_text()) | {"letter": "-"}))
+    (drill,) = read(tmp_path).drills
+    assert (drill.letter, drill.null) == ("N", False)
+
+
 def test_how_clients_connected(tmp_path: Path) -> None:
     kept = Told(connections="kept")
     write_drill(tmp_path / "one", kept)
