@@ -70,6 +70,12 @@ _PARAMETERS = (
     "norandmaps",
     "cgroup_disable=memory",
     "random.trust_cpu=on",
+    # Its boot is part of each outage that it is asked through, and these halve it. Virtio needs no interrupt line, but
+    # Linux had ACPI work one out for each of Nova's seven devices; and the guest neither traces nor encrypts.
+    "acpi=noirq",
+    "nokaslr",
+    "cryptomgr.notests",
+    "initcall_blacklist=tracer_init_tracefs,trace_eval_init,xdp_metadata_init,bpf_tcp_ca_kfunc_init,jent_mod_init",
 )
 _PARTITIONS = (disk.Partition(disk.FAT16, 31), disk.Partition(disk.LINUX, 16))
 _SIGNATURE = 0x6E696E65
