@@ -24,15 +24,17 @@ def heading() -> str:
 
 
 def line(outcome: Outcome) -> str:
-    """One drill; below it why it says nothing, or what it saw that must not be."""
+    """One drill; below it why it says nothing, or what it saw that must not be, and who was over budget: the longest
+    outage may be within its own."""
     left = f"{outcome.number:>4} {outcome.result:<7} {outcome.seconds:>4.0f}s {outcome.fault} {outcome.target}"
     right = ""
     if outcome.worst:
         audits = sum(outcome.audits.values())
         right = f"{outcome.worst.probe} {_outage(outcome.worst)}  {outcome.audits.get('ok', 0)}/{audits}"
     lines = [_aligned(left, right)]
-    if outcome.why:
-        lines += textwrap.wrap(outcome.why, WIDTH, initial_indent=" " * 5, subsequent_indent=" " * 5)
+    over = f"over budget: {', '.join(outcome.over)}" if outcome.over and outcome.measured else ""
+    for text in (outcome.why, over):
+        lines += textwrap.wrap(text, WIDTH, initial_indent=" " * 5, subsequent_indent=" " * 5)
     return "\n".join(lines)
 
 

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -30,6 +31,12 @@ def test_a_line_a_drill() -> None:
         {"number": 3, "fault": "null", "target": "none", "hosts": []}, {"kind": "DrillError", "message": "x"}, 1
     )
     assert line(gone).splitlines()[1].strip() == "DrillError: x"
+
+
+def test_a_short_outage_over_its_budget_does_not_hide_behind_a_long_one_within_its_own() -> None:
+    said = line(replace(outcome(upper=7.8), over=("read", "image-write"))).splitlines()
+    assert "7.80/15" in said[0]
+    assert said[1:] == ["     over budget: read, image-write"]
 
 
 @pytest.mark.parametrize("fault", sorted(catalogue()))
