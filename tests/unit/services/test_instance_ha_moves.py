@@ -367,7 +367,7 @@ class TestNovaIsAskedSeldom:
 
 
 def test_nova_is_left_to_its_work_while_guests_are_being_moved(there: There, clouded: Clouded):
-    """Asked without a pause, two lists of all of them each time, its API took a tenth of a lab's cores from the move."""
+    """It was asked without a pause for two lists of all of them, while it had the moves to make."""
     program, asked = clouded.program, list[str]()
     there.before = lambda: asked.append("")
     assert program.look()[0].waiting == ("a",)
