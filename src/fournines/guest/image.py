@@ -70,7 +70,7 @@ _PARAMETERS = (
     "norandmaps",
     "cgroup_disable=memory",
     "random.trust_cpu=on",
-    # Its boot is part of each outage that it is asked through, and these halve it. Virtio needs no interrupt line, but
+    # Its boot is part of each outage that it is asked through, and these save 40 %. Virtio needs no interrupt line, but
     # Linux had ACPI work one out for each of Nova's seven devices; and the guest neither traces nor encrypts.
     "acpi=noirq",
     "nokaslr",
