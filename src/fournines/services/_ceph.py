@@ -256,7 +256,7 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
                 "log_to_stderr": False,
                 "log_to_file": False,
                 # Only then librbd reads ahead. A BIOS reads a kernel in 400 pieces, one after another, and spins for
-                # each on the cores that a lab's OSDs need for it: 0.18 s a piece, and a guest took 108 s to boot.
+                # each on the cores that a lab's OSDs need for it: a probe's reads took 0.18 s, and the boot 108 s.
                 **({"rbd_cache_policy": "writeback"} if lab and "compute" in host.roles else {}),
             },
         }
