@@ -1,7 +1,9 @@
 """Which drill comes next. Pure: the drill of a number follows from seed, kinds and timers alone, whenever one asks.
 
 Kinds come in rounds, each of them once a round and in an order of its own, so that each is drilled about equally often
-wherever a campaign ends. Targets, rates, delays and holds are drawn for each number anew.
+wherever a campaign ends. Where classes take turns, they come in such rounds, and the kinds of each in rounds of their
+own: else a class of three kinds in fifty has its twentieth drill after 330. Targets, rates, delays and holds are drawn
+for each number anew.
 
 Only `random()` of Python's generator is used, and only seeds of text: these alone give the same numbers in every
 version of Python.
@@ -69,12 +71,13 @@ class Choice:
     timers: Timers
     double: bool = False
     """Whether some drills are of two faults at a time."""
+    by_class: bool = False
+    """Whether each class is drilled equally often, rather than each kind."""
 
     def planned(self, number: int) -> Planned:
         """The drill of that number, from 1."""
-        lap, place = divmod(number - 1, len(self.kinds))
-        kind = _shuffled(self.kinds, Random(f"{self.seed} round {lap}"))[place]  # noqa: S311 - to be repeated
-        chance = Random(f"{self.seed} drill {number}")  # noqa: S311
+        kind = self._kind(number - 1)
+        chance = Random(f"{self.seed} drill {number}")  # noqa: S311 - to be repeated
         fault, target = self._doubled((kind.fault, _target(kind, chance)), number)
         return Planned(
             number=number,
@@ -84,6 +87,15 @@ class Choice:
             delay_s=round(chance.random() * longest_delay(self.timers), 1),
             hold_s=round(_between(*holds(self.timers), chance), 1),
         )
+
+    def _kind(self, before: int) -> Kind:
+        """Of the drill that comes after so many."""
+        if not self.by_class:
+            return _in_turn(self.kinds, before, f"{self.seed}")
+        letters = sorted({kind.letter for kind in self.kinds})
+        letter = _in_turn(letters, before, f"{self.seed} classes")
+        own = [kind for kind in self.kinds if kind.letter == letter]
+        return _in_turn(own, before // len(letters), f"{self.seed} class {letter}")
 
     def _doubled(self, one: Aimed, number: int) -> Aimed:
         """With a second fault, in some drills, where that can be."""
@@ -123,6 +135,11 @@ def _target(kind: Kind, chance: Random) -> str:
         return _one_of((*kind.words, *kind.pool), chance)
     chosen = _shuffled(kind.pool, chance)[: kind.count]
     return ",".join(name for name in kind.pool if name in chosen)
+
+
+def _in_turn(what: Sequence[T], before: int, seed: str) -> T:
+    lap, place = divmod(before, len(what))
+    return _shuffled(what, Random(f"{seed} round {lap}"))[place]  # noqa: S311
 
 
 def _one_of(what: Sequence[T], chance: Random) -> T:

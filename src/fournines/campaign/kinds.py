@@ -15,14 +15,15 @@ controllers, since what leads is what drills are about.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Self, get_args
 
+from fournines.cloud.columns import Letter
 from fournines.cloud.model import Cloud, Role
-from fournines.errors import NinesError
-from fournines.faults import Fault
-from fournines.prove.budgets import ROLES
+from fournines.errors import DrillError, NinesError
+from fournines.faults import Fault, named
+from fournines.prove.budgets import CLASSES, ROLES
 from fournines.prove.targets import LEADERS, NOWHERE, among
 
 Able = Callable[[Fault, str], None]
@@ -39,6 +40,11 @@ class Kind:
     pool: tuple[str, ...] = ()
     """Hosts, any `count` of which are a target."""
     count: int = 1
+
+    @property
+    def letter(self) -> Letter:
+        """Its class, which all its targets have. Raises DrillError when there is no such fault."""
+        return named(self.fault).aimed((*self.words, *self.pool)[0]).letter
 
     def as_json(self) -> dict[str, Any]:
         return {"fault": self.fault, "words": list(self.words), "pool": list(self.pool), "count": self.count}
@@ -61,11 +67,23 @@ class Impossible:
         return {"fault": self.fault, "targets": list(self.targets), "why": self.why}
 
 
-def kinds(cloud: Cloud, faults: Iterable[Fault], able: Able) -> tuple[list[Kind], list[Impossible]]:
-    """(what can be drilled, what cannot and why), in the order of the faults."""
+def letters(words: Iterable[str]) -> list[Letter]:
+    """The classes that somebody asks for, each once. Raises DrillError when one is none."""
+    known: dict[str, Letter] = {letter: letter for letter in CLASSES}
+    try:
+        return [*dict.fromkeys(known[word.upper()] for word in words)]
+    except KeyError as error:
+        there = "; ".join(f"{letter} {title.partition(':')[0]}" for letter, title in CLASSES.items())
+        raise DrillError(f"no class of faults is called {error.args[0]}", f"there are {there}") from None
+
+
+def kinds(
+    cloud: Cloud, faults: Iterable[Fault], able: Able, classes: Collection[Letter] = ()
+) -> tuple[list[Kind], list[Impossible]]:
+    """(what can be drilled, what cannot and why), in the order of the faults. `classes`: if any, of these alone."""
     found: list[Kind] = []
     left_out: list[Impossible] = []
-    for fault, kind in _each(cloud, faults, left_out):
+    for fault, kind in _each(cloud, faults, classes, left_out):
         refused: dict[str, str] = {}
         for target in (*kind.words, *kind.pool):
             try:
@@ -88,10 +106,16 @@ def kinds(cloud: Cloud, faults: Iterable[Fault], able: Able) -> tuple[list[Kind]
     return found, left_out
 
 
-def _each(cloud: Cloud, faults: Iterable[Fault], left_out: list[Impossible]) -> Iterator[tuple[Fault, Kind]]:
+def _each(
+    cloud: Cloud, faults: Iterable[Fault], classes: Collection[Letter], left_out: list[Impossible]
+) -> Iterator[tuple[Fault, Kind]]:
+    asked = classes or CLASSES
     for fault in faults:
         if choices := fault.choices(cloud):
-            yield from ((fault, Kind(fault.name, tuple(words))) for words in choices)
+            each = (Kind(fault.name, tuple(words)) for words in choices)
+            yield from ((fault, kind) for kind in each if kind.letter in asked)
+            continue
+        if fault.letter not in asked:
             continue
         try:
             yield fault, _kind(cloud, fault)

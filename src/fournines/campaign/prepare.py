@@ -12,7 +12,7 @@ from fournines import __version__
 from fournines.campaign.choice import SPEEDS, Choice, Planned
 from fournines.campaign.evidence import configuration, predicted, versions
 from fournines.campaign.folder import DrillFolder, Folder
-from fournines.campaign.kinds import Kind, kinds
+from fournines.campaign.kinds import Kind, kinds, letters
 from fournines.campaign.outcome import Outcome
 from fournines.campaign.run import Asked, Campaign, tidy
 from fournines.cloud.model import Cloud
@@ -54,19 +54,23 @@ class Site:
         spec: str,
         asked: Asked,
         seed: int,
-        faults: Sequence[str] | None,
+        faults: Sequence[str],
         double: bool,
         connections: Connections = "fresh",
         requested: Sequence[str] = (),
+        classes: Sequence[str] = (),
     ) -> Folder:
         """Look at the whole cloud and write down what a new campaign stands on. `spec`: the cloud file's text.
-        `double`: some drills are of two faults. `connections`: of the clients of all drills. `requested`: names of
-        probes that are made on request alone.
+        `faults`: none is all. `double`: some drills are of two faults. `connections`: of the clients of all drills.
+        `requested`: names of probes that are made on request alone. `classes`: letters of the only classes, which then
+        take turns.
 
-        Raises DrillError (no such fault or probe, none is possible, the cloud is not healthy), HostError, LockedError.
+        Raises DrillError (no such fault, class or probe, none is possible, the cloud is not healthy), HostError,
+        LockedError.
         """
         probes_of(self.cloud, requested)
         chosen = [named(name) for name in dict.fromkeys(faults)] if faults else list(catalogue().values())
+        wanted = letters(classes)
         with self.state.lock("prove"):
             if left := Folder.unended(self.state.results):
                 with left.held():
@@ -75,9 +79,12 @@ class Site:
             self._tell("start", "look", "what the cloud is made of, and which faults its hosts can suffer")
             stages = deploy.stages(self.cloud, self.state.vault())
             looked = look(stages, self.fleet)
-            found, left_out = kinds(self.cloud, chosen, lambda fault, target: self._able(fault, target, views))
+            found, left_out = kinds(self.cloud, chosen, partial(self._able, views), wanted)
+            why = "; ".join(dict.fromkeys(f"{each.fault}: {each.why}" for each in left_out))
+            if lacking := [letter for letter in wanted if letter not in {kind.letter for kind in found}]:
+                what = f"nothing of class {', '.join(lacking)} can be drilled here"
+                raise DrillError(f"{what}: {why}" if why else what, "leave it out of --classes, or name other --faults")
             if not found:
-                why = "; ".join(dict.fromkeys(f"{each.fault}: {each.why}" for each in left_out))
                 raise DrillError(f"nothing can be drilled here: {why}")
             self._tell("done", "look")
         self._tell("start", "predict")
@@ -88,6 +95,7 @@ class Site:
             "sla": self.cloud.sla,
             "seed": seed,
             "double": double,
+            "classes": wanted,
             "probes": [*requested],
             "asked": {"drills": asked.drills, "seconds": asked.seconds, "faults": [each.name for each in chosen]},
             "kinds": [each.as_json() for each in found],
@@ -122,9 +130,10 @@ class Site:
         """What goes on in that folder."""
         about = folder.about
         found = [Kind.parse(each) for each in about["kinds"]]
+        by_class = bool(about.get("classes"))
         return Campaign(
             folder=folder,
-            choice=Choice(about["seed"], found, self.cloud.timers, about.get("double", False)),
+            choice=Choice(about["seed"], found, self.cloud.timers, about.get("double", False), by_class),
             asked=Asked(about["asked"]["drills"], about["asked"]["seconds"]),
             drill=partial(self._drill, folder.connections, about.get("probes", ()), changed),
             heal=self._heal_locked,
@@ -193,7 +202,7 @@ class Site:
         time.sleep(seconds)
         self._tell("done", "rest")
 
-    def _able(self, fault: Fault, target: str, views: Views) -> None:
+    def _able(self, views: Views, fault: Fault, target: str) -> None:
         if target == NOWHERE:
             return
         names: Sequence[str] = resolve(target, views, self.cloud)

@@ -65,6 +65,17 @@ def test_what_is_drawn_is_possible(choice: Choice, number: int) -> None:
     assert round(windows.served - windows.steady, 6) >= 80, "a longer hold leaves as long to be served again"
 
 
+@settings(max_examples=20)
+@given(st.integers(0, 2**40))
+def test_classes_take_turns_and_within_each_its_kinds(seed: int) -> None:
+    many = [Kind(fault, ("vip",)) for fault in ("power-loss", "host-isolate", "deaf")]
+    choice = Choice(seed, [*many, Kind("osd-kill", (), ("s1", "s2"))], LAB, by_class=True)
+    faults = [planned.fault for planned in islice(choice.after(0), 18)]
+    assert all(faults[start : start + 2].count("osd-kill") == 1 for start in range(0, 18, 2))
+    others = [fault for fault in faults if fault != "osd-kill"]
+    assert all({*others[start : start + 3]} == {kind.fault for kind in many} for start in range(0, 9, 3))
+
+
 def test_seeds_and_what_they_draw_differ() -> None:
     def first(seed: int) -> list[object]:
         return list(islice(Choice(seed, KINDS, LAB).after(0), 400))

@@ -40,6 +40,23 @@ def found(full: Cloud) -> dict[str, Kind]:
     return {kind.fault: kind for kind in kinds(full, catalogue().values(), always)[0]}
 
 
+def test_all_targets_of_a_kind_are_of_its_class() -> None:
+    for kind in kinds(cloud("lab"), catalogue().values(), always)[0]:
+        assert {named(kind.fault).aimed(target).letter for target in (*kind.words, *kind.pool)} == {kind.letter}
+
+
+def test_only_the_classes_that_are_asked_for_are_looked_at() -> None:
+    def refuses(fault: Fault, target: str) -> None:
+        if fault.name in ("ovs-kill", "power-loss"):
+            raise DrillError("not here")
+
+    here, left_out = kinds(cloud("lab"), catalogue().values(), refuses, ["O", "S"])
+    every = kinds(cloud("lab"), catalogue().values(), refuses)[0]
+    assert here == [kind for kind in every if kind.letter in "OS"]
+    assert {"osd-kill", "freeze"} <= {kind.fault for kind in here}
+    assert [each.fault for each in left_out] == ["ovs-kill"]
+
+
 @pytest.mark.parametrize("name", sorted(path.stem for path in CLOUDS.glob("*.yaml")))
 def test_every_fault_is_either_drilled_or_left_out_with_a_reason(name: str) -> None:
     full = cloud(name)

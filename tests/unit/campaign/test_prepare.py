@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +19,7 @@ from fournines.converge import deploy
 from fournines.converge.events import silent
 from fournines.converge.inspect import HostView, ServiceView
 from fournines.errors import DrillError, LockedError
+from fournines.faults import named
 from fournines.prove.facts import Views
 from fournines.prove.windows import Windows
 from fournines.services import catalogue
@@ -131,6 +133,33 @@ def test_a_campaign_waits_for_health_as_long_as_drills_do(site: Site, monkeypatc
     monkeypatch.setattr(prepare, "look", begun)
     with pytest.raises(InterruptedError):
         site.begin("", Asked(1, None), 7, ["null"], double=False)
+
+
+@pytest.fixture
+def healthy(site: Site, monkeypatch: pytest.MonkeyPatch) -> Site:
+    """Whose hosts can suffer all."""
+
+    def nothing(*words: object) -> dict[str, Any]:
+        return {}
+
+    for name in ("_await_healthy", "_able"):
+        monkeypatch.setattr(Site, name, nothing)
+    for name in ("look", "versions", "predicted"):
+        monkeypatch.setattr(prepare, name, nothing)
+    return site
+
+
+def test_classes_that_were_asked_for_take_turns_also_when_resumed(healthy: Site) -> None:
+    healthy.begin("", Asked(40, None), 7, [], double=False, classes=["a", "S"])
+    choice = healthy.campaign(healthy.resume(), lambda outcome: None).choice
+    drawn = [choice.planned(number) for number in range(1, 41)]
+    assert Counter(named(each.fault).aimed(each.target).letter for each in drawn) == {"A": 20, "S": 20}
+
+
+def test_a_class_of_which_nothing_can_be_drilled_is_not_passed_over(healthy: Site) -> None:
+    with pytest.raises(DrillError, match="nothing of class S can be drilled here"):
+        healthy.begin("", Asked(40, None), 7, ["osd-kill"], double=False, classes=["O", "S"])
+    assert Folder.unended(healthy.state.results) is None
 
 
 def test_results_of_two_configurations_do_not_add_up(site: Site) -> None:

@@ -58,6 +58,13 @@ def test_nothing_to_resume(nines: Nines) -> None:
     assert "no campaign of lab waits to be resumed" in said.err
 
 
+def test_an_unknown_class_is_told_with_those_that_there_are(nines: Nines) -> None:
+    said = nines("prove", "--drills", "3", "--classes", "o,Z")
+    assert said.code == 7
+    assert "no class of faults is called Z" in said.err
+    assert "O one OSD" in " ".join(said.err.split())
+
+
 def test_an_unknown_fault_is_told_with_the_near_one(nines: Nines) -> None:
     said = nines("prove", "--drills", "3", "--faults", "null,power-los")
     assert said.code == 7

@@ -21,6 +21,10 @@ def duration(text: str) -> float:
     return float(found[1]) * _UNITS[found[2]]
 
 
+def _listed(text: str | None) -> list[str]:
+    return [word.strip() for word in (text or "").split(",") if word.strip()]
+
+
 def prove(
     time: Annotated[
         float | None,
@@ -33,6 +37,10 @@ def prove(
     faults: Annotated[
         str | None,
         typer.Option("--faults", metavar="A,B,C", help="Only these [default: all that the cloud can suffer]."),
+    ] = None,
+    classes: Annotated[
+        str | None,
+        typer.Option("--classes", metavar="O,S", help="Only faults of these classes, each class equally often."),
     ] = None,
     double: Annotated[
         bool, typer.Option("--double", help="Some drills have a second fault while the first holds.")
@@ -61,7 +69,7 @@ def prove(
     from fournines.cli.ticker import ticker
     from fournines.cloud import find_cloud
 
-    if resume and (time or drills or seed is not None or faults or double or connections or probe):
+    if resume and (time or drills or seed is not None or faults or classes or double or connections or probe):
         raise typer.BadParameter("what was asked at the start holds: give it alone", param_hint="--resume")
     if not resume and not (time or drills):
         raise typer.BadParameter("how long? --for 8h, or --drills 300", param_hint="--for")
@@ -75,10 +83,11 @@ def prove(
         if resume:
             folder = site.resume()
         else:
-            chosen = [name.strip() for name in faults.split(",") if name.strip()] if faults else None
             seed = random.randrange(2**31) if seed is None else seed  # noqa: S311 - to be told, and given again
             asked = Asked(drills, time)
-            folder = site.begin(spec, asked, seed, chosen, double, connections or "fresh", probe or ())
+            folder = site.begin(
+                spec, asked, seed, _listed(faults), double, connections or "fresh", probe or (), _listed(classes)
+            )
         about = folder.about
         what = f"seed {about['seed']}, {resolved.fidelity}, {folder.connections} connections"
         told(f"campaign {folder.path.name} of {resolved.name}, {what}", out)
