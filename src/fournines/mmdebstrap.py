@@ -132,7 +132,7 @@ class Progress:
         if line.startswith("I: "):
             self.doing = line[3:].strip().rstrip(".")[:60]
             self.finishing = "--customize-hook" in line or self.finishing
-        elif found := re.search(r"(\d+) newly installed", line):
+        elif found := re.match(r"\d+ upgraded, (\d+) newly installed", line):
             self.total = self.before = self.before + int(found[1])
         elif line.startswith("Unpacking "):
             self.unpacked += 1
