@@ -67,6 +67,8 @@ class Fault(ABC):
     """That daemon does not end: it keeps its connections and says nothing more."""
     service: ClassVar[str] = ""
     """The service on a member of which it acts without ending it."""
+    ends_guests: ClassVar[bool] = False
+    """The processes of the target's guests end, and none of its daemons."""
     blocks: ClassVar[bool] = False
     """Nothing fails over: what it takes must not be served until it is healed."""
     unfenced: ClassVar[bool] = False
@@ -76,7 +78,7 @@ class Fault(ABC):
 
     @property
     def injures(self) -> bool:
-        return self.silences or self.severs or bool(self.stops)
+        return self.silences or self.severs or self.ends_guests or bool(self.stops)
 
     @property
     def kind(self) -> str:

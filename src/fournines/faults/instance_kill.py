@@ -18,7 +18,8 @@ class InstanceKill(Fault):
 
     name = "instance-kill"
     letter = "H"
-    stops = "nova-compute"
+    service = "nova-compute"
+    ends_guests = True
     target = "guests"
 
     def inject(self, targets: Sequence[Host]) -> None:

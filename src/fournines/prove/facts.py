@@ -155,6 +155,8 @@ def struck(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> 
         return frozenset(lost for part, own in parts for lost in struck(part, tuple(own), views, cloud))
     if fault.silences or fault.severs:
         return carried(hosts, views, cloud)
+    if fault.ends_guests:
+        return frozenset[Part]({"qemu"})
     if fault.stops:
         return _STOPPED.get(fault.stops, _nothing)(fault, hosts, views, cloud)
     return frozenset()
@@ -194,11 +196,6 @@ def _switch(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) ->
     return cut | carried(hosts, views, cloud) & frozenset[Part]({"router", "dhcp"})
 
 
-def _compute(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    """Guests run on without its daemon."""
-    return frozenset[Part]({"qemu"}) if fault.letter == "H" else _nothing(fault, hosts, views, cloud)
-
-
 def _osd(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
     """One that hangs is missed like a silent host."""
     return frozenset[Part]({"osds"} if fault.hangs else {"osd"})
@@ -208,7 +205,6 @@ _STOPPED = {
     "corosync": _member,
     GALERA: _database,
     "haproxy": _balancer,
-    "nova-compute": _compute,
     "rabbitmq": _broker,
     SWITCH: _switch,
     OSD: _osd,

@@ -72,9 +72,8 @@ def test_every_fault_is_either_drilled_or_left_out_with_a_reason(name: str) -> N
             continue
         assert set(kind.words) <= {*LEADERS, NOWHERE}
         assert set(kind.pool) <= names
-        stops = named(kind.fault).stops
-        if stops:
-            assert set(kind.pool) <= {host.name for host in full.services[stops].hosts}
+        if service := named(kind.fault).stops or named(kind.fault).service:
+            assert set(kind.pool) <= {host.name for host in full.services[service].hosts}
 
 
 def test_where_faults_strike_in_the_lab() -> None:

@@ -246,3 +246,9 @@ def test_a_daemons_fault_is_of_the_daemon_and_its_primary_is_who_serves(tmp_path
     assert primary.of == member.of == Class("freeze mariadb", ("control",), "abc", "container", "fresh")
     assert (primary.target, member.target) == ("writer", "mariadb:c1")
     assert primary.stops == "galera"
+
+
+def test_a_killed_guest_says_nothing_of_its_hosts_nova_compute(tmp_path: Path) -> None:
+    plan = {**PLAN, "fault": "instance-kill", "letter": "H", "target": "guests"}
+    [found] = campaign(tmp_path, {"plan": plan, "report": report()})
+    assert (found.silences, found.stops) == (False, "")
