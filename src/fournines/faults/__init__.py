@@ -62,11 +62,11 @@ class Fault(ABC):
     bounded: ClassVar[bool] = True
     """What it costs follows from timers."""
     stops: str = ""
-    """The service of which it ends a daemon on the target, and nothing else there."""
+    """The service of which it ends a daemon on the target, not one of its `helpers`, and nothing else there."""
     hangs: ClassVar[bool] = False
     """That daemon does not end: it keeps its connections and says nothing more."""
-    service: ClassVar[str] = ""
-    """The service on a member of which it acts without ending it."""
+    service: str = ""
+    """The service on a member of which it acts, where `stops` may not say so."""
     ends_guests: ClassVar[bool] = False
     """The processes of the target's guests end, and none of its daemons."""
     blocks: ClassVar[bool] = False

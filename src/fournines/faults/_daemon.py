@@ -52,12 +52,13 @@ class DaemonFault(Fault):
         service, unit = known[subject]
         aimed = copy.copy(self)
         aimed.subject = subject
-        aimed.units, aimed.stops, aimed.letter = unit, service.name, self.letter_of(service.fault_class(unit))
+        aimed.units, aimed.service, aimed.letter = unit, service.name, self.letter_of(service.fault_class(unit))
+        aimed.stops = "" if unit in service.helpers else service.name
         return aimed
 
     def clashes(self, other: Fault) -> bool:
         """Nothing of a daemon is left to strike once it has been, and the heal of one starts it below the other."""
-        same = isinstance(other, DaemonFault) and (self.stops, self.units) == (other.stops, other.units)
+        same = isinstance(other, DaemonFault) and self.units == other.units
         return same or super().clashes(other)
 
     def choices(self, cloud: Cloud) -> Sequence[Sequence[str]]:

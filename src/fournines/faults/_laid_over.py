@@ -83,9 +83,9 @@ class LaidOver(DaemonFault):
         changes: dict[str, Change] = {}
         for name in names:
             host = means.cloud.host(name)
-            if host not in means.cloud.services[self.stops].hosts:
-                raise DrillError(f"{name} has no {self.stops}", "aim at a host that has")
-            resources = list(catalogue()[self.stops].resources(means.cloud, host, means.vault))
+            if host not in means.cloud.services[self.service].hosts:
+                raise DrillError(f"{name} has no {self.service}", "aim at a host that has")
+            resources = list(catalogue()[self.service].resources(means.cloud, host, means.vault))
             units = [each for each in resources if isinstance(each, Unit) and fnmatch(each.name, self.units)]
             if not units:
                 raise DrillError(f"{name} has no {self.units}", "aim at a host that has")

@@ -36,7 +36,7 @@ class CertificateExpired(LaidOver):
         read = {path for unit in units for path in unit.reads}
         reloaded = {path for unit in units for path in unit.reload_reads}
         every = {path for each in resources if isinstance(each, Unit) for path in (*each.reads, *each.reload_reads)}
-        service = catalogue()[self.stops]
+        service = catalogue()[self.service]
         # What no unit is told to read, its main daemon reads at each handshake, as etcd and RabbitMQ do.
         main = service.log_units[0] in {unit.name for unit in units}
         shown = [

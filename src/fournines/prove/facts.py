@@ -172,8 +172,6 @@ def _member(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) ->
 
 
 def _database(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    if fault.letter != "C":
-        return frozenset()
     found = carried(hosts, views, cloud) & frozenset[Part]({"writer", "member"})
     return found | frozenset[Part]({"hung"} if fault.hangs else ())
 
@@ -187,10 +185,7 @@ def _broker(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) ->
 
 
 def _switch(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    """What the switch carried, the others miss as if the host were gone; its guests wait for it. It forwards without
-    its database."""
-    if fault.letter != "S":
-        return frozenset()
+    """What the switch carried, the others miss as if the host were gone; its guests wait for it."""
     running, _ = guests(views, cloud)
     cut = frozenset[Part]({"switch"} if any(running.get(name) for name in hosts) else ())
     return cut | carried(hosts, views, cloud) & frozenset[Part]({"router", "dhcp"})

@@ -74,6 +74,7 @@ class Cinder(OpenStack):
     )
     log_units = tuple(f"cinder-{each}.service" for each in ("api", "scheduler", "volume", "backup", "purge"))
     jobs = ("cinder-purge.service",)
+    helpers = ("cinder-backup.service",)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         silent = _unheard.query(*self.heartbeat, cloud.timers.service_down)

@@ -85,6 +85,7 @@ class Galera(Service):
     )
     options = GaleraOptions
     log_units = ("mariadb.service", "galera-member.service")
+    helpers = ("galera-member.service",)
     # Peers go on asking galera-member.
     leaves = ("mariadb.service",)
     leaves_first = True

@@ -50,6 +50,7 @@ class Libvirt(Service):
         *(f"libvirtd{kind}.socket" for kind in ("", "-ro", "-admin", "-tcp", "-tls")),
     )
     log_units = (UNIT, "virtlogd.service")
+    helpers = ("virtlogd.service",)
     primary = "guests"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:

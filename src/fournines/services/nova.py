@@ -89,6 +89,7 @@ class Nova(OpenStack):
         f"nova-{each}.service" for each in ("api", "api-metadata", "conductor", "scheduler", "novncproxy", "purge")
     )
     jobs = ("nova-purge.service",)
+    helpers = ("nova-novncproxy.service",)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         return _database.facts(

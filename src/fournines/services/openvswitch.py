@@ -46,6 +46,8 @@ class OpenVSwitch(Service):
     packages = ("openvswitch-switch", "iproute2", "ethtool")
     masked = ("openvswitch-switch.service",)
     log_units = (UNIT, "ovsdb-server.service")
+    # It forwards without its database.
+    helpers = ("ovsdb-server.service",)
     pulse = Pulse("/run/openvswitch/ovs-vswitchd.{pid}.ctl", '{"id":0,"method":"version","params":[]}')
     primary = "router"
 

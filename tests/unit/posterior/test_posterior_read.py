@@ -248,7 +248,11 @@ def test_a_daemons_fault_is_of_the_daemon_and_its_primary_is_who_serves(tmp_path
     assert primary.stops == "galera"
 
 
-def test_a_killed_guest_says_nothing_of_its_hosts_nova_compute(tmp_path: Path) -> None:
-    plan = {**PLAN, "fault": "instance-kill", "letter": "H", "target": "guests"}
+@pytest.mark.parametrize(
+    ("fault", "target"),
+    [("instance-kill", "guests"), ("kill", "galera-member:primary"), ("freeze", "ovsdb-server:n1")],
+)
+def test_what_leaves_a_member_serving_says_nothing_of_its_loss(tmp_path: Path, fault: str, target: str) -> None:
+    plan = {**PLAN, "fault": fault, "target": target}
     [found] = campaign(tmp_path, {"plan": plan, "report": report()})
     assert (found.silences, found.stops) == (False, "")

@@ -82,6 +82,7 @@ def test_targets_of_both() -> None:
         ("packet-loss+power-loss", "c1+c2", "X"),
         ("kill+host-isolate", "galera:c1+c2", "X"),
         ("kill+power-loss", "galera:c1+c1", "D"),
+        ("kill+power-loss", "galera-member:c1+c2", "D"),
         ("kill+compute-power-loss", "nova-compute:g1+g2", "X"),
         ("instance-kill+compute-power-loss", "g1+g2", "H"),
         ("fence-device-dead+power-loss", "c1+c1", "X"),

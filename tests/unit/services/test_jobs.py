@@ -21,3 +21,8 @@ def test_every_timers_service_is_a_job(tmp_path: Path) -> None:
         started |= timed
     assert "keystone-fernet" in started
     assert not started & {*daemons()}
+
+
+def test_helpers_are_daemons_beside_the_main_one() -> None:
+    for service in catalogue().values():
+        assert {*service.helpers} <= {*service.log_units[1:]} - {*service.jobs}, service.name
