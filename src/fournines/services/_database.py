@@ -84,13 +84,14 @@ def create(cloud: Cloud, vault: Vault, database: Database) -> Step:
             f" WHERE s.schema_name IN ({names}) AND d.user = '{user}'",
             str(len(schemas)),
         ),
-        run=Command(
-            awaits="",
-            argv=("mariadb",),
-            stdin=f"CREATE OR REPLACE USER '{user}'@'%' IDENTIFIED BY '{password}';{made}",
-            secret=True,
-        ),
+        run=write(f"CREATE OR REPLACE USER '{user}'@'%' IDENTIFIED BY '{password}';{made}", secret=True),
     )
+
+
+def write(statements: str, *, secret: bool = False) -> Command:
+    """A step's run on the local database. Galera changes schemas and users on all members at once, one change after
+    another: while other services were being built on slow cores, ten seconds were too few."""
+    return Command(awaits="", argv=("mariadb",), stdin=statements, timeout=120, secret=secret)
 
 
 def sql(awaits: str, query: str, answer: str) -> Command:
@@ -171,7 +172,7 @@ def migrate(cloud: Cloud, database: Database) -> Step:
         ),
         keep=Keep(
             name=f"schema-{service}",
-            key=does("version", package, timeout=10),
+            key=does("version", package, timeout=60),
             save=does("save", service, *database.schemas, timeout=60),
             load=does("load", service, package, *database.schemas, timeout=120),
         ),

@@ -20,7 +20,7 @@ from fournines.cloud.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
 from fournines.cloud.timers import Timers
 from fournines.converge.resources import Directory, File, Resource, Unit
 from fournines.converge.steps import Check, Command, Http, Step
-from fournines.services import Certificate, Remark, Said, Service, Trial, VoterOptions
+from fournines.services import Certificate, Remark, Said, Service, Trial, VoterOptions, _database
 from fournines.services._render import FIRST, KEPT_PORT, on_host, template, unit
 from fournines.services._tls import authority_file, pem_file
 from fournines.services.onhost import galera_peers
@@ -171,11 +171,8 @@ class Galera(Service):
                 argv=("sh", "-c", "mariadb -N -B | grep -q 1"),
                 stdin=f"SELECT 1 FROM mysql.global_priv WHERE user = '{_PROBE}'",
             ),
-            run=Command(
-                awaits="",
-                argv=("mariadb",),
-                stdin=f"CREATE OR REPLACE USER '{_PROBE}'@'%' IDENTIFIED BY '{vault.password('database nines')}'",
-                secret=True,
+            run=_database.write(
+                f"CREATE OR REPLACE USER '{_PROBE}'@'%' IDENTIFIED BY '{vault.password('database nines')}'", secret=True
             ),
         )
         yield Step(
@@ -187,7 +184,7 @@ class Galera(Service):
                 stdin="SELECT 1 FROM information_schema.tables"
                 " WHERE table_schema = 'fournines' AND table_name = 'trial'",
             ),
-            run=Command(awaits="", argv=("mariadb",), stdin=TRIAL_TABLE),
+            run=_database.write(TRIAL_TABLE),
         )
 
     def without(self, lost: Collection[str]) -> Command:

@@ -263,7 +263,7 @@ def _map_cells(cloud: Cloud) -> Step:
         done=_database.sql(
             "the cells", f"USE nova_api; SELECT count(*) FROM cell_mappings WHERE {wanted}", str(len(cells))
         ),
-        run=Command(awaits="", argv=("mariadb", "nova_api"), stdin=made),
+        run=_database.write(f"USE nova_api; {made}"),
     )
 
 
