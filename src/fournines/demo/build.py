@@ -22,8 +22,8 @@ from fournines.state import State
 from fournines.verify.client import Client, TripError, clients, failures
 from fournines.verify.s3 import keys, new_key, s3
 
-BOUND = 300.0
-"""Seconds until the guest must answer."""
+BOUND = 600.0
+"""Seconds until the guest must answer. On cores at a third of their usual speed a cloud's first one took over 300."""
 _CIDR = "192.168.172.0/24"
 _PORTS = (("icmp", None), ("tcp", 80))
 _MEMORY_MB, _DISK_GB = 96, 1
