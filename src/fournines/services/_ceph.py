@@ -306,6 +306,8 @@ def daemon_unit(
     cloud: Cloud, kind: str, description: str, prepare: str | None = None, environment: str | None = None
 ) -> str:
     """A template unit of our own: Debian's gives up after a few restarts, and hangs on targets that are not enabled."""
+    # Clients wait while the other OSDs peer, in a lab on the cores on which this one would load meanwhile.
+    pause = 5 if kind == "ceph-osd" and cloud.provider == "lab" else 1
     return unit(
         f"{description} %i",
         unit=[("After", "network-online.target local-fs.target"), ("StartLimitIntervalSec", "0")],
@@ -324,7 +326,7 @@ def daemon_unit(
             ("TimeoutStartSec", "300"),
             ("TimeoutStopSec", "60"),
             ("Restart", "always"),
-            ("RestartSec", "1"),
+            ("RestartSec", str(pause)),
             ("OOMScoreAdjust", "-500"),
         ],
     )
