@@ -10,7 +10,8 @@ from fournines.probes._blocks import BlockProbe, on_new_image
 
 class BlockRead(BlockProbe):
     name = "block-read"
-    interval_s = 1
+    # An outage is known to within two intervals, and one OSD may cost 2 s.
+    interval_s = 0.5
 
     def request(self) -> Mapping[str, Any]:
         return on_new_image("read")

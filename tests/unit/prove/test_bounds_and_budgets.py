@@ -10,7 +10,7 @@ from fournines.cloud.columns import SEVERITY, Letter
 from fournines.cloud.timers import LAB, METAL, Timers
 from fournines.faults import catalogue as faults
 from fournines.faults import named
-from fournines.probes import ApiProbe
+from fournines.probes import ApiProbe, Probe
 from fournines.probes import catalogue as probes
 from fournines.prove.bounds import Part, bound, floor
 from fournines.prove.budgets import CLASSES, COLUMNS, budget
@@ -185,3 +185,12 @@ def test_a_daemon_that_hangs_is_met_by_who_asks_it(daemon: str, by: set[str]) ->
     assert {name for name in ASKED if met(lost, fault, probes()[name], cloud)} == by
     for name in ASKED:
         assert met(frozenset({"writer", "hung"}), fault, probes()[name], cloud) == {"writer", "hung"}
+
+
+@pytest.mark.parametrize("probe", [BLOCK_READ, BLOCK_WRITE], ids=lambda probe: probe.name)
+def test_disks_are_asked_often_enough_to_keep_the_budget_of_one_osd(probe: Probe) -> None:
+    """The shortest stall that is seen: one request waits just too long, and the next one as long as it."""
+    assert probe.stall_s is not None
+    allowed = budget({"O"}, probe.columns)
+    assert allowed is not None
+    assert probe.interval_s + max(probe.stall_s, probe.interval_s) < allowed
