@@ -34,6 +34,12 @@ def until(standing: StandingProbes, good: Callable[[Sample], bool]) -> list[Samp
     return seen
 
 
+def until_both(standing: StandingProbes, seq: int) -> list[Sample]:
+    """On busy cores one may be many requests ahead: without a token a read fails before it asks anybody."""
+    seen = until(standing, lambda sample: sample.probe == "token" and sample.seq >= seq)
+    return seen + until(standing, lambda sample: sample.probe == "read" and sample.seq >= seq)
+
+
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     folder = tmp_path / "watch"
@@ -43,7 +49,7 @@ def folder(tmp_path: Path) -> Path:
 
 def test_samples_come_and_nothing_is_kept(keystone: LittleCloud, folder: Path) -> None:
     with StandingProbes(plan_of(keystone, folder, "token", "read")) as standing:
-        seen = until(standing, lambda sample: sample.seq >= 20)
+        seen = until_both(standing, 20)
         assert {sample.probe for sample in seen} == {"token", "read"}
         assert all(sample.ok for sample in seen if sample.end - sample.intended < 1)
         for name in ("token", "read"):
@@ -58,7 +64,7 @@ def test_samples_come_and_nothing_is_kept(keystone: LittleCloud, folder: Path) -
 def test_a_cloud_that_is_down_at_the_beginning_is_what_is_measured(keystone: LittleCloud, folder: Path) -> None:
     keystone.become("refuse")
     with StandingProbes(plan_of(keystone, folder, "token", "read")) as standing:
-        seen = until(standing, lambda sample: sample.seq >= 3)
+        seen = until_both(standing, 3)
         assert {(sample.probe, sample.error) for sample in seen} == {("token", "refused"), ("read", "no token")}
         keystone.become("up")
         until(standing, lambda sample: sample.probe == "read" and sample.ok)
