@@ -131,8 +131,8 @@ class Service(ABC):
     jobs: ClassVar[tuple[str, ...]] = ()
     """Those of them that are no daemons: a timer starts them, and they end by themselves."""
     helpers: ClassVar[tuple[str, ...]] = ()
-    """Those of them without which a member still serves all that predictions count on. A drill of one says nothing
-    of the member's loss."""
+    """Daemons of `log_units` without which a member still serves all that predictions count on. A drill of one says
+    nothing of the member's loss."""
     leaves: ClassVar[tuple[str, ...] | None] = None
     """Units that end on a controller which takes itself out of service (`outlier.py`). None: all of `log_units` that
     are daemons, servers of APIs aside."""

@@ -89,8 +89,8 @@ def create(cloud: Cloud, vault: Vault, database: Database) -> Step:
 
 
 def write(statements: str, *, secret: bool = False) -> Command:
-    """A step's run on the local database. Galera changes schemas and users on all members at once, one change after
-    another: while other services were being built on slow cores, ten seconds were too few."""
+    """A step's run on the local database. While other services were being built on slow cores, a check's ten seconds
+    were too few to create Nova's."""
     return Command(awaits="", argv=("mariadb",), stdin=statements, timeout=120, secret=secret)
 
 
