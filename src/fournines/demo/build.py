@@ -13,7 +13,7 @@ from fournines.converge.events import Event, Observer
 from fournines.demo import ROLES, possible
 from fournines.demo.ask import answer
 from fournines.demo.find import Guest
-from fournines.demo.patience import Patience
+from fournines.demo.patience import ANSWER_S, Patience
 from fournines.demo.pool import floating
 from fournines.errors import NinesError, WaitError
 from fournines.guest import image as guest_image
@@ -50,12 +50,13 @@ def build(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND) 
     began = time.monotonic()
     file = guest_image.ensure(observer)
     observer(Event("start", _STAGE, "a guest with a volume, a network, a router and a floating IP"))
-    at = clients(cloud, state.vault(), began + bound)()
+    at = clients(cloud, state.vault(), began + bound, ANSWER_S)()
     try:
         demo = _Building(at, state, Patience(observer, began, at.until)).all(file)
     except failures() as error:
         text = " ".join(str(error).split())[:400]
-        raise WaitError(f"the demo: {text}", "nines status; nines logs HOST SERVICE; then run it again") from error
+        remedy = "nines status; nines logs HOST SERVICE; then run it again, or from nothing after nines demo --delete"
+        raise WaitError(f"the demo: {text}", remedy) from error
     observer(Event("done", _STAGE, f"{demo.url} answers", seconds=demo.seconds))
     return demo
 
@@ -193,11 +194,10 @@ class _Building:
         return True if status in ("available", "in-use") else None
 
     def _port(self, inside: str, group: str) -> str:
+        """The guest's, where a try that was cut off has left a second one: a floating IP on that leads nowhere."""
         network = self.at.sdk.network
-        port = next(iter(network.ports(name=DEMO)), None) or network.create_port(
-            name=DEMO, network_id=inside, security_groups=[group]
-        )
-        return port.id
+        found = max(network.ports(name=DEMO), key=lambda port: bool(port.device_id), default=None)
+        return (found or network.create_port(name=DEMO, network_id=inside, security_groups=[group])).id
 
     def _floating(self, outside: str, port: str) -> tuple[str, str]:
         """It, and the fixed one that it leads to."""

@@ -10,10 +10,13 @@ from typing import TypeVar
 from fournines.converge.events import Event, Observer
 from fournines.verify.client import TripError, failures
 
+ANSWER_S = 65.0
+"""For one request: longer than the load balancer waits. A write that its client gave up goes on, and the next try,
+which does not see it yet, makes a second thing of that name."""
 _STAGE = "demo"
 _POLL = 0.5
 _TRIES = 4
-"""To make a thing. A first router takes Neutron more than 15 s on busy cores."""
+"""To make a thing."""
 T = TypeVar("T")
 
 

@@ -10,6 +10,7 @@ from typing import Any
 from fournines.cloud.model import Cloud
 from fournines.cloud.names import DEMO, EXTERNAL, MARK, WATCHES
 from fournines.converge.events import Event, Observer
+from fournines.demo.patience import ANSWER_S
 from fournines.errors import WaitError
 from fournines.state import State
 from fournines.verify.client import Client, clients, failures
@@ -27,7 +28,7 @@ def remove(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND)
     """Safe to repeat. Raises WaitError naming what would not go."""
     began = time.monotonic()
     observer(Event("start", _STAGE, "removing it"))
-    at = clients(cloud, state.vault(), began + bound)()
+    at = clients(cloud, state.vault(), began + bound, ANSWER_S)()
     steps: tuple[Callable[[Client], None], ...] = (_guests, _volumes, _networks, _images, _bucket)
     try:
         for step in steps:
@@ -76,22 +77,21 @@ def _networks(at: Client) -> None:
             network.delete_ip(address)
     for port in network.ports(name=DEMO):
         network.delete_port(port)
-    router = network.find_router(DEMO)
-    if router:
+    # Each of that name: a try that was cut off may have left a second one.
+    for router in network.routers(name=DEMO):
         for port in network.ports(device_id=router.id):
             # Those of VRRP and of the gateway go with the router.
             if port.device_owner in ("network:router_interface", "network:ha_router_replicated_interface"):
                 network.remove_interface_from_router(router, port_id=port.id)
         network.delete_router(router)
-    inside = network.find_network(DEMO)
-    if inside:
+    for inside in network.networks(name=DEMO):
         network.delete_network(inside)
     for group in network.security_groups(name=DEMO):
         network.delete_security_group(group)
-    outside = network.find_network(EXTERNAL)
-    # What the operator made has another description, or none.
-    if outside and outside.description == DEMO and not _used(network, outside.id):
-        network.delete_network(outside)
+    for outside in network.networks(name=EXTERNAL):
+        # What the operator made has another description, or none.
+        if outside.description == DEMO and not _used(network, outside.id):
+            network.delete_network(outside)
 
 
 def _used(network: Any, outside: str) -> bool:

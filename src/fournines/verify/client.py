@@ -69,8 +69,8 @@ def all_up(services: Iterable[Any], wanted: Iterable[tuple[str, str]]) -> str:
     return f"{len(listed)} daemon{'' if len(listed) == 1 else 's'} up"
 
 
-def clients(cloud: Cloud, vault: Vault, until: float) -> Callable[[], Client]:
-    """Makes clients that share one login."""
+def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_REQUEST) -> Callable[[], Client]:
+    """Makes clients that share one login. They give a request to an API up after `one_request` seconds of silence."""
     import requests
 
     with warnings.catch_warnings():
@@ -86,7 +86,7 @@ def clients(cloud: Cloud, vault: Vault, until: float) -> Callable[[], Client]:
 
     class Http(requests.Session):
         def request(self, *args: Any, **more: Any) -> requests.Response:
-            more["timeout"] = max(0.001, min(ONE_REQUEST, until - time.monotonic()))
+            more["timeout"] = max(0.001, min(one_request, until - time.monotonic()))
             return super().request(*args, **more)
 
     http = Http()

@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fournines.demo.patience import Patience
+from fournines.cli.clouds import load
+from fournines.demo.patience import ANSWER_S, Patience
 from fournines.verify.client import TripError
 
 TIMED_OUT = OSError("timed out")
@@ -51,3 +52,8 @@ def test_what_can_never_be_ends_it(method: Callable[..., object]) -> None:
 def test_what_has_not_come_is_named() -> None:
     with pytest.raises(TripError, match="in vain for a guest"):
         patience(0).wait("a guest", cloud(None))
+
+
+@pytest.mark.parametrize("api", ["neutron", "nova", "cinder"])
+def test_no_write_is_given_up_that_the_load_balancer_still_waits_for(api: str) -> None:
+    assert load("lab").endpoints[api].idle_s < ANSWER_S

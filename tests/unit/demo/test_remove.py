@@ -7,34 +7,46 @@ from typing import Any
 
 import pytest
 
+from fournines.cloud.names import DEMO
 from fournines.demo import remove
 
 
 class Neutron:
     """With a network outside that nobody uses just now."""
 
-    def __init__(self, description: str) -> None:
+    def __init__(self, description: str, demos: int = 0) -> None:
+        self.inside = [SimpleNamespace(id=f"i{number}", name=DEMO) for number in range(demos)]
         self.outside = SimpleNamespace(id="n", name="external", description=description)
+        self.between = [SimpleNamespace(id=f"r{number}", name=DEMO) for number in range(demos)]
         self.deleted: list[str] = []
 
-    def find_network(self, name: str) -> Any:
-        return self.outside if name == "external" else None
+    def networks(self, name: str) -> list[Any]:
+        return [each for each in (*self.inside, self.outside) if each.name == name]
 
-    def find_router(self, name: str) -> None:
-        return None
+    def routers(self, name: str = DEMO) -> list[Any]:
+        return [each for each in self.between if each.name == name and each.id not in self.deleted]
 
-    def delete_network(self, network: Any) -> None:
-        self.deleted.append(network.name)
+    def delete_network(self, found: Any) -> None:
+        self.deleted.append(found.id)
+
+    delete_router = delete_network
 
     def none(self, **query: object) -> list[Any]:
         return []
 
-    ips = ports = routers = security_groups = none
+    ips = ports = security_groups = none
 
 
-@pytest.mark.parametrize(("description", "deleted"), [("nines-demo", ["external"]), ("", []), ("to the world", [])])
-def test_the_network_outside_stays_where_the_demo_did_not_make_it(description: str, deleted: list[str]) -> None:
-    neutron = Neutron(description)
+def removed(neutron: Neutron) -> list[str]:
     at: Any = SimpleNamespace(sdk=SimpleNamespace(network=neutron))
     remove._networks(at)  # pyright: ignore[reportPrivateUsage]
-    assert neutron.deleted == deleted
+    return neutron.deleted
+
+
+@pytest.mark.parametrize(("description", "deleted"), [("nines-demo", ["n"]), ("", []), ("to the world", [])])
+def test_the_network_outside_stays_where_the_demo_did_not_make_it(description: str, deleted: list[str]) -> None:
+    assert removed(Neutron(description)) == deleted
+
+
+def test_what_two_tries_have_made_goes_both() -> None:
+    assert removed(Neutron(DEMO, demos=2)) == ["r0", "r1", "i0", "i1", "n"]

@@ -9,6 +9,7 @@ import ssl
 import threading
 import time
 from collections.abc import Generator
+from contextlib import closing
 from dataclasses import replace
 from ipaddress import IPv4Address
 from pathlib import Path
@@ -24,7 +25,7 @@ from fournines.errors import WaitError
 from fournines.services import catalogue as services
 from fournines.state import State, Vault
 from fournines.verify import NAME, TripError, catalogue
-from fournines.verify.client import all_up
+from fournines.verify.client import all_up, clients, failures
 from fournines.verify.run import proved, verify
 
 # What the SDK deprecates in itself.
@@ -225,6 +226,14 @@ def test_a_hanging_api_ends_at_the_bound(state: State, keystone: Keystone) -> No
     began = time.monotonic()
     fails(cloud_at(keystone.server_port), state, "timed out")
     assert time.monotonic() - began < 15
+
+
+def test_a_request_is_given_up_when_its_client_says(state: State, keystone: Keystone) -> None:
+    keystone.hangs, cloud, until = 0.5, cloud_at(keystone.server_port), time.monotonic() + 120
+    with closing(clients(cloud, state.vault(), until, 0.05)()) as hasty, pytest.raises(failures(), match="timed out"):
+        hasty.http.get(keystone.url)
+    with closing(clients(cloud, state.vault(), until, 60)()) as patient:
+        assert patient.http.get(keystone.url).ok
 
 
 def test_a_certificate_of_another_authority_is_refused(state: State, tmp_path: Path) -> None:
