@@ -17,11 +17,15 @@ from fournines.demo.ensure import ensure
 from fournines.demo.find import Guest
 from fournines.errors import HostError, SpecError, WaitError
 from fournines.hosts.fleet import fleet
+from fournines.prove import pace
 from fournines.state import State
 
 ATTEMPTS = 3
 OFF_WITHIN_S = 5.0
 """How long a lab's host takes at most from its first killed process to being off, on a busy machine too."""
+SLOW = 0.4
+"""Share of their usual speed below which cores may be why a lab fails. Two of 0.45 built the default one; of 0.2 to 0.3
+it took most at rest, and its build failed three times."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,9 +73,17 @@ def _attempt(
     except (HostError, WaitError) as error:
         off = _went_off(state)
         if not off or left == 1:
+            error.remedy = "; ".join(filter(None, [error.remedy, _slow_cores(cloud)]))
             raise
         observer(Event("note", "hosts", f"{', '.join(off)} went off, fenced perhaps: on again; {error.message}"))
         return _attempt(cloud, state, observer, guest, left - 1)
+
+
+def _slow_cores(cloud: Cloud) -> str:
+    """What no host's status or log tells; nothing where they are as usual, or not this machine's."""
+    if (speed := pace.now(cloud)) >= SLOW:
+        return ""
+    return f"this machine's cores have {speed:.0%} of their usual speed: a lab of fewer hosts asks less of them"
 
 
 def _small() -> Cloud | None:

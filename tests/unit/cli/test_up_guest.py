@@ -28,6 +28,7 @@ class Pretended:
     def __init__(self) -> None:
         self.done: list[str] = []
         self.failures = 0
+        self.pace = 1.0
         self.off: Mapping[str, str] = {}
 
     def up(self, cloud: Cloud, *rest: object) -> None:
@@ -54,6 +55,7 @@ def pretended(monkeypatch: pytest.MonkeyPatch) -> Pretended:
     monkeypatch.setattr(standing.build, "build", made.build)
     monkeypatch.setattr(standing, "ensure", made.ensure)
     monkeypatch.setattr(standing, "fleet", lambda cloud, state: {})  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
+    monkeypatch.setattr(standing.pace, "pace", lambda: made.pace)
     monkeypatch.setattr(standing, "OFF_WITHIN_S", 0.0)
     return made
 
@@ -103,6 +105,14 @@ def test_a_guest_that_does_not_answer_fails_it(nines: Nines, pretended: Pretende
     assert (said.code, said.out) == (6, "")
     assert "waited in vain for the guest to run" in said.err
     assert "to do: nines status" in said.err
+    assert "cores" not in said.err
+
+
+def test_slow_cores_are_named_where_it_fails(nines: Nines, pretended: Pretended) -> None:
+    pretended.failures, pretended.pace = 1, 0.21
+    said = nines("up", "lab")
+    assert said.code == 6
+    assert "to do: nines status; this machine's cores have 21% of their usual speed" in " ".join(said.err.split())
 
 
 def test_a_host_that_went_off_meanwhile_is_switched_on_again(nines: Nines, pretended: Pretended) -> None:
