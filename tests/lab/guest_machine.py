@@ -69,6 +69,12 @@ class Machine:
         self._process.wait()
         self._reader.join(10)
 
+    def power_button(self) -> None:
+        """As Nova stops a guest: returns when the guest has switched itself off, which it is asked to."""
+        self._told("system_powerdown", {})
+        self._process.wait(BOUND)
+        self._reader.join(10)
+
     def disk_refuses(self) -> None:
         """From now on each write to the disk fails: the process may write to no file."""
         resource.prlimit(self._process.pid, resource.RLIMIT_FSIZE, (0, 0))

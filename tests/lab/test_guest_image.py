@@ -81,6 +81,14 @@ def test_what_was_acknowledged_outlives_power_losses(built: Path, tmp_path: Path
         assert float(guest.wait_line("nines guest: ready").split()[-2]) > 0
 
 
+def test_its_power_button_switches_it_off(built: Path, tmp_path: Path) -> None:
+    """Else Nova waits a minute for each stop. The button's interrupt is ACPI's, which may route no others."""
+    with machine(copied(built, tmp_path / "disk.raw")) as guest:
+        guest.wait_status("counting", lambda seen: (seen.counter or 0) >= 3)
+        guest.power_button()
+        assert "reboot: Power down" in guest.console[-1]
+
+
 def test_its_clock_is_right_though_it_took_its_processor_for_a_slow_one(built: Path, tmp_path: Path) -> None:
     """As one did that booted on full cores: its clock ran 21 times too fast, and it gave up waiting for its name."""
     unneeded, disk = b"cgroup_disable=memory", tmp_path / "disk.raw"
