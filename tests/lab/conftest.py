@@ -86,8 +86,13 @@ def sdk(standing: Standing) -> Generator[Any]:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """The campaign first: it takes longest by far, and must not be what begins shortly before the time is over."""
-    items.sort(key=lambda item: item.path.name != "test_campaign.py")
+    """The campaign first: it takes longest by far, and must not be what begins shortly before the time is over. Then
+    the other files in a ring, from the one that the number NINES_TEST_TURN points at: a run that has no time for all
+    must not always leave out the same."""
+    files = list(dict.fromkeys(item.path for item in items))
+    turn = int(os.environ.get("NINES_TEST_TURN", "0"))
+    place = {file: (number - turn) % len(files) for number, file in enumerate(files)}
+    items.sort(key=lambda item: (item.path.name != "test_campaign.py", place[item.path]))
 
 
 @pytest.hookimpl(tryfirst=True)
