@@ -23,7 +23,7 @@ from fournines.state import State
 ATTEMPTS = 3
 OFF_WITHIN_S = 5.0
 """How long a lab's host takes at most from its first killed process to being off, on a busy machine too."""
-SLOW = 0.4
+TOO_SLOW_TO_BUILD = 0.4
 """Share of their usual speed below which cores may be why a lab fails. Two of 0.45 built the default one; of 0.2 to 0.3
 it took most at rest, and its build failed three times."""
 
@@ -81,7 +81,7 @@ def _attempt(
 
 def _slow_cores(cloud: Cloud) -> str:
     """What no host's status or log tells; nothing where they are as usual, or not this machine's."""
-    if (speed := pace.now(cloud)) >= SLOW:
+    if (speed := pace.now(cloud)) >= TOO_SLOW_TO_BUILD:
         return ""
     return f"this machine's cores have {speed:.0%} of their usual speed: a lab of fewer hosts asks less of them"
 

@@ -13,7 +13,7 @@ from fournines.converge.events import Event, Observer
 from fournines.demo import ROLES, possible
 from fournines.demo.ask import answer
 from fournines.demo.find import Guest
-from fournines.demo.patience import ANSWER_S, Patience
+from fournines.demo.patience import ANSWER_S, BOUND, Patience
 from fournines.demo.pool import floating
 from fournines.errors import NinesError, WaitError
 from fournines.guest import image as guest_image
@@ -22,8 +22,6 @@ from fournines.state import State
 from fournines.verify.client import Client, TripError, clients, failures
 from fournines.verify.s3 import keys, new_key, s3
 
-BOUND = 600.0
-"""Seconds until the guest must answer. On cores at a third of their usual speed a cloud's first one took over 300."""
 _CIDR = "192.168.172.0/24"
 _PORTS = (("icmp", None), ("tcp", 80))
 _MEMORY_MB, _DISK_GB = 96, 1

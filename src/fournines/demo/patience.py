@@ -10,9 +10,12 @@ from typing import TypeVar
 from fournines.converge.events import Event, Observer
 from fournines.verify.client import TripError, failures
 
+BOUND = 600.0
+"""Seconds until the guest must answer, or all be gone. On cores at a third of their usual speed a cloud's first guest
+took over 300."""
 ANSWER_S = 65.0
-"""For one request: longer than the load balancer waits. A write that its client gave up goes on, and the next try,
-which does not see it yet, makes a second thing of that name."""
+"""For one request: longer than the load balancer waits for Neutron, Nova and Cinder. A write that its client gave up
+goes on, and the next try, which does not see it yet, makes a second thing of that name."""
 _STAGE = "demo"
 _POLL = 0.5
 _TRIES = 4

@@ -10,14 +10,12 @@ from typing import Any
 from fournines.cloud.model import Cloud
 from fournines.cloud.names import DEMO, EXTERNAL, MARK, WATCHES
 from fournines.converge.events import Event, Observer
-from fournines.demo.patience import ANSWER_S
+from fournines.demo.patience import ANSWER_S, BOUND
 from fournines.errors import WaitError
 from fournines.state import State
 from fournines.verify.client import Client, clients, failures
 from fournines.verify.s3 import keys, remove_bucket, s3
 
-BOUND = 180.0
-"""Seconds until all of it must be gone."""
 _STAGE = "demo"
 _NAMES = f"^({DEMO}$|({MARK}|{WATCHES})-)"
 """Of guests and volumes, and how floating IPs are described. A prober that was killed leaves such in the demo's network

@@ -35,6 +35,8 @@ class Client:
     """A `requests.Session` that trusts the cloud's CA, for what is no OpenStack API."""
     until: float
     """CLOCK_MONOTONIC; no request lasts longer."""
+    one_request: float
+    """Seconds of silence after which a request is given up."""
 
     def close(self) -> None:
         """End its connections, and those of all that share its login. The SDK keeps them for as long as this process
@@ -70,7 +72,7 @@ def all_up(services: Iterable[Any], wanted: Iterable[tuple[str, str]]) -> str:
 
 
 def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_REQUEST) -> Callable[[], Client]:
-    """Makes clients that share one login. They give a request to an API up after `one_request` seconds of silence."""
+    """Makes clients that share one login. They give a request up after `one_request` seconds of silence."""
     import requests
 
     with warnings.catch_warnings():
@@ -107,6 +109,7 @@ def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_R
         sdk=Connection(session=session, region_name=cloud.region, interface="internal"),
         http=http,
         until=until,
+        one_request=one_request,
     )
 
 

@@ -9,7 +9,7 @@ import secrets
 import time
 from typing import Any
 
-from fournines.verify.client import ONE_REQUEST, Client
+from fournines.verify.client import Client
 
 
 def s3(at: Client, endpoint: str, access: str, secret: str) -> Any:
@@ -19,7 +19,7 @@ def s3(at: Client, endpoint: str, access: str, secret: str) -> Any:
     # Whatever the caller's environment and home say of AWS is about another place.
     nothing = (None, None, os.devnull, None)
     here = {"profile": (None, None, None, None), "config_file": nothing, "credentials_file": nothing}
-    left = max(0.001, min(ONE_REQUEST, at.until - time.monotonic()))
+    left = max(0.001, min(at.one_request, at.until - time.monotonic()))
     return session.Session(session_vars=here).create_client(
         "s3",
         region_name=at.cloud.region,

@@ -82,9 +82,11 @@ def test_the_client_of_round_trips(keystone: LittleCloud, monkeypatch: pytest.Mo
     endpoint = Endpoint("radosgw", keystone.port, "/swift/v1")
     url = f"https://127.0.0.1:{keystone.port}{endpoint.path}"
     cloud = SimpleNamespace(region="RegionOne", url=lambda _: url, endpoints={"radosgw": endpoint})  # pyright: ignore[reportUnknownLambdaType]
-    at: Any = SimpleNamespace(cloud=cloud, http=SimpleNamespace(verify=keystone.ca_file), until=time.monotonic() + 20)
+    http = SimpleNamespace(verify=keystone.ca_file)
+    at: Any = SimpleNamespace(cloud=cloud, http=http, until=time.monotonic() + 120, one_request=65)
     objects.ready(keystone.api(), ASKING)
     client = s3(at, "radosgw", MARK, SECRET)
+    assert client.meta.config.read_timeout == 65, "as patient as the client that it is made of"
     client.put_object(Bucket=MARK, Key="key", Body=b"whole")
     assert client.get_object(Bucket=MARK, Key="key")["Body"].read() == b"whole"
     keystone.become("error")
