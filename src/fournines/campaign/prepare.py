@@ -217,7 +217,7 @@ class Site:
         began = time.monotonic()
         views, problems = await_healthy(
             self.cloud,
-            lambda: inspect(self.cloud, self.fleet),
+            lambda: inspect(self.cloud, self.fleet, observer=self.observer),
             self._tell,
             limit=Windows().healthy,
             pace=lambda: now(self.cloud),

@@ -6,12 +6,13 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, cast
 
 from fournines.cloud.model import Cloud, Host
+from fournines.converge.events import Event, Observer, silent
 from fournines.converge.look import Seen, clock_off
 from fournines.converge.steps import Check, Command, Tls
 from fournines.converge.transport import call, pick, together
@@ -27,6 +28,8 @@ _CHECKS = 15.0
 """Seconds for the checks on a host that answers: less, so that a hung service does not make its host look gone."""
 _STARVED = 4.0
 """Seconds after which a check may have run out for want of a core, and not by its service's fault."""
+_NAMED = 5
+"""So many hosts that are awaited fit into a line."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,20 +70,39 @@ class HostView:
         return self.reachable and all(one.health is None or one.health.ok for one in self.services.values())
 
 
-def inspect(cloud: Cloud, fleet: Fleet, hosts: Collection[str] | None = None) -> Mapping[str, HostView]:
-    """Hosts of the cloud by name, all unless said. Never raises for a host that is down: its view says why."""
+def inspect(
+    cloud: Cloud, fleet: Fleet, hosts: Collection[str] | None = None, observer: Observer = silent
+) -> Mapping[str, HostView]:
+    """Hosts of the cloud by name, all unless said. Never raises for a host that is down: its view says why.
+    `observer` hears of it only where it takes long."""
     asked = [host for host in cloud.hosts if hosts is None or host.name in hosts]
-    return together({host.name: partial(_view, cloud, host, fleet, thorough=True) for host in asked})
+    looks = {host.name: partial(_view, cloud, host, fleet, thorough=True) for host in asked}
+    return _told(looks, AT_ONCE, observer)
 
 
-def glance(cloud: Cloud, fleet: Fleet, hosts: Collection[str]) -> Mapping[str, HostView]:
+def glance(cloud: Cloud, fleet: Fleet, hosts: Collection[str], observer: Observer = silent) -> Mapping[str, HostView]:
     """As `inspect`, for while clients are measured: only whether services are healthy, without facts and certificates.
 
     Of hosts that share their cores one at a time: all ten of a lab at once kept its Keystone silent for 4 s, and with
     two at a time an API's slowest answer took 2.4 and 2.9 s, with one 0.8 and 1.0 s.
     """
     looks = {host.name: partial(_glance, cloud, host, fleet) for host in cloud.hosts if host.name in hosts}
-    return together(looks, AT_ONCE if cloud.fidelity == "metal" else 1)
+    return _told(looks, AT_ONCE if cloud.fidelity == "metal" else 1, observer)
+
+
+def _told(looks: Mapping[str, Callable[[], HostView]], at_once: int, observer: Observer) -> Mapping[str, HostView]:
+    began, told = time.monotonic(), False
+
+    def awaited(hosts: Sequence[str]) -> None:
+        nonlocal told
+        told = True
+        text = f"{hosts[0]} and {len(hosts) - 1} more" if len(hosts) > _NAMED else ", ".join(hosts)
+        observer(Event("wait", "look", text, seconds=time.monotonic() - began))
+
+    views = together(looks, at_once, awaited)
+    if told:
+        observer(Event("done", "look", seconds=time.monotonic() - began))
+    return views
 
 
 def _glance(cloud: Cloud, host: Host, fleet: Fleet) -> HostView:

@@ -9,8 +9,8 @@ import contextlib
 import json
 import subprocess
 import threading
-from collections.abc import Callable, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
 from functools import cache
 from importlib.resources import files
 from typing import Any, TypeVar, cast
@@ -21,6 +21,7 @@ from fournines.errors import HostError, NinesError, WaitError
 from fournines.hosts import Fleet, Host
 from fournines.parallel import AT_ONCE
 
+TELL_EVERY_S = 10.0
 BOOT = "import sys;n=int(sys.stdin.buffer.readline());exec(compile(sys.stdin.buffer.read(n),'agent','exec'))"
 _LOADER = """import sys, types
 parts = {parts!r}
@@ -164,15 +165,24 @@ def pick(fleet: Fleet, name: str) -> Host:
         raise HostError(name, "no such host in this cloud", f"there are: {', '.join(fleet)}") from None
 
 
-def together(names: Mapping[str, Callable[[], T]], at_once: int = AT_ONCE) -> dict[str, T]:
-    """Do all at once, but no more than so many, one thread each; their results by name.
+def together(
+    names: Mapping[str, Callable[[], T]],
+    at_once: int = AT_ONCE,
+    awaited: Callable[[Sequence[str]], None] = lambda names: None,
+) -> dict[str, T]:
+    """Do all at once, but no more than so many, one thread each; their results by name. `awaited` hears every
+    `TELL_EVERY_S` which have not ended.
 
     When some fail the others end first, then one error tells all failures.
     """
     if not names:
         return {}
-    with ThreadPoolExecutor(min(at_once, len(names))) as pool:
-        running = {name: pool.submit(work) for name, work in names.items()}
+    pool = ThreadPoolExecutor(min(at_once, len(names)))
+    running = {name: pool.submit(work) for name, work in names.items()}
+    # No `with`: an interrupted drill would wait for all of them before it heals.
+    pool.shutdown(wait=False)
+    while left := wait(running.values(), TELL_EVERY_S).not_done:
+        awaited([name for name, future in running.items() if future in left])
     results: dict[str, T] = {}
     errors: list[NinesError] = []
     for name, future in running.items():

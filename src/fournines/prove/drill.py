@@ -101,8 +101,8 @@ def drill(
             equip=lambda aimed, names, views: aimed.equipped(means(cloud, fleet, vault, views), names),
             target=target,
             api=api_of(cloud, vault),
-            look=lambda: inspect(cloud, fleet),
-            glance=lambda hosts: glance(cloud, fleet, hosts),
+            look=lambda: inspect(cloud, fleet, observer=observer),
+            glance=lambda hosts: glance(cloud, fleet, hosts, observer),
             # Cores of half their speed have twice as long, as for all else that recovers.
             verify=lambda: verify(cloud, vault, observer, BOUND / now(cloud)),
             guest=lambda: find(cloud, vault),

@@ -118,7 +118,7 @@ def test_a_campaign_waits_for_health_as_long_as_drills_do(site: Site, monkeypatc
     services = {name: ServiceView(None, None, "") for name in CLOUD.services}
     looks = iter([sick, {name: HostView(True, "", services) for name in sick}])
 
-    def seen(*words: object) -> Views:
+    def seen(*words: object, **more: object) -> Views:
         return next(looks)
 
     def slow(*words: object) -> float:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -18,7 +19,8 @@ from fournines.cloud.model import Host, Needs, Placement
 from fournines.cloud.strategies import QUORUM
 from fournines.converge import base, deploy, firewall
 from fournines.converge import inspect as inspect_module
-from fournines.converge.inspect import glance, inspect
+from fournines.converge.events import Event
+from fournines.converge.inspect import HostView, glance, inspect
 from fournines.converge.resources import File, Package, Resource, Sysctl, Unit
 from fournines.converge.steps import Check, Command, HostPart, Stage, Tcp
 from fournines.errors import NinesError
@@ -320,6 +322,32 @@ def test_a_glance_takes_a_host_s_own_share_only_when_what_was_left_was_too_littl
     cloud, plain = small(lab, monkeypatch, Store()), make_host(lab.hosts[0].name)
     views = glance(cloud, {plain.name: Shared(plain.name, plain.root, plain.doubles)}, [plain.name])
     assert {name: view.reachable for name, view in views.items()} == {plain.name: reached}
+
+
+@pytest.mark.parametrize(("late", "named"), [(("c2", "s1"), "c2, s1"), (("c", "n", "s", "g"), "c1 and 9 more")])
+def test_a_long_look_says_whom_it_waits_for(
+    lab: Cloud, monkeypatch: pytest.MonkeyPatch, late: tuple[str, ...], named: str
+) -> None:
+    events: list[Event] = []
+    heard = threading.Event()
+
+    def view(cloud: Cloud, host: Host, *words: object, **more: object) -> HostView:
+        assert not host.name.startswith(late) or heard.wait(60)
+        return HostView(True, "", {})
+
+    def hear(event: Event) -> None:
+        events.append(event)
+        if (event.kind, event.stage, event.text) == ("wait", "look", named):
+            heard.set()
+
+    monkeypatch.setattr(inspect_module, "_view", view)
+    monkeypatch.setattr("fournines.converge.transport.TELL_EVERY_S", 0.01)
+    assert len(inspect(lab, {}, observer=hear)) == len(lab.hosts)
+    assert (events[-1].kind, events[-1].stage) == ("done", "look")
+    events.clear()
+    monkeypatch.setattr("fournines.converge.transport.TELL_EVERY_S", 600)
+    inspect(lab, {}, observer=hear)
+    assert events == [], "a short one says nothing"
 
 
 def test_a_host_may_have_all_roles(tmp_path: Path) -> None:

@@ -115,6 +115,23 @@ def test_together_does_no_more_than_that_at_a_time(number: int, at_once: int) ->
     assert most <= at_once
 
 
+def test_together_is_interrupted_without_waiting_for_what_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
+    free, ended = threading.Event(), threading.Event()
+
+    def hangs() -> None:
+        free.wait(60)
+        ended.set()
+
+    def interrupted(names: object) -> None:
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("fournines.converge.transport.TELL_EVERY_S", 0.01)
+    with pytest.raises(KeyboardInterrupt):
+        together({"c1": hangs}, awaited=interrupted)
+    assert not ended.is_set()
+    free.set()
+
+
 def test_everything_else_on_the_host_comes_first() -> None:
     class Here(Shell):
         def argv(self, command: Sequence[str]) -> list[str]:
