@@ -95,6 +95,25 @@ def test_a_queue_without_a_member_is_seen_and_made_whole_by_rabbitmq(standing: S
     assert outcome == "ok", detail
 
 
+def test_a_second_holder_of_the_vip_is_seen_where_pacemaker_says_nothing(standing: Standing) -> None:
+    cloud = standing.cloud
+    blind = Evidence(cloud, standing.fleet, {}, {}, admin_of(cloud, standing.state.vault()))
+    audit = catalogue()["one-vip-holder"]
+    outcome, detail = audit.look(blind)
+    assert (outcome, detail) == look(standing, "one-vip-holder")
+    assert outcome == "ok"
+    other = "c2" if detail.startswith("c1") else "c1"
+    # On a link that leads nowhere, so that no client meets it.
+    standing.on(other, "ip", "link", "add", "nines-test", "type", "bridge")
+    try:
+        standing.on(other, "ip", "address", "add", f"{cloud.vip}/32", "dev", "nines-test")
+        outcome, detail = audit.look(blind)
+    finally:
+        standing.on(other, "ip", "link", "delete", "nines-test")
+    assert outcome == "fail"
+    assert other in detail
+
+
 @contextmanager
 def without_peers(standing: Standing, host: str) -> Generator[None]:
     standing.on(host, "sh", "-ec", _CUT)

@@ -16,6 +16,7 @@ from fournines.cloud.strategies import QUORUM
 from fournines.converge.inspect import HostView
 from fournines.errors import DrillError, HostError
 from fournines.faults import named
+from fournines.hosts import Fleet
 from fournines.probes import Api
 from fournines.prove.audits import Evidence, Verdict, audit_all, catalogue
 from fournines.prove.facts import Trouble, Views, carried, in_short, struck, unhealthy
@@ -45,9 +46,7 @@ class Client:
         ]
 
 
-def judge(
-    name: str, views: Mapping[str, HostView], fleet: Mapping[str, Client] | None = None, **acks: tuple[str, ...]
-) -> Verdict:
+def judge(name: str, views: Mapping[str, HostView], fleet: Fleet | None = None, **acks: tuple[str, ...]) -> Verdict:
     ids = {probe.replace("_", "-"): ids for probe, ids in acks.items()}
     evidence = Evidence(CLOUD, fleet or {}, views, ids, NOBODY)
     outcome, detail = catalogue()[name].look(evidence)
@@ -302,6 +301,35 @@ def test_one_vip_holder() -> None:
     assert judge("one-vip-holder", well(vip="nobody")).verdict == "fail"
     for blind in ({**well(), "c3": GONE}, with_facts(well(), "c3", "pacemaker", None), {"c1": well()["c1"]}):
         assert judge("one-vip-holder", blind).verdict == "unknown"
+
+
+@dataclass
+class Kernel:
+    """A host on which `ip` lists the VIP on these links."""
+
+    name: str
+    links: tuple[str, ...]
+
+    def argv(self, command: Sequence[str]) -> list[str]:
+        assert command[0] == "ip"
+        return ["echo", json.dumps([{"ifname": link, "addr_info": [{"local": CLOUD.vip}]} for link in self.links])]
+
+
+@pytest.mark.parametrize(
+    ("seen", "links", "verdict", "detail"),
+    [
+        ("c1", ("lo", "management"), "fail", "c1 and c3 carry"),
+        ("c1", ("lo",), "ok", "c1 carries"),
+        ("nobody", ("lo", "management"), "ok", "c3 carries"),
+        ("nobody", ("lo",), "fail", "no host carries"),
+    ],
+)
+def test_a_host_whose_pacemaker_hangs_is_asked_for_its_addresses(
+    seen: str, links: tuple[str, ...], verdict: str, detail: str
+) -> None:
+    found = judge("one-vip-holder", with_facts(well(vip=seen), "c3", "pacemaker", None), {"c3": Kernel("c3", links)})
+    assert found.verdict == verdict
+    assert found.detail.startswith(detail)
 
 
 def test_one_primary_component() -> None:

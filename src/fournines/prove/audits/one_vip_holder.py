@@ -2,6 +2,12 @@
 
 from __future__ import annotations
 
+import json
+
+from fournines.converge.transport import pick
+from fournines.errors import HostError
+from fournines.hosts import run
+from fournines.parallel import parallel
 from fournines.prove.audits import Audit, Evidence, Outcome
 from fournines.prove.facts import vip_holders
 
@@ -11,7 +17,11 @@ class OneVipHolder(Audit):
     moves = True
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        holders, unseen = vip_holders(evidence.views, evidence.cloud)
+        holders, silent = vip_holders(evidence.views, evidence.cloud)
+        # A host whose Pacemaker hangs tells nothing, and is the one most likely to have kept the address.
+        asked = dict(zip(silent, parallel(lambda name: _carries(evidence, name), silent), strict=True))
+        holders = sorted([*holders, *(name for name, carries in asked.items() if carries)])
+        unseen = [name for name, carries in asked.items() if carries is None]
         if len(holders) > 1:
             return "fail", f"{' and '.join(holders)} carry {evidence.cloud.vip} at the same time"
         if unseen:
@@ -20,3 +30,14 @@ class OneVipHolder(Audit):
         if not holders:
             return "fail", f"no host carries {evidence.cloud.vip}"
         return "ok", f"{holders[0]} carries {evidence.cloud.vip}"
+
+
+def _carries(evidence: Evidence, name: str) -> bool | None:
+    """As its kernel says; None where it does not answer."""
+    try:
+        links = json.loads(run(pick(evidence.fleet, name), ("ip", "-json", "-4", "address", "show"), timeout=30))
+    except (HostError, ValueError):
+        return None
+    # Every controller has the VIP on its loopback.
+    local = {entry["local"] for link in links if link["ifname"] != "lo" for entry in link["addr_info"]}
+    return evidence.cloud.vip in local
