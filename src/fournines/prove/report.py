@@ -357,7 +357,7 @@ def _text(report: Report, width: int, color: bool) -> str:
         console.print(f"longer than the configured timers allow: {late}", markup=False)
     intervals = sorted({probe.interval_s for probe in report.probes})
     shortest = "; ".join(
-        f"{interval:g} s {', '.join(probe.name for probe in report.probes if probe.interval_s == interval)}"
+        f"{interval:.3g} s {', '.join(probe.name for probe in report.probes if probe.interval_s == interval)}"
         for interval in intervals
     )
     console.print(

@@ -137,6 +137,8 @@ def headline(evidence: Evidence, found: Sequence[ServiceVerdict]) -> Headline:
         rest.append(f"No check failed ({count(looks, 'look')} after {count(len(checked), 'drill')}).")
     if drills:
         rest.append(_durations(len(drills), len(measured), over))
+    if pauses := [probe.interval_s for drill in drills for probe in _probes(drill)]:
+        rest.append(f"Probes paused for up to {max(pauses):.3g} s between requests: a shorter outage may be unseen.")
     if unknown:
         titles = ", ".join(each.title for each in unknown)
         rest.append(f"Unknown: the end of an outage was not seen for {titles}. Unknown is not counted as kept.")
@@ -166,7 +168,7 @@ def headline(evidence: Evidence, found: Sequence[ServiceVerdict]) -> Headline:
 
 def _durations(drills: int, measured: int, over: Sequence[ServiceVerdict]) -> str:
     said = f"{count(drills, 'fault')} {'was' if drills == 1 else 'were'} injected while {count(measured, 'service')}"
-    said += f" {'was' if measured == 1 else 'were'} asked without a pause."
+    said += f" {'was' if measured == 1 else 'were'} asked."
     if not over:
         return said
     worst = ", ".join(f"{each.title} ({each.over} of {each.drills})" for each in over)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.report.evidence import Evidence
@@ -31,6 +31,11 @@ def weaknesses(
 def _all(evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Calibration) -> Iterator[Weakness]:
     if missing := [each.title for each in services if each.state == "unmeasured"]:
         yield Weakness(f"Not measured: {', '.join(missing)}", "No probe asked for it while something failed over.")
+    if pauses := _longer_than_budgets(evidence):
+        yield Weakness(
+            f"{count(len(pauses), 'probe')} asked too seldom to see every outage over budget",
+            f"Within budget then says only that none was longer than the pause: {_by_pause(pauses)}.",
+        )
     counting = Counter(drill.fault for drill in evidence.drills if drill.counts)
     asked = evidence.campaign.asked.faults if evidence.campaign else ()
     if never := [fault for fault in asked if not counting[fault]]:
@@ -67,6 +72,24 @@ def _all(evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Ca
     )
     if undrilled := [told for each in services if each.state == "unmeasured" and (told := _costliest(each))]:
         yield Weakness("Predicted only, the costliest cause of each", "; ".join(undrilled) + ".")
+
+
+def _longer_than_budgets(evidence: Evidence) -> Mapping[str, float]:
+    """Probe -> its longest pause, in seconds, of the drills in which that was longer than the budget that it kept."""
+    pauses: dict[str, float] = {}
+    for drill in evidence.drills:
+        for probe in drill.measured.probes if drill.measured and drill.counts and not drill.null else ():
+            if probe.budget_kept and probe.interval_s > (probe.budget_s or 0):
+                pauses[probe.name] = max(probe.interval_s, pauses.get(probe.name, 0))
+    return pauses
+
+
+def _by_pause(pauses: Mapping[str, float]) -> str:
+    """`20 s for dashboard, dhcp-renew; 5 s for token`."""
+    return "; ".join(
+        f"{pause:.3g} s for {', '.join(name for name in pauses if pauses[name] == pause)}"
+        for pause in sorted({*pauses.values()}, reverse=True)
+    )
 
 
 def _costliest(service: ServiceVerdict) -> str:

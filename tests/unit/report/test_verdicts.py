@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -176,6 +177,20 @@ def test_weak_points_name_what_was_not_done(of: Of) -> None:
     assert "Not measured: objects by S3" in told
     assert "Few drills of a kind: power-loss 1" in told
     assert "containers" in told
+
+
+def test_a_budget_that_is_shorter_than_the_pause_between_requests_is_a_weak_point(of: Of) -> None:
+    """On slow cores a token was asked for every 5 s, and "within budget" was said of budgets of 0 and 1 s."""
+
+    def told(*drills: Told) -> list[str]:
+        return [f"{each.what}. {each.why}" for each in of(*drills).weak if "seldom" in each.what]
+
+    unnoticed = Told(fault="dns-gone", probes=("token", "read", "dashboard"), down={"read": [(0.0, 4.0)]})
+    (weak,) = told(QUICK, unnoticed)
+    assert weak.startswith("2 probes asked too seldom"), "not the one that saw an outage over its budget"
+    assert weak.endswith("2 s for dashboard; 0.5 s for token.")
+    assert told(QUICK, NULL, replace(unnoticed, void=("samples are missing",))) == []
+    assert "paused for up to 2 s" in " ".join(of(QUICK, unnoticed).headline.sentences)
 
 
 @pytest.mark.parametrize("drills", [(), ("killed",), (QUICK,), (SLOW, VOID), (LOST, ENDLESS), (BLIND, "gone", NULL)])
