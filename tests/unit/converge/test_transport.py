@@ -111,7 +111,7 @@ def test_together_does_no_more_than_that_at_a_time(number: int, at_once: int) ->
         return host
 
     works = {f"c{each}": lambda h=f"c{each}": work(h) for each in range(number)}
-    assert together(works, *([at_once] if at_once != AT_ONCE else [])) == {host: host for host in works}
+    assert (together(works) if at_once == AT_ONCE else together(works, at_once)) == {host: host for host in works}
     assert most <= at_once
 
 
