@@ -17,6 +17,7 @@ import pytest
 from standing_lab import GUESTS, NINES, Standing, time_is_over
 
 from fournines.prove.asked import probes_of
+from fournines.prove.pace import usual
 from fournines.verify.run import apis
 
 pytestmark = [
@@ -36,8 +37,9 @@ def measured(standing: Standing, *words: str) -> dict[str, Any]:
     known of the cloud: the test is skipped, and tells. Less is asked than in other drills: at their whole rate requests
     alone fill two slow cores, and a host that returns beside them takes minutes."""
     told: list[str] = []
-    for speed in ("0.5", "0.25", "0.25"):
-        done = standing.nines("drill", *words, "--speed", speed, "--json", timeout=1200, exits=(0, 1, 7))
+    # As a drill would by itself on slow cores; but a token every 2 s at least, or a failover may pass between two.
+    for speed in (min(0.5, max(0.25, usual(standing.cloud))), 0.25, 0.25):
+        done = standing.nines("drill", *words, "--speed", str(speed), "--json", timeout=1200, exits=(0, 1, 7))
         if done.returncode != 7:
             return json.loads(done.stdout)
         told.append(done.stdout[-2000:] + done.stderr[-2000:])
