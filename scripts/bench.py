@@ -16,14 +16,14 @@ from collections.abc import Callable, Collection, Generator
 from pathlib import Path
 from typing import Any
 
-from fournines.cloud import load
-from fournines.converge.deploy import packages
-from fournines.converge.events import silent
+from fournines.clients.probes import catalogue as catalogue_of_probes
+from fournines.deploy.stages import packages
+from fournines.drills.pace import usual
+from fournines.events import silent
 from fournines.hosts.fleet import fleet
+from fournines.hosts.lab.image import ensure, recipe
 from fournines.hosts.nspawn import Nspawn
-from fournines.lab.image import ensure, recipe
-from fournines.probes import catalogue as catalogue_of_probes
-from fournines.prove.pace import usual
+from fournines.model import load
 from fournines.services import catalogue
 from fournines.state import State, images_folder
 

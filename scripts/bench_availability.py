@@ -19,12 +19,12 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
-from fournines.availability.bdd import Bdd
-from fournines.availability.cut_sets import minimal
-from fournines.availability.nodes import TooManyNodesError
-from fournines.availability.tree import FaultTree
+from fournines.design.faulttree.bdd import Bdd
+from fournines.design.faulttree.cut_sets import minimal
+from fournines.design.faulttree.nodes import TooManyNodesError
+from fournines.design.faulttree.tree import FaultTree
 
-sys.path.insert(0, str(Path(__file__).parents[1] / "tests/unit/availability"))
+sys.path.insert(0, str(Path(__file__).parents[1] / "tests/unit/design/faulttree"))
 
 from trees import k_of_n, racks
 
@@ -39,7 +39,7 @@ def trees() -> Iterator[tuple[str, FaultTree]]:
     yield "501 of 1001", k_of_n(501, 1_001)
     for path in sys.argv[1:]:
         # Here, so that the rest runs without it.
-        from fournines.availability import openpsa
+        from fournines.design.faulttree import openpsa
 
         yield Path(path).name, openpsa.read(Path(path))
 
@@ -84,7 +84,7 @@ def bench(name: str, tree: FaultTree) -> None:
 def peers(name: str, tree: FaultTree) -> None:
     """The same tree by others. dd makes the diagram in our order, so that its own search for one is not charged."""
     if shutil.which("scram"):
-        from fournines.availability import openpsa
+        from fournines.design.faulttree import openpsa
 
         with tempfile.TemporaryDirectory() as folder:
             file = Path(folder, "tree.xml")
@@ -110,7 +110,7 @@ def _dd(tree: FaultTree, order: Sequence[str]) -> tuple[object, int]:
     """Its diagram in pure Python (dd.autoref), gate by gate."""
     from dd.autoref import BDD  # type: ignore[import-not-found]
 
-    from fournines.availability.graph import children_first
+    from fournines.design.faulttree.graph import children_first
 
     sys.setrecursionlimit(1_000_000)  # It recurses, once a variable.
     diagram = BDD()

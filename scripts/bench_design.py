@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 
 REPOSITORY = Path(__file__).parents[1]
-sys.path.insert(0, str(REPOSITORY / "tests/unit/predict"))
+sys.path.insert(0, str(REPOSITORY / "tests/unit/design/predict"))
 
 import large_cloud  # noqa: E402
 

@@ -18,15 +18,15 @@ from typing import Any
 
 from bench import NINES, lab_file, nines, row, timed
 
-from fournines.cloud import Cloud, load
-from fournines.converge.inspect import inspect
-from fournines.demo.ask import ask
+from fournines.clients.demo.ask import ask
+from fournines.clients.demo.guest.status import GuestStatus
+from fournines.deploy.inspect import inspect
+from fournines.drills.faults import named
+from fournines.drills.targets import resolve
 from fournines.errors import NinesError
-from fournines.faults import named
-from fournines.guest.status import GuestStatus
 from fournines.hosts import Fleet, Host
 from fournines.hosts.fleet import fleet
-from fournines.prove.targets import resolve
+from fournines.model import Cloud, load
 from fournines.services import catalogue
 from fournines.state import State
 

@@ -24,11 +24,11 @@ from collections.abc import Generator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.probes import Api, Connections
-from fournines.prove import samples as sampled
-from fournines.prove.fleet import ProbeFleet
-from fournines.prove.prober import Beat, Plan
-from fournines.prove.samples import Noise, Sample
+from fournines.clients.prober import samples as sampled
+from fournines.clients.prober.run import Beat, Plan
+from fournines.clients.prober.samples import Noise, Sample
+from fournines.clients.probes import Api, Connections
+from fournines.drills.fleet import ProbeFleet
 from fournines.state import Vault
 
 TICK_S = 1 / os.sysconf("SC_CLK_TCK")

@@ -7,10 +7,10 @@ import time
 
 from bench import row
 
-from fournines.availability.downtime import simulate
-from fournines.availability.renewal import Part
-from fournines.availability.renewal import simulate as renew
-from fournines.availability.streams import Fixed, LogNormal, Stream
+from fournines.design.faulttree.downtime import simulate
+from fournines.design.faulttree.renewal import Part
+from fournines.design.faulttree.renewal import simulate as renew
+from fournines.design.faulttree.streams import Fixed, LogNormal, Stream
 
 YEARS = 1_000_000
 STREAMS = [

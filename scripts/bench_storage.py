@@ -19,16 +19,16 @@ from bench import drilled, lab_file, nines, row, timed
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
 
-from fournines import lab
-from fournines.cloud import Cloud, load
-from fournines.converge.apply import apply
-from fournines.converge.deploy import masked, packages, stages
-from fournines.converge.events import silent
-from fournines.converge.steps import Stage
-from fournines.hosts import run
+from fournines.deploy.apply import apply
+from fournines.deploy.stages import masked, packages, stages
+from fournines.events import silent
+from fournines.hosts import lab, run
 from fournines.hosts.fleet import fleet
 from fournines.hosts.nspawn import Nspawn
-from fournines.services import _ceph, catalogue
+from fournines.model import Cloud, load
+from fournines.model.steps import Stage
+from fournines.services import catalogue
+from fournines.services.ceph import cluster as ceph
 from fournines.state import State
 
 STALLS = (
@@ -55,12 +55,12 @@ def from_nothing(file: Path) -> None:
         lab.up(cloud, packages(whole), masked(whole), state, silent)
         hosts, vault = fleet(cloud, state), state.vault()
         names = {"images": 1, "volumes": 2, "vms": 2, "backups": 1}
-        pools = [_ceph.Pool(name, share=share) for name, share in names.items()]
+        pools = [ceph.Pool(name, share=share) for name, share in names.items()]
         made = Stage(
             name="pools",
             after=("ceph-osd",),
             parts=(),
-            steps=(_ceph.provide(whole, vault, "bench", pools=pools, users={}),),
+            steps=(ceph.provide(whole, vault, "bench", pools=pools, users={}),),
         )
 
         def build() -> None:

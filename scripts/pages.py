@@ -28,13 +28,13 @@ from pathlib import Path
 REPOSITORY = Path(__file__).parents[1]
 os.chdir(REPOSITORY)  # places are told as clouds/NAME.yaml:LINE:COLUMN
 
-from fournines.checks._words import listed  # noqa: E402
 from fournines.cli import findings  # noqa: E402
 from fournines.cli.clouds import Places, load_placed  # noqa: E402
-from fournines.cloud import Cloud  # noqa: E402
-from fournines.cloud.model import Host  # noqa: E402
-from fournines.predict import report  # noqa: E402
-from fournines.predict.prediction import Prediction, predict  # noqa: E402
+from fournines.design.checks._formatting import listed  # noqa: E402
+from fournines.design.predict import report  # noqa: E402
+from fournines.design.predict.prediction import Prediction, predict  # noqa: E402
+from fournines.model import Cloud  # noqa: E402
+from fournines.model.cloud import Host  # noqa: E402
 
 WIDTH = 80
 WORST = 3

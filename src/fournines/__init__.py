@@ -1,3 +1,7 @@
 """fournines: declare, check, build, break and measure a highly available OpenStack private cloud."""
 
+from fournines import _aliases
+
 __version__ = "0.1.0"
+
+_aliases.install()

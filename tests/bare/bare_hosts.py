@@ -15,13 +15,13 @@ from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
-from fournines import lab
-from fournines.cloud.model import Network
-from fournines.converge.events import silent
-from fournines.lab import bmc, image, layers, network, weights
-from fournines.lab.cgroups import LAB_RT_US, Group
-from fournines.lab.machine import Definition, Machine
-from fournines.lab.names import Names
+from fournines.events import silent
+from fournines.hosts import lab
+from fournines.hosts.lab import bmc, image, layers, network, weights
+from fournines.hosts.lab.cgroups import LAB_RT_US, Group
+from fournines.hosts.lab.machine import Definition, Machine
+from fournines.hosts.lab.names import Names
+from fournines.model.cloud import Network
 from fournines.state import State, images_folder
 
 MINIMAL = image.Recipe(

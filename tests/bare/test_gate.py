@@ -16,7 +16,7 @@ from standing_lab import NINES, until
 from test_drain import lost, probed
 from test_drills import LATE, complaints
 
-from fournines.demo.ask import ask
+from fournines.clients.demo.ask import ask
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 

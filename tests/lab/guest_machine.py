@@ -15,9 +15,9 @@ from collections.abc import Callable, Generator
 from pathlib import Path
 from typing import Any, TypeVar
 
+from fournines.clients.demo.guest import status
+from fournines.clients.demo.guest.status import GuestStatus
 from fournines.errors import NinesError
-from fournines.guest import status
-from fournines.guest.status import GuestStatus
 
 BOUND = 120.0
 """Seconds for anything awaited: on shared cores a boot takes ten times as long as on idle ones."""

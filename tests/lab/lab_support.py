@@ -8,10 +8,10 @@ from collections.abc import Sequence
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
-from fournines import lab
-from fournines.cloud.model import Bmc, Cloud, Host, Network, Ssh
-from fournines.converge.events import silent
-from fournines.lab.names import Names
+from fournines.events import silent
+from fournines.hosts import lab
+from fournines.hosts.lab.names import Names
+from fournines.model.cloud import Bmc, Cloud, Host, Network, Ssh
 from fournines.state import State
 
 NETWORKS = ("management", "tunnel", "storage", "external")

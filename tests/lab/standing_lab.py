@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from fournines.cloud import Cloud, load
-from fournines.converge.inspect import HostView, inspect
+from fournines.deploy.inspect import HostView, inspect
 from fournines.errors import NinesError
 from fournines.hosts import Fleet, Power, run
 from fournines.hosts.fleet import fleet
+from fournines.model import Cloud, load
 from fournines.services import catalogue
 from fournines.state import State
 

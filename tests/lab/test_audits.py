@@ -11,12 +11,12 @@ from contextlib import contextmanager
 import pytest
 from standing_lab import Standing
 
-from fournines.prove.asked import admin_of
-from fournines.prove.audits import Evidence, Outcome, catalogue
-from fournines.prove.audits.quorum_queues_whole import judge as judge_queues
-from fournines.prove.facts import unhealthy
-from fournines.prove.minority import Watch, attempt, trials
-from fournines.services import rabbitmq
+from fournines.clients.prober.selection import admin_of
+from fournines.drills.audits import Evidence, Outcome, catalogue
+from fournines.drills.audits.quorum_queues_whole import judge as judge_queues
+from fournines.drills.minority import Watch, attempt, trials
+from fournines.ops.facts import unhealthy
+from fournines.services.rabbitmq import service as rabbitmq
 
 pytestmark = [
     pytest.mark.lab,

@@ -1,6 +1,6 @@
 """Hosts in a bad state at deployment: `nines` names host, service and remedy, and the next `up` goes on.
 
-A wrong clock is tested with doubles only (tests/unit/converge/test_unfit_hosts.py): containers share one.
+A wrong clock is tested with doubles only (tests/unit/deploy/test_deploy_preflight.py): containers share one.
 """
 
 from __future__ import annotations

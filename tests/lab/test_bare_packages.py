@@ -7,12 +7,12 @@ import pytest
 from bare_hosts import BareHost, Rack
 from standing_lab import until
 
-from fournines.converge.agent.packages import LOG
-from fournines.converge.resources import Package
-from fournines.converge.transport import call
+from fournines.deploy.agent.packages import LOG
+from fournines.deploy.transport import call
 from fournines.errors import HostError
 from fournines.hosts import run
 from fournines.hosts.nspawn import Nspawn
+from fournines.model.resources import Package
 
 pytestmark = [
     pytest.mark.lab,

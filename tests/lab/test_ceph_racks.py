@@ -12,15 +12,15 @@ from typing import Any
 import pytest
 from standing_lab import changed, until, with_services
 
-from fournines import lab
-from fournines.cloud import load
-from fournines.converge.apply import apply
-from fournines.converge.deploy import masked, packages, stages
-from fournines.converge.events import silent
-from fournines.converge.steps import Stage
-from fournines.hosts import Fleet, Power, run
+from fournines.deploy.apply import apply
+from fournines.deploy.stages import masked, packages, stages
+from fournines.events import silent
+from fournines.hosts import Fleet, Power, lab, run
 from fournines.hosts.fleet import fleet
-from fournines.services import _ceph, catalogue
+from fournines.model import load
+from fournines.model.steps import Stage
+from fournines.services import catalogue
+from fournines.services.ceph import cluster as ceph
 from fournines.state import State
 
 pytestmark = [
@@ -89,7 +89,7 @@ def built(file: Path, folder: Path, more: str = "") -> Racked:
     names = ("ceph", "ceph-mgr", "ceph-osd")
     cloud = replace(whole, hosts=whole.having("storage"), services={name: whole.services[name] for name in names})
     lab.up(cloud, packages(whole), masked(whole), state, silent)
-    pool = _ceph.provide(cloud, state.vault(), "this test", pools=[_ceph.Pool("blocks")], users={})
+    pool = ceph.provide(cloud, state.vault(), "this test", pools=[ceph.Pool("blocks")], users={})
     made = Stage(name="pool", after=("ceph-osd",), parts=(), steps=(pool,))
     racked = Racked(fleet(cloud, state))
     apply((*stages(cloud, state.vault()), made), racked.hosts, silent, state.journal)

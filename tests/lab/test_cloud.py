@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 from standing_lab import REPOSITORY, Standing, until
 
-from fournines.converge import deploy
-from fournines.converge.agent.oslo import parsed
-from fournines.converge.plan import plan
-from fournines.converge.resources import File
-from fournines.converge.steps import HostPart, Stage
+from fournines.deploy import stages
+from fournines.deploy.agent.oslo import parsed
+from fournines.deploy.plan import plan
 from fournines.errors import HostError
 from fournines.hosts import run
+from fournines.model.resources import File
+from fournines.model.steps import HostPart, Stage
 
 pytestmark = [
     pytest.mark.lab,
@@ -46,7 +46,7 @@ def oslo_files(standing: Standing, host: str) -> list[File]:
     """Every rendered oslo file of that host, whatever service it is of."""
     return [
         resource
-        for stage in deploy.stages(standing.cloud, standing.state.vault())
+        for stage in stages.stages(standing.cloud, standing.state.vault())
         for part in stage.parts
         if part.host == host
         for resource in part.resources

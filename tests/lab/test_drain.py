@@ -11,14 +11,15 @@ from pathlib import Path
 import pytest
 from standing_lab import Standing
 
-from fournines.faults import named
+from fournines.clients.prober import samples
+from fournines.clients.prober.run import Beat, Plan
+from fournines.clients.prober.samples import Sample
+from fournines.clients.prober.selection import api_of, probes_of
+from fournines.clients.probes import ApiProbe
+from fournines.drills import objects, rows
+from fournines.drills.faults import named
+from fournines.drills.fleet import ProbeFleet
 from fournines.hosts import Host
-from fournines.probes import ApiProbe
-from fournines.prove import objects, rows, samples
-from fournines.prove.asked import api_of, probes_of
-from fournines.prove.fleet import ProbeFleet
-from fournines.prove.prober import Beat, Plan
-from fournines.prove.samples import Sample
 
 pytestmark = [
     pytest.mark.lab,

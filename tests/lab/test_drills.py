@@ -16,9 +16,9 @@ from typing import Any
 import pytest
 from standing_lab import NINES, Standing
 
-from fournines.prove.asked import probes_of
-from fournines.prove.pace import usual
-from fournines.verify.run import apis
+from fournines.clients.prober.selection import probes_of
+from fournines.clients.verify.run import apis
+from fournines.drills.pace import usual
 
 pytestmark = [
     pytest.mark.lab,

@@ -10,8 +10,8 @@ import pytest
 from standing_lab import Standing
 
 from fournines.errors import HostError
-from fournines.services import etcd
-from fournines.services._tls import authority_file
+from fournines.services.etcd import service as etcd
+from fournines.services.tls import authority_file
 
 pytestmark = [
     pytest.mark.lab,

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 import pytest
 from standing_lab import Standing
 
-from fournines.cloud.model import Role
-from fournines.lab.names import Names, nic
+from fournines.hosts.lab.names import Names, nic
+from fournines.model.cloud import Role
 
 pytestmark = [
     pytest.mark.lab,

@@ -12,7 +12,7 @@ import pytest
 from standing_lab import Standing, until
 
 from fournines.hosts import run
-from fournines.services.onhost.galera_rule import LATELY
+from fournines.services.galera.onhost.galera_rule import LATELY
 
 pytestmark = [
     pytest.mark.lab,

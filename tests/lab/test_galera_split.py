@@ -16,8 +16,8 @@ from standing_lab import Standing, until
 from test_galera import awaited, status
 from test_outlier import said
 
-from fournines.services.onhost.galera_farewell import LEAVING
-from fournines.services.outlier import PORT
+from fournines.services.galera.onhost.galera_farewell import LEAVING
+from fournines.services.supervision.outlier import PORT
 
 pytestmark = [
     pytest.mark.lab,

@@ -21,8 +21,8 @@ from dhcp_server import CLIENT, SERVER, Server
 from guest_machine import BOUND, copied, free_port, machine
 from standing_lab import REPOSITORY
 
-from fournines.converge.events import silent
-from fournines.guest import image, status
+from fournines.clients.demo.guest import image, status
+from fournines.events import silent
 
 pytestmark = [
     pytest.mark.lab,

@@ -12,13 +12,13 @@ from typing import Any
 import pytest
 from standing_lab import Standing, until
 
-from fournines.cloud.names import DEMO
-from fournines.demo.ask import ask
+from fournines.clients.demo.ask import ask
+from fournines.clients.demo.guest.status import GuestStatus
+from fournines.drills.targets import resolve
 from fournines.errors import NinesError
-from fournines.guest.status import GuestStatus
 from fournines.hosts import Links
-from fournines.prove.targets import resolve
-from fournines.services.openvswitch import EXTERNAL, TUNNEL
+from fournines.model.names import DEMO
+from fournines.services.openstack.neutron.openvswitch import EXTERNAL, TUNNEL
 
 pytestmark = [
     pytest.mark.lab,

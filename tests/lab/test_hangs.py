@@ -8,11 +8,11 @@ import os
 import pytest
 from standing_lab import Standing, until
 
-from fournines.cloud.model import Host
-from fournines.faults import named
-from fournines.probes import Session, api_probe
-from fournines.prove.asked import api_of
-from fournines.services.onhost.outlier import DRAIN
+from fournines.clients.prober.selection import api_of
+from fournines.clients.probes import Session, api_probe
+from fournines.drills.faults import named
+from fournines.model.cloud import Host
+from fournines.services.supervision.onhost.outlier import DRAIN
 
 pytestmark = [
     pytest.mark.lab,

@@ -13,11 +13,11 @@ from typing import Any
 import pytest
 from standing_lab import Standing, until
 
-from fournines.demo.ask import ask
+from fournines.clients.demo.ask import ask
+from fournines.clients.demo.guest.status import GuestStatus
+from fournines.drills.faults import named
 from fournines.errors import NinesError
-from fournines.faults import named
-from fournines.guest.status import GuestStatus
-from fournines.prove.facts import guests
+from fournines.ops.facts import guests
 
 pytestmark = [
     pytest.mark.lab,

@@ -21,17 +21,16 @@ from pathlib import Path
 import lab_support
 import pytest
 
-from fournines import lab
-from fournines.cloud.model import Cloud
-from fournines.converge.events import Event, silent
 from fournines.errors import HostError, PreflightError
-from fournines.hosts import Host, run
+from fournines.events import Event, silent
+from fournines.hosts import Host, lab, run
 from fournines.hosts.fleet import fleet
+from fournines.hosts.lab import image, weights
+from fournines.hosts.lab.cgroups import BOOT, Group
+from fournines.hosts.lab.machine import Machine
 from fournines.hosts.nspawn import Nspawn
 from fournines.hosts.ssh import SwitchedSshHost
-from fournines.lab import image, weights
-from fournines.lab.cgroups import BOOT, Group
-from fournines.lab.machine import Machine
+from fournines.model.cloud import Cloud
 from fournines.state import State
 
 pytestmark = [
@@ -492,7 +491,7 @@ def test_down_removes_everything_after_kill_at_any_moment(stand: Stand) -> None:
 
 def test_a_killed_image_build_leaves_nothing_half_used(folder: Path, built: Stand) -> None:
     program = (
-        "from fournines.lab import image; from fournines.converge.events import silent;"
+        "from fournines.hosts.lab import image; from fournines.events import silent;"
         "image.ensure(image.recipe(['less']), silent)"
     )
     process = subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.DEVNULL)

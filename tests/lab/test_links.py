@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from fournines.cloud.model import Network
-from fournines.lab import links, network
-from fournines.lab.cgroups import Group
-from fournines.lab.names import Names
-from fournines.lab.network import Nic
+from fournines.hosts.lab import links, network
+from fournines.hosts.lab.cgroups import Group
+from fournines.hosts.lab.names import Names
+from fournines.hosts.lab.network import Nic
+from fournines.model.cloud import Network
 
 pytestmark = [
     pytest.mark.lab,

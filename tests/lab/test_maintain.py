@@ -16,9 +16,9 @@ import pytest
 from standing_lab import Standing
 from test_drain import lost, probed
 
-from fournines.demo.ask import ask
+from fournines.clients.demo.ask import ask
+from fournines.drills.targets import resolve
 from fournines.errors import NinesError
-from fournines.prove.targets import resolve
 
 pytestmark = [
     pytest.mark.lab,

@@ -11,7 +11,7 @@ import pytest
 from standing_lab import Standing, until
 from test_drills import complaints, measured
 
-from fournines.faults import named
+from fournines.drills.faults import named
 from fournines.hosts import Links
 
 pytestmark = [

@@ -10,8 +10,8 @@ import aiohttp
 import pytest
 from standing_lab import Standing
 
-from fournines.probes import ProbeError, Session, api_probe
-from fournines.prove.asked import api_of
+from fournines.clients.prober.selection import api_of
+from fournines.clients.probes import ProbeError, Session, api_probe
 
 pytestmark = [
     pytest.mark.lab,

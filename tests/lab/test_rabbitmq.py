@@ -8,7 +8,7 @@ import time
 import pytest
 from standing_lab import Standing
 
-from fournines.faults import named
+from fournines.drills.faults import named
 
 pytestmark = [
     pytest.mark.lab,

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from standing_lab import Standing
 
-from fournines.services.radosgw import UNIT
+from fournines.services.ceph.radosgw import UNIT
 
 pytestmark = [
     pytest.mark.lab,

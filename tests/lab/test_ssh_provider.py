@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from standing_lab import NUMBER, Standing
 
-from fournines import lab
+from fournines.hosts import lab
 
 pytestmark = [
     pytest.mark.lab,
@@ -49,9 +49,9 @@ def test_a_change_rolls_through_hosts_driven_by_ssh(standing: Standing, by_ssh: 
 
 
 def test_power_is_switched_by_the_bmc(standing: Standing, by_ssh: Path):
-    from fournines.cloud import load
     from fournines.hosts import Power
     from fournines.hosts.fleet import fleet
+    from fournines.model import load
     from fournines.services import catalogue
 
     holder = standing.vip_holder()

@@ -11,7 +11,7 @@ import pytest
 from standing_lab import Standing
 from test_drills import complaints, measured
 
-from fournines.prove import samples
+from fournines.clients.prober import samples
 
 pytestmark = [
     pytest.mark.lab,

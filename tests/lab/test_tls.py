@@ -12,9 +12,9 @@ from contextlib import contextmanager
 import pytest
 from standing_lab import Standing
 
-from fournines.converge.resources import Unit
-from fournines.probes import Session, api_probe
-from fournines.prove.asked import api_of
+from fournines.clients.prober.selection import api_of
+from fournines.clients.probes import Session, api_probe
+from fournines.model.resources import Unit
 from fournines.services import catalogue
 
 pytestmark = [

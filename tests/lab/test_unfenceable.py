@@ -9,9 +9,9 @@ from standing_lab import Standing, until
 from test_instance_ha import BOUND_S, booted_anew, counted, processes, well
 from test_instance_ha import pytestmark as pytestmark
 
-from fournines.demo.ask import ask
-from fournines.faults import Fault, named
-from fournines.prove.targets import means
+from fournines.clients.demo.ask import ask
+from fournines.drills.faults import Fault, named
+from fournines.drills.targets import means
 
 
 def equipped(standing: Standing, name: str, host: str) -> Fault:

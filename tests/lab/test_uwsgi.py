@@ -15,9 +15,9 @@ import pytest
 from openstack.exceptions import ConflictException
 from standing_lab import Standing
 
-from fournines.cloud.model import ALIVE
 from fournines.errors import HostError
-from fournines.services._uwsgi import uwsgi_ini, uwsgi_unit
+from fournines.model.cloud import ALIVE
+from fournines.services.openstack.common.uwsgi import uwsgi_ini, uwsgi_unit
 
 pytestmark = [
     pytest.mark.lab,

@@ -1,7 +1,7 @@
 """The verifier, tried by breaking in secret what keeps the cloud's promises: each of these is noticed.
 
 What a cloud's file shows (min_size 1, two controllers, no BMC) `nines check` finds:
-tests/unit/checks/test_mutations.py.
+tests/unit/design/checks/test_mutations.py.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ import pytest
 from standing_lab import Standing
 from test_drills import measured
 
-from fournines.faults import Fault
+from fournines.drills.drill import drill
+from fournines.drills.faults import Fault
+from fournines.drills.windows import Windows
 from fournines.hosts import Host, run
-from fournines.prove.drill import drill
-from fournines.prove.windows import Windows
 
 pytestmark = [
     pytest.mark.lab,

@@ -1,6 +1,47 @@
-import pytest
+"""Fixtures for all unit tests."""
 
-from fournines.state import masking
+from __future__ import annotations
+
+import gc
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from little_cloud import LittleCloud
+from said import Nines, Said
+
+from fournines.cli import app
+from fournines.state import Vault, masking
+
+
+@pytest.fixture
+def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Iterator[Nines]:
+    """Runs command lines in this process, on a terminal of 80 columns, with a state folder of its own."""
+    monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.delenv("NINES_CLOUD", raising=False)
+
+    def run(*words: str) -> Said:
+        monkeypatch.setattr(sys, "argv", ["nines", *words])
+        with pytest.raises(SystemExit) as ended:
+            app.run()
+        seen = capsys.readouterr()
+        code = ended.value.code
+        assert isinstance(code, int)
+        assert "Traceback" not in seen.out + seen.err
+        assert "a bug in nines" not in seen.err, seen.err
+        return Said(code, seen.out, seen.err)
+
+    yield run
+    # Verbs that end soon do without.
+    gc.enable()
+
+
+@pytest.fixture
+def keystone(tmp_path):
+    with LittleCloud(Vault(tmp_path / "vault")).running() as server:
+        yield server
 
 
 @pytest.fixture(autouse=True)

@@ -80,6 +80,7 @@ def _tell(error: NinesError) -> int:
     print(error.message, file=sys.stderr)
     if error.remedy:
         print(f"to do: {error.remedy}", file=sys.stderr)
+    print(f"code: {', '.join(error.codes)} (see nines explain CODE)", file=sys.stderr)
     return error.exit_code
 
 

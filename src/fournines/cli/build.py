@@ -8,13 +8,13 @@ from collections.abc import Collection
 from dataclasses import dataclass, replace
 from typing import Any
 
-from fournines.cloud.model import Cloud
-from fournines.converge.apply import Outcome
-from fournines.converge.events import Event, Observer
+from fournines.clients.verify.run import Verified
+from fournines.deploy.apply import Outcome
 from fournines.errors import HostError, WaitError
+from fournines.events import Event, Observer
 from fournines.hosts import Fleet
+from fournines.model.cloud import Cloud
 from fournines.state import State
-from fournines.verify.run import Verified
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +55,7 @@ class Built:
 def _tell_unfenced(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
     """What Pacemaker could not do if it had to, such as fence a host whose BMC has another password. Nobody waits for
     that."""
-    from fournines.converge.transport import pick
+    from fournines.deploy.transport import pick
     from fournines.hosts import run
     from fournines.services import catalogue
 
@@ -79,22 +79,23 @@ def build(
     without: Collection[str] = (),
 ) -> Built:
     """`without`: hosts left as they are. The caller holds the lock. Raises HostError, WaitError, NinesError."""
-    from fournines.converge import aside, clouds_yaml, deploy
-    from fournines.converge.apply import apply
-    from fournines.converge.fitness import bmc_checks
-    from fournines.converge.inspect import inspect
-    from fournines.maintain import in_maintenance, lines
-    from fournines.verify.run import proved, verify
+    from fournines.clients.verify.run import proved, verify
+    from fournines.deploy import clouds_yaml, skip_hosts
+    from fournines.deploy import stages as deploy
+    from fournines.deploy.apply import apply
+    from fournines.deploy.inspect import inspect
+    from fournines.deploy.preflight import bmc_checks
+    from fournines.ops.maintain import in_maintenance, lines
 
-    aside.refuse_unless_left(cloud, without)
+    skip_hosts.refuse_unless_left(cloud, without)
     vault = state.vault()
     if moves := clouds_yaml.moves(cloud, state):
         observer(Event("note", "apply", moves))
     try:
-        stages = aside.stages_without(deploy.stages(replace(cloud, away=frozenset(without)), vault), without)
+        stages = skip_hosts.stages_without(deploy.stages(replace(cloud, away=frozenset(without)), vault), without)
         outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without))
     except HostError as error:
-        if {*error.hosts} <= {host.name for host in cloud.hosts if aside.may_be_left(host)}:
+        if {*error.hosts} <= {host.name for host in cloud.hosts if skip_hosts.may_be_left(host)}:
             words = "".join(f" --without {name}" for name in (*without, *error.hosts))
             error.remedy = "; ".join(filter(None, (error.remedy, f"or go on without: nines apply{words}")))
         raise
@@ -106,7 +107,7 @@ def build(
     clouds_yaml.write(cloud, state)
     verified = None
     if always_prove or outcome.changed:
-        verified = verify(aside.cloud_without(cloud, without), vault, observer, cloud.timers.member_start)
+        verified = verify(skip_hosts.cloud_without(cloud, without), vault, observer, cloud.timers.member_start)
         proved(verified)
         _tell_unfenced(cloud, fleet, observer)
     return Built(cloud, state, outcome, verified)

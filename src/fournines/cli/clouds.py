@@ -8,11 +8,12 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from fournines.cloud import Cloud, find_cloud, model
 from fournines.errors import HostError, NinesError, SpecError
 from fournines.hosts import Fleet, Host
-from fournines.spec.document import Mapping as Document
-from fournines.spec.document import place
+from fournines.model import Cloud, find_cloud
+from fournines.model import cloud as model
+from fournines.model.spec.document import Mapping as Document
+from fournines.model.spec.document import place
 from fournines.state import State
 
 
@@ -23,7 +24,7 @@ def load(given: str | None) -> Cloud:
 
 def load_placed(given: str | None, changes: Sequence[str] = ()) -> tuple[Cloud, Places]:
     """The same with these changes (`--set`), and where everything stands in its file."""
-    from fournines.cloud import load_with_places
+    from fournines.model import load_with_places
     from fournines.services import catalogue
 
     path = find_cloud(given)
@@ -52,7 +53,7 @@ def wiping(cloud: Cloud, names: Collection[str] | None) -> Cloud:
         name for host in cloud.hosts for disk in host.disks for name in (_own(host, disk), _db(host, disk)) if name
     }
     if unknown := sorted(wanted - known):
-        from fournines.spec.problems import suggest
+        from fournines.model.spec.problems import suggest
 
         near = suggest(unknown[0], sorted(known))
         raise NinesError(
@@ -83,7 +84,7 @@ def connect(
 ) -> tuple[Cloud, State, Fleet]:
     """The cloud, its state and its hosts. Their hardware is as last recorded; with `gather` they are asked for it.
     Raises SpecError."""
-    from fournines.converge import hardware
+    from fournines.deploy import hardware
     from fournines.hosts.fleet import fleet
 
     cloud = wiping(load(given), wipe)
@@ -96,7 +97,7 @@ def host(fleet: Fleet, name: str) -> Host:
     """The host of that name. Raises HostError, suggesting the near name."""
     if name in fleet:
         return fleet[name]
-    from fournines.spec.problems import suggest
+    from fournines.model.spec.problems import suggest
 
     raise HostError(name, f"no such host in this cloud{suggest(name, list(fleet))}")
 

@@ -10,11 +10,11 @@ from typing import Any
 
 import typer
 
-from fournines.checks import Design, Finding, explain, run
-from fournines.checks.finding import SEVERITIES
 from fournines.cli.clouds import Places
-from fournines.cloud import Cloud
+from fournines.design.checks import Design, Finding, explain, run
+from fournines.design.checks.finding import SEVERITIES
 from fournines.errors import NinesError, SpecError
+from fournines.model import Cloud
 
 _COLORS = {"error": typer.colors.RED, "warning": typer.colors.YELLOW, "note": typer.colors.CYAN}
 

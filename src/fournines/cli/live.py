@@ -14,7 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from fournines.cli.progress import describe
-from fournines.converge.events import Event, Observer
+from fournines.events import Event, Observer
 
 MARKS = {
     "start": ("works", "cyan"),

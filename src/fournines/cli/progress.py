@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Generator
 from typing import TextIO
 
-from fournines.converge.events import Event, Observer
+from fournines.events import Event, Observer
 
 WAIT_EVERY = 5.0
 """Seconds between two plain lines about one and the same wait."""

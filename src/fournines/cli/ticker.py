@@ -10,7 +10,7 @@ from collections.abc import Callable, Generator
 from typing import TextIO
 
 from fournines.cli.progress import describe
-from fournines.converge.events import Event, Observer, silent
+from fournines.events import Event, Observer, silent
 
 
 @contextlib.contextmanager

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from fournines.cloud.model import Cloud, Host
 from fournines.errors import HostError
 from fournines.hosts import Fleet
+from fournines.hosts.lab.machine import Machine
 from fournines.hosts.nspawn import Nspawn
 from fournines.hosts.redfish import Redfish
 from fournines.hosts.ssh import SshHost, SwitchedSshHost
-from fournines.lab.machine import Machine
+from fournines.model.cloud import Cloud, Host
 from fournines.state import State, masking
 
 
@@ -19,7 +19,7 @@ def fleet(cloud: Cloud, state: State) -> Fleet:
 
     Raises HostError for a host of the SSH provider without `ssh`.
     """
-    masking.protect(state.secret_files(cloud))
+    masking.protect(state.secret_files(cloud.secret_files()))
     if cloud.provider == "lab":
         return {host.name: Nspawn(Machine.of(state, host.name)) for host in cloud.hosts}
     return {host.name: _ssh(host, state) for host in cloud.hosts}

@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from fournines.hosts import PowerState
-from fournines.lab.machine import Machine, Usage
+from fournines.hosts.lab.machine import Machine, Usage
 
 
 @dataclass(frozen=True, slots=True)

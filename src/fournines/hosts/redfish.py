@@ -13,10 +13,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, cast
 
-from fournines.cloud.model import Bmc
 from fournines.errors import HostError
 from fournines.hosts import PowerState
-from fournines.services.onhost.redfish_protocol import BUSY, error_text, reset_denied, reset_target
+from fournines.hosts.onhost.redfish_protocol import BUSY, error_text, reset_denied, reset_target
+from fournines.model.cloud import Bmc
 
 _POLL_S = 0.2
 _RETRY_S = 1.0

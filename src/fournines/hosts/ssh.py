@@ -9,9 +9,9 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from fournines.cloud.model import Ssh as Access
 from fournines.hosts import PowerState, run
 from fournines.hosts.redfish import Redfish
+from fournines.model.cloud import Ssh as Access
 
 # All but our own way in, so that it can be healed at once; what is bridged for guests passes. The timer comes first.
 # What is heard and said on some networks alone is known by the host's addresses there.

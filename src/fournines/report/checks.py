@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from fournines.prove.audits import Outcome, Verdict
+from fournines.drills.audits import Outcome, Verdict
 from fournines.report.evidence import Drill
 
 

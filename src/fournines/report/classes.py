@@ -12,8 +12,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
-from fournines.prove.budgets import CLASSES
-from fournines.prove.report import ProbeReport
+from fournines.drills.report import ProbeReport
+from fournines.model.budgets import CLASSES
 from fournines.report.evidence import Drill
 
 Span = tuple[float, float]

@@ -7,15 +7,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from fournines.posterior.cuts import Covered
-from fournines.posterior.posterior import Posterior
-from fournines.posterior.services import Service
-from fournines.prove.outages import Bounds, Outage
-from fournines.prove.report import ProbeReport
+from fournines.drills.outages import Bounds, Outage
+from fournines.drills.report import ProbeReport
 from fournines.report.checks import Check, checks
 from fournines.report.classes import FaultClass, classes
 from fournines.report.evidence import Drill, Evidence
 from fournines.report.forecast import Calibration, calibration
+from fournines.report.posterior.cuts import Covered
+from fournines.report.posterior.posterior import Posterior
+from fournines.report.posterior.services import Service
 from fournines.report.verdict import Headline, ServiceVerdict, headline, services
 from fournines.report.weak import Weakness, weaknesses
 

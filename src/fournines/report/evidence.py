@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from fournines.faults import recorded
-from fournines.prove.audits import Verdict
-from fournines.prove.report import ProbeReport
+from fournines.drills.audits import Verdict
+from fournines.drills.faults import recorded
+from fournines.drills.report import ProbeReport
 from fournines.report.files import CampaignFile, EndFile, NoiseFile
 
 Standing = Literal["failed", "broken", "unfinished", "void", "over", "unknown", "kept"]

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from pydantic import BaseModel, ConfigDict
 
-from fournines.prove.audits import Outcome
+from fournines.drills.audits import Outcome
 
 
 class _File(BaseModel):

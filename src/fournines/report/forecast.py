@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from fournines.prove.outages import Bounds
+from fournines.drills.outages import Bounds
 from fournines.report.classes import ascending, percentile
 from fournines.report.evidence import Drill
 

@@ -15,8 +15,8 @@ from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
 from fournines import __version__
-from fournines.prove.report import ProbeReport
-from fournines.report import words
+from fournines.drills.report import ProbeReport
+from fournines.report import formatting
 from fournines.report.document import Document
 from fournines.report.draw import lanes, scatter, strips
 from fournines.report.draw.keys import key
@@ -37,11 +37,13 @@ def page(report: Document) -> str:
         .render(
             report=report,
             version=__version__,
-            words=words,
+            words=formatting,
             counted=sum(drill.counts for drill in drills),
             lost=_lost(drills),
             predicted=any(each.predicted for each in report.services),
-            legend=[(kind, words.STANDING[kind], standings[kind]) for kind in get_args(Standing) if standings[kind]],
+            legend=[
+                (kind, formatting.STANDING[kind], standings[kind]) for kind in get_args(Standing) if standings[kind]
+            ],
             opened=_opened(drills),
             versions=_versions(campaign.versions) if campaign else (),
             key=key,
@@ -72,8 +74,8 @@ def _environment() -> Environment:
 
 
 def _lane(found: Measured, probe: ProbeReport, out: str) -> Markup:
-    times = f", {words.count(len(probe.outages), 'outage')}" if len(probe.outages) > 1 else ""
-    since = f", first {words.plain(probe.outages[0].first_bad)} s after the fault" if probe.outages else ""
+    times = f", {formatting.count(len(probe.outages), 'outage')}" if len(probe.outages) > 1 else ""
+    since = f", first {formatting.plain(probe.outages[0].first_bad)} s after the fault" if probe.outages else ""
     return lanes.lane(found, probe.outages, f"{probe.name}: out {out}{' s' if probe.outages else ''}{times}{since}")
 
 
@@ -81,7 +83,7 @@ def _together(found: Measured) -> Markup:
     """All probes in one lane."""
     every = [outage for probe in found.probes for outage in probe.outages]
     out = sum(bool(probe.outages) for probe in found.probes)
-    return lanes.lane(found, every, f"{out} of {words.count(len(found.probes), 'probe')} had an outage")
+    return lanes.lane(found, every, f"{out} of {formatting.count(len(found.probes), 'probe')} had an outage")
 
 
 def _lost(drills: Sequence[Drill]) -> list[str]:

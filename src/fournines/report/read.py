@@ -14,12 +14,12 @@ from typing import TypeVar
 
 from pydantic import BaseModel, ValidationError
 
+from fournines.clients.prober import samples as sampled
+from fournines.clients.prober.samples import Sample
+from fournines.clients.probes import catalogue as known_probes
+from fournines.drills.audits import Verdict
+from fournines.drills.faults import recorded, recorded_letter
 from fournines.errors import NinesError
-from fournines.faults import recorded, recorded_letter
-from fournines.probes import catalogue as known_probes
-from fournines.prove import samples as sampled
-from fournines.prove.audits import Verdict
-from fournines.prove.samples import Sample
 from fournines.report import recompute
 from fournines.report.evidence import Drill, Evidence, Measured
 from fournines.report.files import CampaignFile, DoneFile, EndFile, ErrorFile, PlanFile, ReportFile
@@ -73,7 +73,7 @@ class _Folder:
         if held is None:
             return None
         try:
-            # As `fournines.prove.samples.read`: of each request, the line that holds.
+            # As `fournines.clients.prober.samples.read`: of each request, the line that holds.
             latest = {(one.probe, one.seq): one for one in sampled.parse(held.decode().splitlines())}
             found = sorted(latest.values(), key=lambda one: (one.intended, one.probe, one.seq))
             if not all(math.isfinite(one.intended + one.start + one.end + (one.late or 0.0)) for one in found):

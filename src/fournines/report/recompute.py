@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fournines.probes import catalogue
-from fournines.prove.outages import Bounds, Outage
-from fournines.prove.report import Marks, ProbeReport, judged
-from fournines.prove.samples import Sample
+from fournines.clients.prober.samples import Sample
+from fournines.clients.probes import catalogue
+from fournines.drills.outages import Bounds, Outage
+from fournines.drills.report import Marks, ProbeReport, judged
 from fournines.report.files import BoundsFile, ReportFile
 
 _SAME_S = 0.002

@@ -8,12 +8,12 @@ from __future__ import annotations
 import tempfile
 from pathlib import Path
 
-from fournines.cloud import load
+from fournines.design.predict.rates import rates
 from fournines.errors import NinesError
-from fournines.posterior.design import design
-from fournines.posterior.posterior import Posterior, posterior
-from fournines.posterior.read import read
-from fournines.predict.rates import rates
+from fournines.model import load
+from fournines.report.posterior.design import design
+from fournines.report.posterior.posterior import Posterior, posterior
+from fournines.report.posterior.read import read
 from fournines.services import catalogue
 
 

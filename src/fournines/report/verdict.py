@@ -9,10 +9,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from fournines.predict.visible import VISIBLE
-from fournines.prove.audits import Verdict
-from fournines.prove.outages import NONE, Bounds
-from fournines.prove.report import ProbeReport
+from fournines.design.predict.visible import VISIBLE
+from fournines.drills.audits import Verdict
+from fournines.drills.outages import NONE, Bounds
+from fournines.drills.report import ProbeReport
 from fournines.report.evidence import Drill, Evidence
 from fournines.report.files import PredictedFile
 

@@ -15,13 +15,13 @@ from typing import Any, ClassVar, Self
 
 from pydantic import BaseModel, ConfigDict
 
-from fournines.cloud.columns import Letter
-from fournines.cloud.model import Cloud, Endpoint, Failover, Host, Needs, Placement, Role, Spread, Strategy
-from fournines.cloud.offers import Complaint
-from fournines.cloud.ports import Mesh, Port, Proxy, Pulse
-from fournines.converge.resources import Resource
-from fournines.converge.steps import Check, Command, Obstacle, Spared, Step
-from fournines.seam import instances
+from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Placement, Role, Spread, Strategy
+from fournines.model.columns import Letter
+from fournines.model.offers import Complaint
+from fournines.model.ports import Mesh, Port, Proxy, Pulse
+from fournines.model.resources import Resource
+from fournines.model.steps import Check, Command, Obstacle, Spared, Step
+from fournines.registry import instances
 from fournines.state import Vault
 
 
@@ -52,7 +52,9 @@ class Remark:
 
     text: str
     trouble: bool = False
-    """All is not well."""
+    """It is a problem: `nines status` exits 1."""
+    code: str = ""
+    """See `fournines.codes`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,7 +141,7 @@ class Service(ABC):
     leaves_first: ClassVar[bool] = False
     """They end at once, and those of other services seconds later: every request waits until its clients have moved."""
     primary: ClassVar[str] = ""
-    """Target of a drill that means the member which does for all what only one does (`fournines.prove.targets`)."""
+    """Target of a drill that means the member which does for all what only one does (`fournines.drills.targets`)."""
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
         """Of all hosts those that may run it, in their order; none: the cloud does without it."""

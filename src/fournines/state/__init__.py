@@ -18,17 +18,13 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from fournines.errors import LockedError
 from fournines.state.files import write_private
 from fournines.state.vault import Vault
-
-if TYPE_CHECKING:
-    from fournines.cloud.model import Cloud
 
 __all__ = ["State", "Vault", "images_folder", "state_root", "write_private"]
 
@@ -78,11 +74,9 @@ class State:
         """Secrets and certificates of this cloud, made on first use."""
         return Vault(self.folder / "vault")
 
-    def secret_files(self, cloud: Cloud) -> list[Path]:
-        """Where this cloud's secrets are: the vault, the BMCs' password files, the public certificate's key."""
-        named = [host.bmc.password_file for host in cloud.hosts if host.bmc]
-        named.append(cloud.public.certificate if cloud.public else None)
-        return [state_root() / self.cloud / "vault", *(Path(name).expanduser() for name in named if name)]
+    def secret_files(self, named: Iterable[Path]) -> list[Path]:
+        """Where this cloud's secrets are: the vault, and the files that the cloud file names."""
+        return [state_root() / self.cloud / "vault", *named]
 
     @contextlib.contextmanager
     def lock(self, purpose: str) -> Generator[None]:

@@ -11,10 +11,10 @@ import pytest
 
 from fournines.cli import build
 from fournines.cli.clouds import load
-from fournines.converge import apply, inspect
-from fournines.converge.events import Event, silent
-from fournines.converge.inspect import HostView, ServiceView
+from fournines.deploy import apply, inspect
+from fournines.deploy.inspect import HostView, ServiceView
 from fournines.errors import WaitError
+from fournines.events import Event, silent
 from fournines.state import State
 
 

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 from said import Nines, Said
 
-from fournines import checks
-from fournines.checks import Check
+from fournines.design import checks
+from fournines.design.checks import Check
 
-GOOD = Path(__file__).parents[1] / "checks/good.yaml"
+GOOD = Path(__file__).parents[2] / "support/good.yaml"
 ONE_FEED = ("--set", "racks.r1.feeds=[a]", "--set", "racks.r2.feeds=[a]", "--set", "racks.r3.feeds=[a]")
 KEYS = ["code", "severity", "subject", "why", "fix", "place", "accepted"]
 

@@ -8,7 +8,7 @@ import openstack.config
 import pytest
 
 from fournines.cli.clouds import load
-from fournines.converge import clouds_yaml
+from fournines.deploy import clouds_yaml
 from fournines.state import State
 
 

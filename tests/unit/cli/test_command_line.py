@@ -15,12 +15,12 @@ import pytest
 from said import Nines, Said
 
 from fournines.cli import app, build, clouds, verbs
-from fournines.cloud import Cloud
-from fournines.converge import apply, inspect
-from fournines.converge.inspect import HostView
-from fournines.converge.steps import Stage
+from fournines.deploy import apply, inspect
+from fournines.deploy.inspect import HostView
 from fournines.errors import HostError, NinesError
 from fournines.hosts import Fleet
+from fournines.model import Cloud
+from fournines.model.steps import Stage
 from fournines.state import State
 
 

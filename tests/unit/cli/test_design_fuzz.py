@@ -17,12 +17,12 @@ from hypothesis import strategies as st
 from said import Said
 
 from fournines.cli import app
-from fournines.predict.rates import defaults
+from fournines.design.predict.rates import defaults
 
 REPOSITORY = Path(__file__).parents[3]
 LAB = (REPOSITORY / "clouds/lab.yaml").read_bytes()
 SMALL = (REPOSITORY / "clouds/small.yaml").read_bytes()
-GOOD = (REPOSITORY / "tests/unit/checks/good.yaml").read_bytes()
+GOOD = (REPOSITORY / "tests/support/good.yaml").read_bytes()
 TREE = (
     b'<opsa-mef><define-fault-tree name="t"><define-gate name="top"><atleast min="2"><event name="a"/>'
     b'<event name="b"/><gate name="g"/></atleast></define-gate><define-gate name="g"><or><event name="c"/>'

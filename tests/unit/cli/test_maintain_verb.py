@@ -10,8 +10,8 @@ import pytest
 from rich.console import Console
 from said import Nines
 
-from fournines.cli import condition
-from fournines.maintain import lines
+from fournines.ops import status
+from fournines.ops.maintain import lines
 
 
 def test_a_host_that_the_cloud_has_not_is_told_with_the_near_one(nines: Nines) -> None:
@@ -59,5 +59,5 @@ def test_status_tells_who_is_in_maintenance(width: int) -> None:
         "clouds_yaml": None,
         "problems": [],
     }
-    condition.draw(found | {"maintenance": {"s1": ["storage", "control"]}, "ok": True, "cloud": "lab"}, console)
+    status.draw(found | {"maintenance": {"s1": ["storage", "control"]}, "ok": True, "cloud": "lab"}, console)
     assert said[0] in console.export_text()

@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 import pytest
 from said import Nines, Said
 
-GOOD = str(Path(__file__).parents[1] / "checks/good.yaml")
+GOOD = str(Path(__file__).parents[2] / "support/good.yaml")
 QUICK = ("--years", "200")
 SERVICES = (
     *("token", "api-read", "api-write", "create-guest", "attach-volume", "volume-io", "floating-ip", "dhcp"),

@@ -8,7 +8,7 @@ import pytest
 from rich.console import Console
 
 from fournines.cli.live import Board
-from fournines.converge.events import Event
+from fournines.events import Event
 
 STAGES = ["corosync", "pacemaker", "haproxy-local", "haproxy", "galera", "rabbitmq", "memcached", "keystone"]
 

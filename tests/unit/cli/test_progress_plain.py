@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 
 from fournines.cli.progress import Plain
-from fournines.converge.events import Event
+from fournines.events import Event
 
 
 class Clock:

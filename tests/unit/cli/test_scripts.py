@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import suites
 
-from fournines.lab import preflight
+from fournines.hosts.lab import preflight
 
 TOP = Path(__file__).parents[3]
 ESSENTIAL = {"coreutils", "dpkg"}

@@ -6,7 +6,7 @@ import pty
 import select
 
 from fournines.cli.ticker import ticker
-from fournines.converge.events import Event
+from fournines.events import Event
 
 
 def test_a_terminal_that_was_closed_ends_nothing() -> None:

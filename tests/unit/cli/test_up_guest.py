@@ -10,12 +10,12 @@ from types import SimpleNamespace
 import pytest
 from said import Nines
 
-from fournines.cli import standing
+from fournines.cli import bring_up
 from fournines.cli.clouds import load
-from fournines.cloud import Cloud
-from fournines.converge.events import silent
-from fournines.demo.find import Guest
+from fournines.clients.demo.find import Guest
 from fournines.errors import WaitError
+from fournines.events import silent
+from fournines.model import Cloud
 from fournines.state import State
 
 LAB = Path(__file__).parents[3] / "clouds/lab.yaml"
@@ -50,15 +50,15 @@ class Pretended:
 @pytest.fixture
 def pretended(monkeypatch: pytest.MonkeyPatch) -> Pretended:
     made = Pretended()
-    monkeypatch.setattr(standing.lab, "up", made.up)
-    monkeypatch.setattr(standing.lab, "running", lambda state: made.off)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
-    monkeypatch.setattr(standing.build, "build", made.build)
-    monkeypatch.setattr(standing, "ensure", made.ensure)
-    monkeypatch.setattr(standing, "power_on_all", lambda site: made.done.append("power"))
-    monkeypatch.setattr(standing.hardware, "gather", lambda cloud, fleet, state: cloud)
-    monkeypatch.setattr(standing, "fleet", lambda cloud, state: {})  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
-    monkeypatch.setattr(standing.pace, "pace", lambda: made.pace)
-    monkeypatch.setattr(standing, "OFF_WITHIN_S", 0.0)
+    monkeypatch.setattr(bring_up.lab, "up", made.up)
+    monkeypatch.setattr(bring_up.lab, "running", lambda state: made.off)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
+    monkeypatch.setattr(bring_up.build, "build", made.build)
+    monkeypatch.setattr(bring_up, "ensure", made.ensure)
+    monkeypatch.setattr(bring_up, "power_on_all", lambda site: made.done.append("power"))
+    monkeypatch.setattr(bring_up.hardware, "gather", lambda cloud, fleet, state: cloud)
+    monkeypatch.setattr(bring_up, "fleet", lambda cloud, state: {})  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
+    monkeypatch.setattr(bring_up.pace, "pace", lambda: made.pace)
+    monkeypatch.setattr(bring_up, "OFF_WITHIN_S", 0.0)
     return made
 
 
@@ -97,7 +97,7 @@ def test_a_lab_that_can_have_no_guest(nines: Nines, pretended: Pretended, tmp_pa
 
 def test_real_hosts_get_none(pretended: Pretended, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NINES_STATE", str(tmp_path))
-    assert standing.stand(load("metal-example"), State("metal"), silent, 0, guest=True).guest is None
+    assert bring_up.stand(load("metal-example"), State("metal"), silent, 0, guest=True).guest is None
     assert pretended.done == ["power", "services"]
 
 

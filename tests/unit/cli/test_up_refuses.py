@@ -9,10 +9,10 @@ import pytest
 from said import Nines
 
 from fournines.cli import build
-from fournines.cloud import Cloud
+from fournines.model import Cloud
 from fournines.state import State
 
-GOOD = Path(__file__).parents[1] / "checks/good.yaml"
+GOOD = Path(__file__).parents[2] / "support/good.yaml"
 
 
 @pytest.fixture

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from fournines.cli.clouds import load, wiping
-from fournines.cloud import Cloud
-from fournines.converge.resources import Disk
 from fournines.errors import NinesError
+from fournines.model import Cloud
+from fournines.model.resources import Disk
 from fournines.services import catalogue
 from fournines.state import State
 

@@ -12,8 +12,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from fournines.cloud.model import Bmc
 from fournines.hosts.redfish import Redfish
+from fournines.model.cloud import Bmc
 from fournines.state.vault import Vault
 
 SYSTEM = "/redfish/v1/Systems/1"

@@ -12,8 +12,8 @@ import pytest
 from mock_bmc import DENIED, NOT_READY, MockBmc, serving
 
 from fournines.cli.clouds import load
-from fournines.services._cib import configuration, power_timeout
-from fournines.services._render import on_host
+from fournines.programs import on_host
+from fournines.services.pacemaker.cib import configuration, power_timeout
 
 # The requests of fence-agents 4.16's fence_redfish, in their order, and its disregard of their statuses.
 AGENT = """
@@ -65,7 +65,7 @@ class Device:
 @pytest.fixture
 def fence(tmp_path: Path) -> Generator[Device]:
     (tmp_path / "fence_redfish").write_text(AGENT)
-    checked = on_host("fence_checked.py", after="redfish_protocol.py")
+    checked = on_host("fence_checked.py")
     (tmp_path / "fence_checked.py").write_text(checked.replace("/run/", f"{tmp_path}/"))
     script = on_host("fence_bmc.sh").replace("/usr/sbin", str(tmp_path))
     (tmp_path / "fence_bmc").write_text(script.replace("/usr/local/lib/fournines", str(tmp_path)))

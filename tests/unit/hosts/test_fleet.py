@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from fournines.cloud.model import Bmc, Cloud, Host, Network, Ssh
 from fournines.errors import HostError
 from fournines.hosts.fleet import fleet
 from fournines.hosts.nspawn import Nspawn
 from fournines.hosts.ssh import SshHost, SwitchedSshHost
+from fournines.model.cloud import Bmc, Cloud, Host, Network, Ssh
 from fournines.state import State
 
 

@@ -15,7 +15,7 @@ from fournines.cli.app import application
 from fournines.cli.clouds import load
 from fournines.errors import HostError
 from fournines.hosts.ssh import SwitchedSshHost
-from fournines.maintain.site import Site
+from fournines.ops.maintain.site import Site
 from fournines.state import State
 
 

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 from mock_bmc import DENIED, NOT_READY, SYSTEM, MockBmc, serving
 
-from fournines.cloud.model import Bmc
 from fournines.errors import HostError
+from fournines.hosts.onhost.redfish_protocol import INVALID_RESET, error_text, reset_target
 from fournines.hosts.redfish import Redfish
-from fournines.services.onhost.redfish_protocol import INVALID_RESET, error_text, reset_target
+from fournines.model.cloud import Bmc
 from fournines.state.vault import Vault
 
 

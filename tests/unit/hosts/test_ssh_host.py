@@ -7,9 +7,9 @@ from pathlib import Path
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fournines.cloud.model import Ssh
-from fournines.faults import named
+from fournines.drills.faults import named
 from fournines.hosts.ssh import SshHost
+from fournines.model.cloud import Ssh
 
 
 def host(folder: Path, user: str = "root", key: str | None = None) -> SshHost:

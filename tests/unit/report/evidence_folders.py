@@ -8,15 +8,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from fournines.cloud.timers import LAB
-from fournines.faults import catalogue as faults
-from fournines.probes import Connections
-from fournines.probes import catalogue as probes
-from fournines.prove.audits import Verdict
-from fournines.prove.bounds import Part
-from fournines.prove.report import Marks, Report, probe_report
-from fournines.prove.results import Results
-from fournines.prove.samples import Noise, Sample
+from fournines.clients.prober.samples import Noise, Sample
+from fournines.clients.probes import Connections
+from fournines.clients.probes import catalogue as probes
+from fournines.drills.audits import Verdict
+from fournines.drills.bounds import Part
+from fournines.drills.faults import catalogue as faults
+from fournines.drills.report import Marks, Report, probe_report
+from fournines.drills.results import Results
+from fournines.model.timers import LAB
 
 SPEC = Path(__file__).parents[3] / "clouds/lab.yaml"
 Down = Mapping[str, Sequence[tuple[float, float]]]

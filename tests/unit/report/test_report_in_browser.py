@@ -10,8 +10,8 @@ import pytest
 from evidence_folders import GOOD, Told, write_campaign, write_drill
 from playwright.sync_api import Page, sync_playwright
 
-from fournines.probes import catalogue
-from fournines.prove.audits import Verdict
+from fournines.clients.probes import catalogue
+from fournines.drills.audits import Verdict
 from fournines.report.document import document
 from fournines.report.page import page
 from fournines.report.read import read

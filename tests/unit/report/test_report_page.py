@@ -14,15 +14,15 @@ from xml.etree import ElementTree
 
 from evidence_folders import GOOD, Told, write_campaign, write_drill
 
-from fournines.availability.streams import Stream
-from fournines.posterior.model import Cut, Design, Model
-from fournines.posterior.posterior import posterior
-from fournines.predict.rates import defaults
-from fournines.probes import catalogue
-from fournines.prove.audits import Verdict
+from fournines.clients.probes import catalogue
+from fournines.design.faulttree.streams import Stream
+from fournines.design.predict.rates import defaults
+from fournines.drills.audits import Verdict
 from fournines.report.document import document
 from fournines.report.draw.svg import element, number
 from fournines.report.page import OPEN, page
+from fournines.report.posterior.model import Cut, Design, Model
+from fournines.report.posterior.posterior import posterior
 from fournines.report.read import read
 
 HOSTILE = "<script>alert(1)</script>\"'&amp;{{ 7*7 }}</style>"

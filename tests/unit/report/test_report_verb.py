@@ -13,7 +13,7 @@ import pytest
 from evidence_folders import GOOD, Told, write_campaign
 
 from fournines.cli import app
-from fournines.prove.audits import Verdict
+from fournines.drills.audits import Verdict
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ from evidence_folders import GOOD, Told, write_campaign
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fournines.prove.audits import Verdict
+from fournines.drills.audits import Verdict
 from fournines.report.classes import ascending, percentile
 from fournines.report.document import Document, document
 from fournines.report.forecast import Point

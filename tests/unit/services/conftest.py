@@ -11,7 +11,7 @@ import pytest
 from little_openstack import There
 from real_hosts import Metal, metal_cloud
 
-from fournines.cloud import Cloud, load
+from fournines.model import Cloud, load
 from fournines.services import catalogue
 from fournines.state import Vault
 

@@ -9,8 +9,8 @@ from itertools import count, pairwise
 from random import Random
 from typing import Any
 
-from fournines.services.onhost.instance_ha_apis import AskError, Nova
-from fournines.services.onhost.instance_ha_hosts import Watch
+from fournines.services.instance_ha.onhost.instance_ha_apis import AskError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
 
 Steps = Generator[float, None, None]
 """Each waits for so many seconds."""

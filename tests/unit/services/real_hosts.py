@@ -7,8 +7,8 @@ from pathlib import Path
 
 from ruamel.yaml import YAML
 
-from fournines.cloud import Cloud, load
-from fournines.converge.resources import File, Resource
+from fournines.model import Cloud, load
+from fournines.model.resources import File, Resource
 from fournines.services import catalogue
 from fournines.state import Vault
 

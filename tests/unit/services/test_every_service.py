@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fournines.cloud import Cloud
+from fournines.model import Cloud
 from fournines.services import catalogue
 
 

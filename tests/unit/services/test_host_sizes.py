@@ -12,10 +12,12 @@ from dataclasses import replace
 import pytest
 from real_hosts import files
 
-from fournines.cloud.profile import sizes_for
-from fournines.services import _memory, catalogue, galera
-from fournines.services._connections import opened
-from fournines.services._sizes import sizes
+from fournines.model.profile import sizes_for
+from fournines.services import catalogue
+from fournines.services import memory as _memory
+from fournines.services.galera import service as galera
+from fournines.services.galera.connections import opened
+from fournines.services.sizing import sizes
 
 NEUTRON, NOVA, RABBITMQ = "/etc/neutron/neutron.conf", "/etc/nova/nova.conf", "/etc/rabbitmq/rabbitmq.conf"
 GALERA = "/etc/mysql/mariadb.conf.d/90-fournines.cnf"

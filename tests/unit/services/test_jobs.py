@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path, PurePath
 
 from fournines.cli.clouds import load
-from fournines.converge.resources import File
+from fournines.model.resources import File
 from fournines.services import catalogue, daemons
 from fournines.state import Vault
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fournines.cloud import Cloud
-from fournines.services.nova_compute import kept_memory
+from fournines.model import Cloud
+from fournines.services.openstack.nova.compute import kept_memory
 
 
 def test_guests_are_not_given_what_the_host_itself_needs(cloud: Cloud) -> None:

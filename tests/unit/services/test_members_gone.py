@@ -6,8 +6,8 @@ import os
 import subprocess
 from pathlib import Path
 
-from fournines.cloud import Cloud
-from fournines.converge.steps import Check, Command, Step
+from fournines.model import Cloud
+from fournines.model.steps import Check, Command, Step
 from fournines.services import catalogue
 from fournines.state import Vault
 

@@ -10,9 +10,9 @@ from dataclasses import replace
 
 import pytest
 
-from fournines.cloud import Cloud
-from fournines.cloud.strategies import ACTIVE_BACKUP
-from fournines.converge.steps import Command
+from fournines.model import Cloud
+from fournines.model.steps import Command
+from fournines.model.strategies import ACTIVE_BACKUP
 from fournines.services import catalogue
 from fournines.state import Vault
 

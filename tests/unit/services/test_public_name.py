@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 from fournines.cli.clouds import load
-from fournines.cloud import Cloud
-from fournines.cloud.model import Public
-from fournines.converge import deploy
-from fournines.converge.resources import File, Unit
+from fournines.deploy import stages
 from fournines.errors import NinesError
-from fournines.services import _public, catalogue
+from fournines.model import Cloud
+from fournines.model.cloud import Public
+from fournines.model.resources import File, Unit
+from fournines.services import catalogue, public_name
 from fournines.state import State, Vault
 
 NAME = "cloud.example.net"
@@ -38,7 +38,7 @@ def made(folder: Path, authority: Vault, *names: str) -> Path:
 
 def files(cloud: Cloud, vault: Vault, host: str = "c1") -> dict[str, str]:
     found: dict[str, str] = {}
-    for stage in deploy.stages(cloud, vault):
+    for stage in stages.stages(cloud, vault):
         for part in stage.parts:
             found |= {
                 each.path: each.content for each in part.resources if isinstance(each, File) and part.host == host
@@ -56,7 +56,7 @@ def test_only_clients_outside_are_told_the_name(vault: Vault) -> None:
     assert with_it == {"/etc/hosts", settings}
     (catalog,) = (
         step
-        for stage in deploy.stages(cloud, vault)
+        for stage in stages.stages(cloud, vault)
         for step in stage.steps
         if step.name.startswith("enter every service")
     )
@@ -80,7 +80,7 @@ def test_its_certificate_is_shown_to_who_asks_for_the_name(vault: Vault, tmp_pat
 
 
 def test_one_for_all_names_of_the_domain_will_do(vault: Vault, tmp_path: Path) -> None:
-    assert _public.certificate(Public(NAME, str(made(tmp_path, vault, "*.example.net"))))
+    assert public_name.certificate(Public(NAME, str(made(tmp_path, vault, "*.example.net"))))
 
 
 def test_what_clients_would_refuse_is_refused_before(vault: Vault, tmp_path: Path) -> None:
@@ -100,7 +100,7 @@ def test_what_clients_would_refuse_is_refused_before(vault: Vault, tmp_path: Pat
         ended: "ended on",
     }.items():
         with pytest.raises(NinesError, match=why):
-            deploy.stages(named(path), vault)
+            stages.stages(named(path), vault)
         (remark,) = catalogue()["haproxy"].remarks(named(path), {})
         assert remark.trouble
         assert why in remark.text

@@ -8,14 +8,15 @@ daemons' own checkers look at the same files on a real lab host in tests/lab.
 from __future__ import annotations
 
 import os
+import re
 from pathlib import Path
 
 import pytest
 from real_hosts import Metal
 
-from fournines.cloud import Cloud
-from fournines.converge import firewall
-from fournines.converge.resources import File, Resource
+from fournines.deploy import firewall
+from fournines.model import Cloud
+from fournines.model.resources import File, Resource
 from fournines.services import catalogue
 from fournines.state import Vault
 
@@ -66,13 +67,13 @@ def compare(files: dict[str, str], golden: Path) -> None:
 
 
 def test_programs_are_whole(cloud: Cloud, vault: Vault):
-    """Some are made of several files, and what one takes from another is there without an import."""
     files = [each for host in HOSTS for _, each in declared(cloud, vault, host) if isinstance(each, File)]
     programs = {file.path: file.content for file in files if file.path.endswith(".py")}
     assert "/usr/local/lib/fournines/galera_member.py" in programs
     for path, program in programs.items():
         compile(program, path, "exec")
-        assert "from fournines" not in program, path
+        for module in re.findall(r"^from (fournines\S*) import", program, re.M):
+            assert f"_bundle('{module}" in program, path
 
 
 def test_files_that_hold_a_secret_are_marked_and_closed(cloud: Cloud, vault: Vault):

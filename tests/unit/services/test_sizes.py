@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fournines.cloud import Cloud
-from fournines.converge.resources import File
+from fournines.model import Cloud
+from fournines.model.resources import File
 from fournines.services import catalogue
 from fournines.state import Vault
 

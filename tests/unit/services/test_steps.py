@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from fournines.cli.clouds import load
-from fournines.converge.steps import Command
+from fournines.model.steps import Command
 from fournines.services import catalogue
 from fournines.state import Vault
 

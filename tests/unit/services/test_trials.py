@@ -17,11 +17,11 @@ from typing import Any
 
 import pytest
 
-from fournines.cloud import Cloud
+from fournines.model import Cloud
+from fournines.programs import on_host
 from fournines.services import catalogue
-from fournines.services._render import on_host
-from fournines.services.galera import TRIAL_TABLE
-from fournines.services.onhost import galera_trial
+from fournines.services.galera.onhost import galera_trial
+from fournines.services.galera.service import TRIAL_TABLE
 from fournines.state import Vault
 
 
@@ -145,15 +145,12 @@ def test_a_certificate_that_is_not_trusted_is_no_refusal(tmp_path: Path) -> None
         port = int(url.rpartition(":")[2])
         login = {"host": "127.0.0.1", "port": port, "user": "u", "password": "p", "authority": str(other.ca_file)}
         (tmp_path / "login.json").write_text(json.dumps(login))
-        said = tried("rabbitmq_trial.py", str(tmp_path / "login.json"), after=("rabbitmq_connect.py",))
+        said = tried("rabbitmq_trial.py", str(tmp_path / "login.json"))
         assert said["accepted"] is None
         assert "certificate verify failed" in said["seen"]
         # Trusted, but no broker.
         (tmp_path / "login.json").write_text(json.dumps(login | {"authority": str(tmp_path / "own" / "ca.pem")}))
-        assert (
-            tried("rabbitmq_trial.py", str(tmp_path / "login.json"), after=("rabbitmq_connect.py",))["accepted"]
-            is False
-        )
+        assert tried("rabbitmq_trial.py", str(tmp_path / "login.json"))["accepted"] is False
 
 
 def test_every_trial_is_sent_whole_and_bounded(cloud: Cloud) -> None:

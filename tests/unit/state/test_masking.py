@@ -10,9 +10,9 @@ from urllib.parse import quote, quote_plus
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fournines.converge.agent import programs
-from fournines.converge.redact import redacted
-from fournines.services import _ceph
+from fournines.deploy.agent import programs
+from fournines.deploy.redact import redacted
+from fournines.services.ceph import cluster as ceph
 from fournines.state import Vault, masking
 from fournines.state.masking import CUT, FRAGMENT, MASK, Masker, mask
 
@@ -70,11 +70,11 @@ def test_the_vault_is_read_again_when_it_grows(tmp_path):
     assert mask("Error ERANGE: pg_num 32 size 3") == "Error ERANGE: pg_num 32 size 3"
     vault = Vault(tmp_path / "vault")
     assert mask(f"IDENTIFIED BY '{vault.password('db')}'") == "IDENTIFIED BY '***'"
-    assert mask(f"key = {_ceph.cephx(vault, 'client.nova')}") == "key = ***"
+    assert mask(f"key = {ceph.cephx(vault, 'client.nova')}") == "key = ***"
     assert mask(base64.urlsafe_b64encode(vault.key("fernet", 96)).decode()) == MASK
     lines = vault.certificate("etcd", ["10.0.0.1"])[1].splitlines()
     assert [mask(f"bad line {line}") for line in lines[1:-1]] == ["bad line ***"] * (len(lines) - 2)
-    assert mask(_ceph.fsid(vault)) == _ceph.fsid(vault)
+    assert mask(ceph.fsid(vault)) == ceph.fsid(vault)
 
 
 def test_secrets_that_are_in_no_file():

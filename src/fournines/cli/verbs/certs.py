@@ -24,15 +24,15 @@ def certs(
     as_json: JsonOption = False,
 ) -> None:
     """List the cloud's certificates, or renew them. Exit 0: all that hosts show are good."""
-    from fournines.cli import certificates
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
-    from fournines.converge import deploy
-    from fournines.converge.apply import apply
-    from fournines.converge.events import Event
-    from fournines.converge.inspect import inspect
+    from fournines.deploy import stages
+    from fournines.deploy.apply import apply
+    from fournines.deploy.inspect import inspect
     from fournines.errors import NinesError
+    from fournines.events import Event
+    from fournines.ops import certs as certificates
 
     resolved, state, fleet = connect(cloud)
     vault = state.vault()
@@ -45,7 +45,7 @@ def certs(
             # Killed after this, any later apply makes the new ones and rolls them out.
             vault.forget_certificates(certificates.names(resolved))
             if away:
-                apply(deploy.renewal(resolved, vault, there), fleet, observer, state.journal)
+                apply(stages.renewal(resolved, vault, there), fleet, observer, state.journal)
                 later = f"no answer from {', '.join(away)}: once back, nines apply renews those there"
                 observer(Event("note", "certs", later))
             else:

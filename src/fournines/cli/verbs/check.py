@@ -20,9 +20,9 @@ def check(
 
     Reads only the cloud file. Exit 0: no error. 1: there is one that nobody accepted. 2: the cloud file is wrong.
     """
-    from fournines.cli import garbage
+    from fournines.cli import gc_tuning
 
-    garbage.leave()
+    gc_tuning.leave()
     from fournines.cli import findings
     from fournines.cli.clouds import load_placed
     from fournines.errors import SpecError

@@ -22,8 +22,8 @@ def demo(
     """
     from fournines.cli.clouds import load
     from fournines.cli.progress import watch
-    from fournines.demo.build import build
-    from fournines.demo.remove import remove
+    from fournines.clients.demo.build import build
+    from fournines.clients.demo.remove import remove
     from fournines.state import State
 
     resolved = load(either(cloud, cloud_option))

@@ -16,9 +16,9 @@ def down(
 
     The image stays, and so do its secrets. Works by name when the cloud's file is gone or broken.
     """
-    from fournines import lab
     from fournines.cli import clouds
     from fournines.cli.progress import watch
+    from fournines.hosts import lab
     from fournines.state import State
 
     given = either(cloud, cloud_option)

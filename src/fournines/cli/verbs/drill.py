@@ -37,13 +37,13 @@ def drill(
 
     Exit 0: every audit is ok. 1: one is not. 7: the measurement is void.
     """
-    from fournines import faults
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
-    from fournines.maintain import in_maintenance
-    from fournines.prove.drill import drill as run
-    from fournines.prove.pace import usual
-    from fournines.prove.targets import NOWHERE
+    from fournines.drills import faults
+    from fournines.drills.drill import drill as run
+    from fournines.drills.pace import usual
+    from fournines.drills.targets import NOWHERE
+    from fournines.ops.maintain import in_maintenance
 
     injury = faults.named(fault)
     target = target or injury.target

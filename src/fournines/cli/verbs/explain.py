@@ -11,7 +11,7 @@ def explain(
     code: Annotated[str | None, typer.Argument(help="Of a finding, such as SPOF-HOST; without: all there are.")] = None,
 ) -> None:
     """Say what a finding of `check` means and what to do."""
-    from fournines import checks
+    from fournines.design import checks
 
     width = min(shutil.get_terminal_size().columns, 100)
     if code is None:

@@ -28,13 +28,13 @@ def logs(
 
 
 def _units(service: str | None, known: list[str]) -> list[str]:
-    from fournines.converge import base, deploy
+    from fournines.deploy import base, stages
     from fournines.errors import NinesError
+    from fournines.model.spec.problems import suggest
     from fournines.services import catalogue
-    from fournines.spec.problems import suggest
 
     # An error in one of these stages names them as if they were services.
-    if service in (None, base.NAME, deploy.LAST):
+    if service in (None, base.NAME, stages.LAST):
         return []
     if service not in known:
         raise NinesError(f"no such service on this host: {service}{suggest(service, known)}")

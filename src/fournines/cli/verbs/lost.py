@@ -31,8 +31,8 @@ def lost(
     from fournines.cli.clouds import host as one_of
     from fournines.cli.progress import watch
     from fournines.errors import NinesError
-    from fournines.maintain.confirm_off import at_stake, declare_lost, protected
-    from fournines.maintain.site import Site
+    from fournines.ops.maintain.confirm_off import at_stake, declare_lost, protected
+    from fournines.ops.maintain.site import Site
 
     resolved, state, fleet = connect(cloud)
     names = list(dict.fromkeys(one_of(fleet, host).name for host in hosts))

@@ -22,18 +22,18 @@ def maintain(
     No request fails, but for a moment of each guest and router that moves.
     Safe to repeat, also after a run that was killed. Exit 1: refused, and nothing was changed, or see what it says.
     """
-    from fournines import maintain as duties
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as one_of
     from fournines.cli.progress import watch
-    from fournines.maintain.run import enter, leave
-    from fournines.maintain.site import Site
+    from fournines.ops import maintain as duties
+    from fournines.ops.maintain.run import enter, leave
+    from fournines.ops.maintain.site import Site
 
     if host is None and done:
         raise typer.BadParameter("of which host?", param_hint="HOST")
     resolved, state, fleet = connect(cloud)
     if host is None:
-        from fournines.converge.inspect import inspect
+        from fournines.deploy.inspect import inspect
 
         views = inspect(resolved, fleet)
         found, blind = duties.in_maintenance(resolved, views), duties.unknown(resolved, views)

@@ -23,14 +23,14 @@ def plan(
 ) -> None:
     """Show what `apply` would change, and change nothing."""
     from fournines.cli.clouds import connect
-    from fournines.converge import clouds_yaml, deploy
-    from fournines.converge.fitness import bmc_checks
-    from fournines.converge.plan import plan as plan_of
+    from fournines.deploy import clouds_yaml, stages
+    from fournines.deploy.plan import plan as plan_of
+    from fournines.deploy.preflight import bmc_checks
 
     resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True)
     # Locked: the first look at a cloud makes its secrets, and one under way would be seen half done.
     with state.lock("plan"):
-        found = plan_of(deploy.stages(resolved, state.vault()), fleet, bmc_checks(fleet))
+        found = plan_of(stages.stages(resolved, state.vault()), fleet, bmc_checks(fleet))
     for warning in found.warnings:
         typer.echo(f"warning: {warning}", err=True)
     if moves := clouds_yaml.moves(resolved, state):

@@ -32,10 +32,10 @@ def power(
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as one_of
     from fournines.cli.progress import watch
-    from fournines.converge.events import silent
+    from fournines.events import silent
     from fournines.hosts.fleet import redfish
-    from fournines.maintain.power import power_off, power_on, switch
-    from fournines.maintain.site import Site
+    from fournines.ops.maintain.power import power_off, power_on, switch
+    from fournines.ops.maintain.site import Site
 
     if force and action != Action.OFF:
         raise typer.BadParameter("only with `power off`", param_hint="--force")

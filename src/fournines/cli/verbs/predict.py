@@ -11,8 +11,8 @@ import typer
 from fournines.cli.options import CloudOption, JsonOption, SetOption
 
 if TYPE_CHECKING:
-    from fournines.cloud import Cloud
-    from fournines.predict.prediction import Prediction
+    from fournines.design.predict.prediction import Prediction
+    from fournines.model import Cloud
 
 
 def predict(
@@ -55,9 +55,9 @@ def predict(
     Service by service; reads only the cloud file.
     With --set PATH=VALUE, or two clouds, it says what the difference makes.
     """
-    from fournines.cli import garbage
+    from fournines.cli import gc_tuning
 
-    garbage.leave()
+    gc_tuning.leave()
     if open_psa:
         _solve(open_psa, top, limit_order, as_json)
         return
@@ -67,7 +67,7 @@ def predict(
     if len(names) > 2 or (len(names) > 1 and changes):
         raise typer.BadParameter("one cloud, or two to compare; --set changes one", param_hint="CLOUDS")
     from fournines.cli.clouds import load_placed
-    from fournines.predict import report
+    from fournines.design.predict import report
 
     width = min(shutil.get_terminal_size().columns, 120)
     designs = [load_placed(name)[0] for name in names]
@@ -75,7 +75,7 @@ def predict(
         designs.append(load_placed(names[0], changes)[0])
     cloud = designs[-1]
     if rates:
-        from fournines.predict.rates import rates as known
+        from fournines.design.predict.rates import rates as known
 
         if as_json:
             typer.echo(json.dumps([asdict(rate) for rate in known(cloud).values()], indent=1))
@@ -89,8 +89,8 @@ def predict(
     if svg is not None:
         _draw(found[-1], service, svg)
     if as_json:
-        from fournines.predict.prediction import as_json as summary
-        from fournines.predict.sensitivity import sensitivities
+        from fournines.design.predict.prediction import as_json as summary
+        from fournines.design.predict.sensitivity import sensitivities
 
         told = summary(cloud, found[-1])
         if service is not None:
@@ -106,7 +106,7 @@ def predict(
 
 
 def _predictions(cloud: Cloud, service: str | None, years: int, seed: int) -> list[Prediction]:
-    from fournines.predict.prediction import predict as predict_cloud
+    from fournines.design.predict.prediction import predict as predict_cloud
 
     found = list(predict_cloud(cloud, years=years, seed=seed))
     if service is None:
@@ -117,15 +117,15 @@ def _predictions(cloud: Cloud, service: str | None, years: int, seed: int) -> li
 
 def _known(service: str, names: list[str], cloud: Cloud) -> None:
     from fournines.errors import NinesError
-    from fournines.spec.problems import suggest
+    from fournines.model.spec.problems import suggest
 
     if service not in names:
         raise NinesError(f"{cloud.name} offers no {service[:60]!r}{suggest(service, names)}")
 
 
 def _depends(prediction: Prediction, width: int) -> list[str]:
-    from fournines.predict import tornado
-    from fournines.predict.sensitivity import sensitivities
+    from fournines.design.predict import tornado
+    from fournines.design.predict.sensitivity import sensitivities
 
     bars = sensitivities(prediction)
     head = f"minutes a year of {prediction.name}, from one end of each figure's range to the other:"
@@ -133,9 +133,9 @@ def _depends(prediction: Prediction, width: int) -> list[str]:
 
 
 def _draw(found: list[Prediction], service: str | None, file: Path) -> None:
+    from fournines.design.predict import tornado
+    from fournines.design.predict.sensitivity import sensitivities
     from fournines.errors import NinesError
-    from fournines.predict import tornado
-    from fournines.predict.sensitivity import sensitivities
 
     if service is None:
         raise typer.BadParameter("of which service? name it with --service", param_hint="--svg")
@@ -149,8 +149,8 @@ def _draw(found: list[Prediction], service: str | None, file: Path) -> None:
 
 
 def _export(cloud: Cloud, service: str) -> None:
-    from fournines.availability import openpsa
-    from fournines.predict.analysis import analyse
+    from fournines.design.faulttree import openpsa
+    from fournines.design.predict.analysis import analyse
 
     found = {each.visible.name: each for each in analyse(cloud)}
     _known(service, list(found), cloud)
@@ -158,10 +158,10 @@ def _export(cloud: Cloud, service: str) -> None:
 
 
 def _solve(files: list[Path], top: str | None, limit_order: int | None, as_json: bool) -> None:
-    from fournines.availability import openpsa
-    from fournines.availability.bdd import Bdd
-    from fournines.availability.cut_sets import minimal
-    from fournines.availability.nodes import TooManyNodesError
+    from fournines.design.faulttree import openpsa
+    from fournines.design.faulttree.bdd import Bdd
+    from fournines.design.faulttree.cut_sets import minimal
+    from fournines.design.faulttree.nodes import TooManyNodesError
     from fournines.errors import NinesError
 
     tree = openpsa.read(files[0], *files[1:], top=top)

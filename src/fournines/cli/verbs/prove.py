@@ -60,14 +60,14 @@ def prove(
 
     Exit 0: all that counts is ok. 1: a violation, an audit that could not look, or stopped early. 7: nothing counts.
     """
-    from fournines.campaign import text
-    from fournines.campaign.outcome import Outcome
-    from fournines.campaign.prepare import Site
-    from fournines.campaign.run import Asked
-    from fournines.campaign.tally import tallies
     from fournines.cli.clouds import connect
     from fournines.cli.ticker import ticker
-    from fournines.cloud import find_cloud
+    from fournines.drills.campaign import text
+    from fournines.drills.campaign.outcome import Outcome
+    from fournines.drills.campaign.prepare import Site
+    from fournines.drills.campaign.run import Asked
+    from fournines.drills.campaign.tally import tallies
+    from fournines.model import find_cloud
 
     if resume and (time or drills or seed is not None or faults or classes or double or connections or probe):
         raise typer.BadParameter("what was asked at the start holds: give it alone", param_hint="--resume")

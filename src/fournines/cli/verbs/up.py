@@ -26,11 +26,11 @@ def up(
     A lab ends with a guest that answers over TCP, as `demo` makes it; on real hosts none is started.
     Safe to repeat at any time, also after a run that was killed.
     """
+    from fournines.cli.bring_up import stand
     from fournines.cli.clouds import load_placed, wiping
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
-    from fournines.cli.standing import stand
-    from fournines.demo import possible
+    from fournines.clients.demo import possible
     from fournines.state import State
 
     began = time.monotonic()

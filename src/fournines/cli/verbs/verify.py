@@ -21,8 +21,8 @@ def verify(
     """
     from fournines.cli.clouds import load
     from fournines.cli.progress import watch
+    from fournines.clients.verify.run import Verified, verify
     from fournines.state import State
-    from fournines.verify.run import Verified, verify
 
     def mark(each: Verified) -> str:
         return {True: "ok", False: "FAILED", None: "?"}[each.ok]

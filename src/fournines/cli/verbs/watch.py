@@ -26,14 +26,14 @@ def watch(
 
     resolved = load(cloud)
     if rules:
-        from fournines.watch.rules import rules as rules_of
+        from fournines.ops.watch.rules import rules as rules_of
 
         typer.echo(rules_of(resolved.name, resolved.sla), nl=False)
         return
-    from fournines.cli import certificates
+    from fournines.ops import certs
+    from fournines.ops.watch.run import api, watch
+    from fournines.ops.watch.serve import Listen
     from fournines.state import State
-    from fournines.watch.run import api, watch
-    from fournines.watch.serve import Listen
 
     try:
         where = Listen.parse(listen)
@@ -45,4 +45,4 @@ def watch(
     def tell(text: str) -> None:
         typer.echo(text, err=True)
 
-    watch(resolved, at, where, speed, tell, probe or (), lambda: certificates.ends(resolved, vault))
+    watch(resolved, at, where, speed, tell, probe or (), lambda: certs.ends(resolved, vault))

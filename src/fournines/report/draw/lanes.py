@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from fournines.prove.outages import Outage
+from fournines.drills.outages import Outage
 from fournines.report.draw.svg import element, number, picture
 from fournines.report.evidence import Measured
 

@@ -12,7 +12,7 @@ from markupsafe import Markup
 
 from fournines.report.classes import FaultClass, ProbeClass
 from fournines.report.draw.svg import element, number, picture
-from fournines.report.words import seconds, span
+from fournines.report.formatting import seconds, span
 
 _ROOM = 94.0
 """Percent of the width for numbers; the rest is for what has no end."""

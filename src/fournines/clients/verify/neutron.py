@@ -1,0 +1,47 @@
+"""Neutron: a network, a subnet, a port; every agent alive.
+
+The RPC servers serve agents only: it is these who prove them.
+"""
+
+from __future__ import annotations
+
+from fournines.clients.verify import NAME, Client, Trip
+from fournines.clients.verify.client import want
+from fournines.services.openstack.neutron.agent import agents
+
+# Of the documentation (RFC 5737): nobody's.
+_CIDR = "192.0.2.0/24"
+
+
+class Neutron(Trip):
+    name = "neutron"
+
+    def clean(self, at: Client) -> None:
+        for network in at.sdk.network.networks(name=NAME):
+            for port in at.sdk.network.ports(network_id=network.id):
+                at.sdk.network.delete_port(port)
+            at.sdk.network.delete_network(network)
+
+    def go(self, at: Client) -> str:
+        neutron = at.sdk.network
+        there = {host.name for host in at.cloud.hosts}
+        listed = [agent for agent in neutron.agents() if agent.host in there]
+        dead = [f"{agent.binary} on {agent.host}" for agent in listed if agent.is_admin_state_up and not agent.is_alive]
+        own = agents(at.cloud).items()
+        wanted = {(agent.binary, host.name) for name, agent in own for host in at.cloud.services[name].hosts}
+        known = {(agent.binary, agent.host) for agent in listed}
+        dead += [f"{binary} on {host} (not listed)" for binary, host in sorted(wanted - known)]
+        want(not dead, f"not alive: {', '.join(dead)}")
+        network = neutron.create_network(name=NAME)
+        # Without DHCP: no server on each network host for the second that it is there.
+        subnet = neutron.create_subnet(
+            name=NAME, network_id=network.id, ip_version=4, cidr=_CIDR, is_dhcp_enabled=False
+        )
+        port = neutron.create_port(name=NAME, network_id=network.id)
+        seen = neutron.get_port(port.id)
+        want([each["subnet_id"] for each in seen.fixed_ips] == [subnet.id], "a port without an address of its subnet")
+        neutron.delete_port(port, ignore_missing=False)
+        neutron.delete_network(network, ignore_missing=False)
+        want(not list(neutron.networks(name=NAME)), "a deleted network is still there")
+        alive = f"{len(listed)} agents alive; " if listed else ""
+        return f"{alive}a network, a subnet, a port"

@@ -1,0 +1,1 @@
+"""Design review without touching a host: checks, availability prediction and fault trees."""

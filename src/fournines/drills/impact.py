@@ -1,0 +1,121 @@
+"""What a fault takes from a cloud, and which fault classes it belongs to. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from fournines.drills.bounds import Part
+from fournines.drills.faults import Fault
+from fournines.model.budgets import ROLES
+from fournines.model.cloud import Cloud
+from fournines.model.columns import Letter
+from fournines.ops.facts import (
+    DHCP,
+    GALERA,
+    MON,
+    OSD,
+    SWITCH,
+    Views,
+    guests,
+    members,
+    router_hosts,
+    vip_holders,
+    writers,
+)
+from fournines.services.openstack.neutron.dhcp import alone
+
+
+def classes(fault: Fault, hosts: Collection[str], cloud: Cloud) -> frozenset[Letter]:
+    """Of what classes that fault is on these hosts."""
+    if fault.blocks:
+        return frozenset({fault.letter})
+    letters: set[Letter] = set()
+    for part, names in fault.parts([*hosts]):
+        letters.add(part.letter)
+        if part.silences:
+            # A host with several roles is lost to each of them.
+            letters |= {ROLES[role] for name in names for role in cloud.host(name).roles}
+    return frozenset(letters)
+
+
+def carried(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    """What these hosts carry together, for the bounds."""
+    parts: set[Part] = set()
+    if set(hosts) & set(vip_holders(views, cloud)[0]):
+        parts.add("vip")
+    if set(hosts) & set(writers(views, cloud)):
+        parts.add("writer")
+    if set(hosts) & {host.name for host in cloud.services[GALERA].hosts}:
+        parts.add("member")
+    if set(hosts) & set(router_hosts(views, cloud)):
+        parts.add("router")
+    if set(hosts) & set(members(cloud, DHCP)) and alone(cloud):
+        parts.add("dhcp")
+    running, _ = guests(views, cloud)
+    if any(running.get(name) for name in hosts) and set(running) - set(hosts):
+        parts.add("guests")
+    stores = members(cloud, OSD)
+    if set(hosts) & set(stores):
+        parts.add("osds")
+        size = cloud.services[MON].options.get("size", 3) if MON in cloud.services else 0
+        if isinstance(size, int) and len(stores) <= size:
+            parts.add("copies")
+    return frozenset(parts)
+
+
+def struck(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    """What that fault takes from the cloud when it strikes these hosts."""
+    parts = fault.parts(hosts)
+    if len(parts) > 1:
+        return frozenset(lost for part, own in parts for lost in struck(part, tuple(own), views, cloud))
+    if fault.silences or fault.severs:
+        return carried(hosts, views, cloud)
+    if fault.ends_guests:
+        return frozenset[Part]({"qemu"})
+    if fault.stops:
+        return _STOPPED.get(fault.stops, _nothing)(fault, hosts, views, cloud)
+    return frozenset()
+
+
+def _nothing(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    return frozenset[Part]({"hung"}) if fault.hangs else frozenset[Part]()
+
+
+def _member(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    """Peers and pacemakers fence a host that is no member any more: all that it carries goes."""
+    return carried(hosts, views, cloud)
+
+
+def _database(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    found = carried(hosts, views, cloud) & frozenset[Part]({"writer", "member"})
+    return found | frozenset[Part]({"hung"} if fault.hangs else ())
+
+
+def _balancer(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    return frozenset[Part]({"balancer"}) if "vip" in carried(hosts, views, cloud) else frozenset[Part]()
+
+
+def _broker(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    return frozenset[Part]({"broker"})
+
+
+def _switch(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    """What the switch carried, the others miss as if the host were gone; its guests wait for it."""
+    running, _ = guests(views, cloud)
+    cut = frozenset[Part]({"switch"} if any(running.get(name) for name in hosts) else ())
+    return cut | carried(hosts, views, cloud) & frozenset[Part]({"router", "dhcp"})
+
+
+def _osd(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    """One that hangs is missed like a silent host."""
+    return frozenset[Part]({"osds"} if fault.hangs else {"osd"})
+
+
+_STOPPED = {
+    "corosync": _member,
+    GALERA: _database,
+    "haproxy": _balancer,
+    "rabbitmq": _broker,
+    SWITCH: _switch,
+    OSD: _osd,
+}

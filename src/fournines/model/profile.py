@@ -1,0 +1,202 @@
+"""Every way in which a lab's cloud differs from one on real hosts: timers, sizes, tuning, patches, checks.
+
+Drills run on `LAB`, operators run `METAL`. Code reads a field of `cloud.profile` and never compares the provider.
+What a container cannot do (kernel-wide sysctls, libvirt's cgroups) is not here: that follows `Host.container`.
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from typing import Literal
+
+from fournines.model import timers
+from fournines.model.timers import Timers
+
+ASSUMED_CORES, ASSUMED_GIGABYTES = 8, 32
+"""Of a real controller whose cores or memory are neither stated nor gathered."""
+MOST_WORKERS = 8
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Sizes:
+    """Default workers, threads and caches of one controller."""
+
+    workers: int
+    """Processes of each threaded API, and of Nova's conductor and scheduler, Neutron's RPC server and Heat's engine."""
+    nova_api_processes: int
+    """These serve one request at a time, as do the next two."""
+    metadata_processes: int
+    masakari_processes: int
+    state_report_workers: int
+    """Neutron processes that only take agents' heartbeats."""
+    keystone_threads: int
+    haproxy_threads: int
+    memcached_megabytes: int
+    memcached_threads: int
+    buffer_pool_megabytes: int
+    redo_log_megabytes: int
+    gcache_megabytes: int
+    applier_threads: int
+    rabbitmq_megabytes: int
+    rabbitmq_schedulers: int
+
+
+def sizes_for(cores: float, megabytes: float, most_workers: int = MOST_WORKERS) -> Sizes:
+    """For a real controller with so many cores and MiB for its control plane. Memory is rounded to the nearest power
+    of two, so that the little which a kernel or firmware update takes of it restarts nothing."""
+    memory = 2 ** round(math.log2(max(megabytes, 2048)))
+    workers = _within(1, min(cores / 4, memory / 8192, most_workers), MOST_WORKERS)
+    return Sizes(
+        workers=workers,
+        nova_api_processes=2 * workers,
+        metadata_processes=1 if workers == 1 else 2 * workers,
+        masakari_processes=min(workers, 2),
+        state_report_workers=_within(1, workers / 4, 2),
+        keystone_threads=_within(8, 2 * cores, 16),
+        haproxy_threads=_within(min(2, math.ceil(cores)), cores / 4, 16),
+        memcached_megabytes=_within(64, memory / 64, 4096),
+        memcached_threads=_within(2, cores / 4, 4),
+        buffer_pool_megabytes=_within(256, memory / 8, 32768),
+        redo_log_megabytes=_within(128, memory / 64, 512),
+        gcache_megabytes=_within(512, memory / 16, 2048),
+        applier_threads=_within(4, cores / 4, 16),
+        rabbitmq_megabytes=_within(1024, memory / 8, 8192),
+        rabbitmq_schedulers=_within(1, cores / 2, 16),
+    )
+
+
+def _within(least: int, value: float, most: int) -> int:
+    return max(least, min(int(value), most))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Profile:
+    """Defaults for one kind of cloud. An option in the cloud file always wins."""
+
+    name: Literal["lab", "metal"]
+    timers: Timers
+
+    # Hosts
+    operator_hosts: bool
+    """The operator installed and cabled the hosts: their identity, clock and links are verified, and cloud-init and
+    unattended-upgrades are restricted."""
+    production_checks: bool
+    """`nines check` reviews BMCs, bonds and controller memory, and is strict about guest MTU and missing storage."""
+    fence_action: Literal["off", "reboot"]
+    """What fencing does to a controller. A drill powers it on again itself."""
+    dc_deadtime_seconds: int
+    """How long a starting Pacemaker node listens for a DC before it calls an election."""
+    reserved_memory_megabytes: int | None
+    """Memory of a compute host that no guest gets; None: computed from its memory and its other daemons."""
+    allow_emulation: bool
+    """A compute host without working KVM runs guests by emulation."""
+
+    # Control plane
+    sizes: Sizes | None
+    """None: `sizes_for` the smallest controller."""
+    resource_patches: bool
+    """Patches of upstream's code that only save CPU or memory are loaded (docs/upstream-patches.md)."""
+    rabbitmq_disk_free_megabytes: int | None
+    """RabbitMQ's `disk_free_limit`; None: the same as its memory limit, as its production checklist asks."""
+    keystone_cache_seconds: int
+    keystone_hash_rounds: int
+    """bcrypt's cost."""
+    single_threaded_etcd: bool
+    """`GOMAXPROCS=1`."""
+    slow_rabbitmq_ticks: bool
+    """Quorum queues tick, and brokers send heartbeats, less often than by default: less CPU when idle."""
+
+    # Ceph
+    osd_memory_megabytes: int
+    small_ceph: bool
+    """Small caches, few threads, less background work and logging; freed memory is returned to the kernel at once."""
+    pg_autoscaler: bool
+    """Otherwise pools keep a few placement groups each, and the limit per OSD is raised."""
+    osd_restart_seconds: int
+    """Pause before systemd restarts an OSD: in a lab it would load on the cores on which the others peer."""
+    mon_hunt_seconds: int
+    """`mon_client_hunt_interval`."""
+    mgr_stats_seconds: int | None
+    """`mgr_stats_period`; None: Ceph's default."""
+    slow_ops_warning_seconds: int
+    """`bluestore_slow_ops_warn_lifetime`."""
+    rbd_writeback: bool
+    """Guests' disks use librbd's writeback cache, which also reads ahead."""
+    radosgw_threads: int
+
+
+LAB = Profile(
+    name="lab",
+    timers=timers.LAB,
+    operator_hosts=False,
+    production_checks=False,
+    fence_action="off",
+    dc_deadtime_seconds=5,
+    reserved_memory_megabytes=1024,
+    allow_emulation=True,
+    sizes=Sizes(
+        workers=1,
+        nova_api_processes=1,
+        metadata_processes=1,
+        masakari_processes=1,
+        state_report_workers=0,
+        keystone_threads=4,
+        haproxy_threads=1,
+        memcached_megabytes=64,
+        memcached_threads=2,
+        buffer_pool_megabytes=96,
+        redo_log_megabytes=48,
+        gcache_megabytes=128,
+        applier_threads=4,
+        rabbitmq_megabytes=512,
+        rabbitmq_schedulers=1,
+    ),
+    resource_patches=True,
+    rabbitmq_disk_free_megabytes=200,
+    keystone_cache_seconds=600,
+    keystone_hash_rounds=4,
+    single_threaded_etcd=True,
+    slow_rabbitmq_ticks=True,
+    osd_memory_megabytes=896,
+    small_ceph=True,
+    pg_autoscaler=False,
+    osd_restart_seconds=5,
+    mon_hunt_seconds=1,
+    mgr_stats_seconds=2,
+    slow_ops_warning_seconds=60,
+    rbd_writeback=True,
+    radosgw_threads=64,
+)
+
+METAL = Profile(
+    name="metal",
+    timers=timers.METAL,
+    operator_hosts=True,
+    production_checks=True,
+    fence_action="reboot",
+    dc_deadtime_seconds=30,
+    reserved_memory_megabytes=None,
+    allow_emulation=False,
+    sizes=None,
+    resource_patches=False,
+    rabbitmq_disk_free_megabytes=None,
+    keystone_cache_seconds=60,
+    keystone_hash_rounds=12,
+    single_threaded_etcd=False,
+    slow_rabbitmq_ticks=False,
+    osd_memory_megabytes=4096,
+    small_ceph=False,
+    pg_autoscaler=True,
+    osd_restart_seconds=1,
+    mon_hunt_seconds=3,
+    mgr_stats_seconds=None,
+    slow_ops_warning_seconds=600,
+    rbd_writeback=False,
+    radosgw_threads=512,
+)
+
+
+def profile_of(provider: str) -> Profile:
+    """The profile for a `provider.kind` of the cloud file."""
+    return LAB if provider == "lab" else METAL

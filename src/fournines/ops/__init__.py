@@ -1,0 +1,1 @@
+"""Operating a running cloud: status, maintenance, certificates and monitoring."""

@@ -1,0 +1,1 @@
+"""Ceph: monitors, managers, OSDs, the RADOS Gateway and pools."""

@@ -1,0 +1,80 @@
+"""Ceph's managers: one works, another one stands by. Without one data flows on, only counting and balancing stop."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from fournines.model.cloud import Cloud, Host, Needs
+from fournines.model.ports import Port
+from fournines.model.resources import Directory, File, Link, Resource, Unit
+from fournines.model.steps import Check, Command, Step
+from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
+from fournines.programs import on_host
+from fournines.services import Remark, Said, Service
+from fournines.services.ceph import cluster as ceph
+from fournines.services.ceph import pools
+from fournines.services.ceph.cluster import CONF, LIBRARY
+from fournines.services.openstack.patches import digests
+from fournines.state import Vault
+
+_UNIT = "/etc/systemd/system/ceph-mgr@.service"
+_MODULES = f"{LIBRARY}/ceph-mgr-modules"
+# Debian 13's Python cannot load bcrypt's Rust twice in one process, as each module would: without a stand-in every
+# module fails. Only the dashboard and restful use it, and they are not here.
+_PYTHON = f"{LIBRARY}/ceph-mgr-python"
+_USED = (
+    *("mgr_module.py", "mgr_util.py", "object_format.py"),
+    *("balancer", "crash", "devicehealth", "orchestrator", "pg_autoscaler", "progress", "rbd_support", "status"),
+    *("telemetry", "volumes"),
+)
+
+
+class CephMgr(Service):
+    """Facts: as `_patches.facts` has them."""
+
+    name = "ceph-mgr"
+    roles = ("storage",)
+    # Which one works is their own business.
+    strategies = (ACTIVE_ACTIVE,)
+    designs = (EXTERNAL,)
+    needs = (Needs("ceph", "majority"),)
+    at_most = 2
+    ports = (Port(ceph.MGR_PORTS[0], last=ceph.MGR_PORTS[1], reach="links"),)
+    packages = ("ceph-mgr",)
+    log_units = ("ceph-mgr@*.service",)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield from ceph.conf_files(cloud, host, vault)
+        folder, entity = f"/var/lib/ceph/mgr/ceph-{host.name}", f"mgr.{host.name}"
+        yield Directory(path=folder, owner="ceph", group="ceph", mode=0o750)
+        yield File(
+            path=f"{folder}/keyring",
+            content=ceph.keyring(vault, entity),
+            owner="ceph",
+            group="ceph",
+            mode=0o600,
+            secret=True,
+        )
+        yield Directory(path=_PYTHON)
+        yield File(path=f"{_PYTHON}/bcrypt.py", content=on_host("ceph_mgr_bcrypt.py"))
+        yield Directory(path=_MODULES)
+        for name in _USED:
+            yield Link(path=f"{_MODULES}/{name}", target=f"/usr/share/ceph/mgr/{name}")
+        content = ceph.daemon_unit(cloud, "ceph-mgr", "Ceph's manager", environment=f"PYTHONPATH={_PYTHON}")
+        yield File(path=_UNIT, content=content)
+        yield Unit(name=f"ceph-mgr@{host.name}.service", reads=(CONF, _UNIT, f"{_PYTHON}/bcrypt.py"))
+
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        return ceph.answers("its Ceph manager to run", "version", "release", ("reef",), [f"mgr.{host.name}"])
+
+    def facts(self, cloud: Cloud, host: Host) -> Command | None:
+        return digests.facts(self.name, cloud, host)
+
+    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+        return digests.remarks(facts[self.name])
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        caps = {"mon": "allow profile mgr", "osd": "allow *", "mds": "allow *"}
+        managers = {f"mgr.{host.name}": caps for host in cloud.services[self.name].hosts}
+        # It would make this pool by itself, with copies in any hosts, two of them perhaps in one rack.
+        yield ceph.provide(cloud, vault, self.name, pools=[pools.MGR], users=managers)

@@ -1,0 +1,164 @@
+"""Users, OSDs, the rule and pools in Ceph's maps as they are wanted, by one connection.
+
+ceph_ensure.py apply   makes so what the JSON on standard input wants
+               check   reads an array of such, and prints one of [all is so, what is not]
+
+users   entity -> {key, caps: kind of daemon -> what it may do}
+osds    [{id, uuid, key}]
+racks   host -> its rack
+rule    [name, failure domain]
+pools   name -> {application, size, min_size, keeps_own_rule, create: further arguments of `osd pool create`}
+
+The placement groups of a pool that exists are left alone; only its `pg_num_max`, if it has one, is raised.
+"""
+
+import errno
+import itertools
+import json
+import sys
+from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from fournines.services.ceph.onhost.ceph_ask import Cluster, refusal
+
+OUR_RULES = ("replicated_host", "replicated_rack")
+Command = dict[str, Any]
+Lacking = Iterator[tuple[str, str, Command, bytes]]
+"""Of whom something is not so, what, and the command that makes it so, with its input."""
+
+
+def users(cluster: Cluster, wanted: dict[str, Any]) -> Lacking:
+    have = {each["entity"]: each for each in cluster.must("auth ls")["auth_dump"]}
+    for entity, user in wanted.items():
+        now = have.get(entity)
+        if now is None or now["key"] != user["key"] or now["caps"] != user["caps"]:
+            caps = "".join(f'\tcaps {kind} = "{may}"\n' for kind, may in user["caps"].items())
+            given = f"[{entity}]\n\tkey = {user['key']}\n{caps}".encode()
+            yield entity, "user", {"prefix": "auth import"}, given
+
+
+def osds(cluster: Cluster, wanted: list[Any]) -> Lacking:
+    have = {each["osd"]: each["uuid"] for each in cluster.must("osd dump")["osds"]}
+    for osd in wanted:
+        if osd["id"] not in have:
+            command = {"prefix": "osd new", "uuid": osd["uuid"], "id": osd["id"]}
+            yield f"osd.{osd['id']}", "OSD", command, json.dumps({"cephx_secret": osd["key"]}).encode()
+        elif have[osd["id"]] != osd["uuid"]:
+            raise SystemExit(f"osd.{osd['id']} is another disk's: {have[osd['id']]}, not {osd['uuid']}")
+
+
+def racks(cluster: Cluster, wanted: dict[str, str]) -> Lacking:
+    """A rack of another name has its old one's hosts. OSDs enter theirs when they start: a new one, which is another
+    place to Ceph, so that nearly all data would move."""
+    nodes = {node["id"]: node for node in cluster.must("osd tree")["nodes"]}
+    have = {
+        node["name"]: [nodes[each]["name"] for each in node["children"]]
+        for node in nodes.values()
+        if node["type"] == "rack"
+    }
+    names = {*have}
+    for old, hosts in have.items():
+        new = {wanted.get(host) for host in hosts}
+        if len(new) == 1 and (name := new.pop()) and old not in wanted.values() and name not in names:
+            names.add(name)
+            yield old, f"now called {name}", {"prefix": "osd crush rename-bucket", "srcname": old, "dstname": name}, b""
+
+
+def rule(cluster: Cluster, wanted: list[str]) -> Lacking:
+    name, domain = wanted
+    if name not in cluster.must("osd crush rule ls"):
+        command = {"prefix": "osd crush rule create-replicated", "name": name, "root": "default", "type": domain}
+        yield name, "rule", command, b""
+
+
+def pools(cluster: Cluster, wanted: dict[str, Any], rule_name: str) -> Lacking:
+    have = {each["pool_name"]: each for each in cluster.must("osd pool ls", detail="detail")}
+    rules = {each["rule_name"]: each["rule_id"] for each in cluster.must("osd crush rule dump")}
+    for name, pool in wanted.items():
+        now: dict[str, Any] | None = have.get(name)
+        if now and pool.get("keeps_own_rule") and now["crush_rule"] not in map(rules.get, OUR_RULES):
+            continue
+        if now is None:
+            create: Command = {"prefix": "osd pool create", "pool": name, "pool_type": "replicated", "rule": rule_name}
+            # Else Ceph makes none whose name begins with a dot, as one of the gateways' does, and calls that good.
+            create["yes_i_really_mean_it"] = True
+            yield name, "pool", {**create, **pool["create"], "size": pool["size"]}, b""
+            now = {
+                "size": pool["size"],
+                "min_size": None,
+                "crush_rule": rules.get(rule_name),
+                "application_metadata": {},
+            }
+        for key, is_now, value in (
+            ("size", now["size"], pool["size"]),
+            ("min_size", now["min_size"], pool["min_size"]),
+            ("crush_rule", now["crush_rule"], rules.get(rule_name)),
+        ):
+            if is_now != value:
+                new = rule_name if key == "crush_rule" else str(value)
+                yield name, f"{key} {new}", {"prefix": "osd pool set", "pool": name, "var": key, "val": new}, b""
+        most = pool["create"].get("pg_num_max", 0)
+        if 0 < now.get("options", {}).get("pg_num_max", 0) < most:
+            higher = {"prefix": "osd pool set", "pool": name, "var": "pg_num_max", "val": str(most)}
+            yield name, f"pg_num_max {most}", higher, b""
+        if pool["application"] not in now["application_metadata"]:
+            enable = {"prefix": "osd pool application enable", "pool": name, "app": pool["application"]}
+            yield name, pool["application"], {**enable, "yes_i_really_mean_it": True}, b""
+
+
+def lacking(cluster: Cluster, wanted: dict[str, Any]) -> Iterator[Lacking]:
+    """One after the other: pools need the rule."""
+    yield users(cluster, wanted.get("users", {}))
+    yield osds(cluster, wanted.get("osds", []))
+    if wanted.get("racks"):
+        yield racks(cluster, wanted["racks"])
+    if wanted.get("pools"):
+        yield rule(cluster, wanted["rule"])
+        yield pools(cluster, wanted["pools"], wanted["rule"][0])
+
+
+def check(cluster: Cluster, wanted: dict[str, Any]) -> tuple[bool, str]:
+    try:
+        left = [f"{who}: {what}" for each in lacking(cluster, wanted) for who, what, _, _ in each]
+    except SystemExit as error:
+        return False, str(error)
+    return not left, "\n".join(left)
+
+
+def run(cluster: Cluster, who: str, command: Command, given: bytes) -> None:
+    """Ends the program with Ceph's own words when it refuses. Older pools may have left less room below
+    `mon_max_pg_per_osd` than was planned with: a new pool then starts smaller."""
+    code, _, said = cluster.ask(given=given, **command)
+    if code == -errno.ERANGE and command.get("pg_num", 1) > 1:
+        half = {key: command[key] // 2 for key in ("pg_num", "pg_num_min") if key in command}
+        print(f"{who}: {said}; trying pg_num {half['pg_num']}")
+        run(cluster, who, {**command, **half}, given)
+    elif code:
+        raise SystemExit(f"{who}: {refusal(command['prefix'], code, said)}")
+
+
+def apply(cluster: Cluster, wanted: dict[str, Any]) -> None:
+    """Each command waits until the mons have agreed (a quarter of a second), so all pools are made at once."""
+
+    def make(of_one: Iterable[tuple[str, str, Command, bytes]]) -> None:
+        for who, what, command, given in of_one:
+            print(f"{who}: {what}")
+            run(cluster, who, command, given)
+
+    with ThreadPoolExecutor(8) as threads:
+        for each in lacking(cluster, wanted):
+            list(threads.map(make, [list(own) for _, own in itertools.groupby(each, key=lambda item: item[0])]))
+
+
+def main() -> None:
+    wanted = json.load(sys.stdin)
+    with Cluster() as cluster:
+        if sys.argv[1] == "check":
+            print(json.dumps([check(cluster, each) for each in wanted]))
+        else:
+            apply(cluster, wanted)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,204 @@
+"""Ceph's OSDs: one a disk. Each makes its store on its disk by itself, if that is empty (`onhost/ceph_osd_store.py`).
+
+A disk that leaves the spec is emptied first: its OSD takes no more data, its copies are made elsewhere, and only then
+it ends and is forgotten. That is refused where the copies would not fit, or where too few failure domains are left.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+
+from fournines.model.cloud import Cloud, Host, Needs, Spread
+from fournines.model.columns import Letter
+from fournines.model.ports import Port
+from fournines.model.resources import Directory, Disk, File, Resource, Sysctl, Unit
+from fournines.model.spec.model import MIN_DISK_GIGABYTES
+from fournines.model.steps import Check, Command, Obstacle, Spared, Step
+from fournines.model.strategies import EXTERNAL, REPLICATED
+from fournines.programs import on_host
+from fournines.services import Service
+from fournines.services.ceph import cluster as ceph
+from fournines.services.ceph.cluster import CONF, LIBRARY, Osd
+from fournines.state import Vault
+
+_STORE = f"{LIBRARY}/ceph_osd_store.py"
+_WANTED = "/etc/ceph/fournines-osds.json"
+_UNIT = "/etc/systemd/system/ceph-osd@.service"
+_DRAIN_BOUND = 7 * 86400.0
+"""Seconds. A large disk takes days, at the speed that clients leave."""
+
+
+class CephOsd(Service):
+    """Facts: up, down (OSDs of the host, by number), dead (disks of the latter that are not there or cannot be read:
+    number -> path), slow (what clients wait for: [{client, address, seconds, what}]).
+
+    Healthy is also a host with a dead disk: no waiting brings that back, and Ceph makes its copies elsewhere."""
+
+    name = "ceph-osd"
+    roles = ("storage",)
+    strategies = (REPLICATED,)
+    designs = (EXTERNAL,)
+    # Its mgr makes maps of pools and counts; blocks are read and written without.
+    needs = (Needs("ceph", "majority"), Needs("ceph-mgr", "any", changes=True))
+    ports = (Port(ceph.OSD_PORTS[0], last=ceph.OSD_PORTS[1], reach="links"),)
+    # strace: by it drills have a disk fail or be slow (`drills/faults/_disk.py`).
+    packages = ("ceph-osd", "strace")
+    log_units = ("ceph-osd@*.service",)
+
+    def fault_class(self, unit: str) -> Letter:
+        return "O"
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        own = _on(cloud, host, vault)
+        for osd in own:
+            yield from _disks(osd)
+        # With the kernel's 65,536 the fifteenth OSD of a host may not start. Debian's package raises it too, but only
+        # from the next boot on. Kernel-wide: a container cannot set it.
+        if not host.container:
+            yield Sysctl(key="fs.aio-max-nr", value="1048576")
+        yield from ceph.conf_files(cloud, host, vault)
+        yield File(path=_STORE, content=on_host("ceph_osd_store.py"))
+        prepare = f"/usr/bin/python3 {_STORE} %i"
+        yield File(path=_UNIT, content=ceph.daemon_unit(cloud, "ceph-osd", "Ceph's OSD", prepare))
+        yield File(path=_WANTED, content=json.dumps({osd.id: _paths(osd) for osd in own}, indent=1) + "\n")
+        for osd in own:
+            yield Directory(path=_folder(osd), owner="ceph", group="ceph", mode=0o750)
+            yield File(
+                path=f"{_folder(osd)}/keyring",
+                content=ceph.keyring(vault, f"osd.{osd.id}"),
+                owner="ceph",
+                group="ceph",
+                mode=0o600,
+                secret=True,
+            )
+            wanted = {"uuid": osd.uuid, "block": osd.disk.path, "block.db": osd.disk.db}
+            yield File(path=_notes(osd), content=json.dumps(wanted) + "\n")
+            yield Unit(name=osd.unit, reads=(CONF, _UNIT), disks=_paths(osd))
+
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        return self._ask("its OSDs to be active", "health")
+
+    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
+        """A dead disk's copies take hours to be made anew, and all are healthy meanwhile. With one more host away
+        clients would wait for what has too few of them."""
+        if not self.spread(cloud).spare:
+            return None
+        source = on_host("ceph_maintain.py")
+        argv = ("python3", "-c", source, "spared", host.name)
+        check = Command(awaits="enough copies of everything on other hosts", argv=argv, timeout=20)
+        return Spared(host=cloud.services["ceph"].hosts[0].name, check=check, must=True)
+
+    def spread(self, cloud: Cloud) -> Spread:
+        """Copies lie in different failure domains: some stand still where more than those are lost at a time."""
+        chosen = ceph.options(cloud)
+        return Spread(chosen.failure_domain, chosen.size - chosen.min_size, chosen.size)
+
+    def parts(self, cloud: Cloud, host: Host) -> Iterable[str]:
+        return (disk.name for disk in host.disks)
+
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        return self._ask("its OSDs' own view", "facts")
+
+    def _ask(self, awaits: str, what: str) -> Command:
+        source = on_host("ceph_osd_facts.py")
+        return Command(awaits=awaits, argv=("python3", "-ISc", source, what, _WANTED), timeout=10)
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        found = ceph.osds(cloud, vault)
+        wanted = [{"id": osd.id, "uuid": osd.uuid, "key": ceph.cephx(vault, f"osd.{osd.id}")} for osd in found]
+        racks = {host.name: host.rack for host in cloud.services[self.name].hosts if host.rack}
+        yield ceph.ensure(cloud, "register the OSDs", {"osds": wanted, "racks": racks})
+
+    def last_steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        yield from _retire(cloud, ceph.osds(cloud, vault))
+
+    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+        mon = cloud.services["ceph"].hosts[0].name
+        wanted = ",".join(str(osd.id) for osd in ceph.osds(cloud, vault))
+        hosts = ",".join(host.name for host in cloud.services[self.name].hosts)
+        source = on_host("ceph_retire.py")
+        yield Obstacle(
+            host=mon,
+            found=Command(awaits="", argv=("python3", "-c", source, "stranded", wanted, hosts), timeout=20),
+            remedy="empty it while the others let it in: put it back into the file; on "
+            f"{mon}: ceph osd out $(ceph osd ls-tree HOST); when nines status says that all placement groups are "
+            "active+clean, take it out of the file. If it is dead: switch it off",
+        )
+
+
+def _on(cloud: Cloud, host: Host, vault: Vault) -> list[Osd]:
+    return [osd for osd in ceph.osds(cloud, vault) if osd.host == host]
+
+
+def _folder(osd: Osd) -> str:
+    return f"/var/lib/ceph/osd/ceph-{osd.id}"
+
+
+def _notes(osd: Osd) -> str:
+    """What its own program reads: where its store is."""
+    return f"{_folder(osd)}/fournines.json"
+
+
+def _paths(osd: Osd) -> tuple[str, ...]:
+    return (osd.disk.path, osd.disk.db) if osd.disk.db else (osd.disk.path,)
+
+
+def _disks(osd: Osd) -> Iterable[Disk]:
+    ours, disk = f"bluestore block device\n{osd.uuid}\n", osd.disk
+    yield Disk(
+        path=disk.path,
+        minimum=MIN_DISK_GIGABYTES << 30,
+        serial=disk.serial,
+        ours=ours,
+        called=disk.serial or f"{osd.host.name}:{disk.path}",
+        had=_notes(osd),
+        wipe=disk.wipe,
+    )
+    if disk.db:
+        yield Disk(
+            path=disk.db,
+            minimum=1 << 30,
+            serial=None,
+            ours=ours,
+            called=f"{osd.host.name}:{disk.db}",
+            had=_notes(osd),
+            wipe=disk.wipe_db,
+        )
+
+
+def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
+    """What is left of disks that the spec no longer has: emptied, ended, forgotten, in that order."""
+    wanted = sorted(osd.id for osd in found)
+    chosen = ceph.options(cloud)
+    mon = cloud.services["ceph"].hosts[0].name
+    own = ",".join(map(str, wanted))
+    domain = [chosen.failure_domain, str(chosen.size)]
+
+    def program(name: str, *words: str, timeout: float = 20) -> Command:
+        return Command(
+            awaits="disks that left the spec to be empty and forgotten",
+            argv=("python3", "-c", on_host(name), *words),
+            timeout=timeout,
+        )
+
+    yield Step(
+        name="empty disks that left the spec",
+        host=mon,
+        done=program("ceph_retire.py", "drained", own, *domain),
+        run=program("ceph_retire.py", "drain", own, *domain, timeout=_DRAIN_BOUND),
+    )
+    for host in cloud.services["ceph-osd"].hosts:
+        yield Step(
+            # A name each: one host at a time.
+            name=f"end the OSDs of disks that left {host.name}",
+            host=host.name,
+            done=program("ceph_osd_end.py", "ended", own),
+            run=program("ceph_osd_end.py", "end", own, timeout=_DRAIN_BOUND),
+        )
+    yield Step(
+        name="forget disks that left the spec",
+        host=mon,
+        done=program("ceph_retire.py", "forgotten", own, *domain),
+        run=program("ceph_retire.py", "forget", own, *domain, timeout=120),
+    )

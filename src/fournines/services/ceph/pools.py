@@ -1,0 +1,31 @@
+"""Every Ceph pool of a cloud. They are sized together, because they share the placement groups that OSDs can hold."""
+
+from __future__ import annotations
+
+from fournines.model.cloud import Cloud
+from fournines.services.ceph.pgs import Pool
+from fournines.services.openstack import cinder_backends
+
+MGR = Pool(".mgr", "mgr", share=0)
+IMAGES = Pool("images")
+VMS = Pool("vms", share=4, lab_pgs=8)
+VOLUMES = Pool("volumes", share=8, lab_pgs=8)
+BACKUPS = Pool("backups")
+RADOSGW = (
+    *(Pool(name, "rgw", share=0) for name in (".rgw.root", "default.rgw.log", "default.rgw.control")),
+    *(Pool(f"default.rgw.{name}", "rgw", share=0) for name in ("meta", "otp", "buckets.non-ec")),
+    Pool("default.rgw.buckets.index", "rgw", share=1),
+    Pool("default.rgw.buckets.data", "rgw", share=4, lab_pgs=16),
+)
+STANDARD = (MGR, IMAGES, VMS, VOLUMES, BACKUPS, *RADOSGW)
+
+
+def of(cloud: Cloud) -> tuple[Pool, ...]:
+    """All that need room, also those of a service that the cloud may get later."""
+    return (*STANDARD, *of_backends(cloud))
+
+
+def of_backends(cloud: Cloud) -> tuple[Pool, ...]:
+    """Those that only further RBD backends of Cinder use."""
+    names = {each.pool for each in cinder_backends.in_own_ceph(cloud).values()} - {pool.name for pool in STANDARD}
+    return tuple(Pool(name, share=4, keeps_own_rule=True) for name in sorted(names))

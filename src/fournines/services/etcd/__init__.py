@@ -1,0 +1,1 @@
+"""etcd: the store for distributed locks and leases."""

@@ -1,0 +1,1 @@
+"""MariaDB with Galera, and the member agent that bootstraps and recovers the cluster."""

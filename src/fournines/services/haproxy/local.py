@@ -1,0 +1,138 @@
+"""HAProxy on each controller, under systemd: 127.0.0.1 leads to services whose strategy says `proxy`.
+
+What it leads to and how, each of those services says itself (`Service.proxy`). It also encrypts what members of a
+service without TLS tell each other (`Service.mesh`).
+
+Apart from the API's HAProxy on purpose: Pacemaker may stop that one (standby) while the host's own daemons still need
+their database.
+
+While it is away the host's APIs refuse connections, so that load balancers ask other controllers. They would pass their
+checks, which need no database, and fail every request.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fournines.model.cloud import Cloud, Host, Placement
+from fournines.model.ports import Mesh, Port, Proxy, Pulse
+from fournines.model.resources import File, Resource, Unit
+from fournines.model.steps import Check, Command, Http
+from fournines.model.strategies import LOCAL
+from fournines.services import Certificate, Service, catalogue
+from fournines.services.galera.connections import proxy_limit
+from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
+from fournines.services.render import PASSED, template, unit
+from fournines.services.tls import authority_file, pem_file
+from fournines.state import Vault
+
+HEALTH_PORT = 8405
+_HEALTH = f"http://127.0.0.1:{HEALTH_PORT}/"
+_CFG = "/etc/haproxy/local.cfg"
+_UNIT = "/etc/systemd/system/haproxy-local.service"
+_GATE = "/usr/local/lib/fournines/haproxy-local-gate"
+_FACTS = f"import urllib.request; print(urllib.request.urlopen('{_HEALTH}', timeout=2).read().decode())"
+
+
+class HaproxyLocal(Service):
+    """Facts: service -> how many of its members would be given a connection now (with one writer, 1 at most).
+
+    It needs none of those services, and is healthy without them: who needs one of them says so itself.
+    """
+
+    name = "haproxy-local"
+    strategies = (LOCAL,)
+    packages = ("haproxy",)
+    ports = (Port(HEALTH_PORT, reach="host"),)
+    log_units = ("haproxy-local.service",)
+    pulse = Pulse("/run/haproxy-local.sock", "show version\n")
+    leaves = ()
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        certificates = tuple(self.certificates(cloud, host))
+        yield File(
+            path=_CFG,
+            content=template(
+                "haproxy-local.cfg.j2",
+                timers=cloud.timers,
+                proxied=proxied(cloud),
+                health_port=HEALTH_PORT,
+                connections=proxy_limit(cloud),
+                here=host,
+                meshes=list(zip(_meshes(cloud, host), certificates, strict=True)),
+                authority=authority_file(cloud),
+            ),
+        )
+        for certificate in certificates:
+            yield pem_file(vault, certificate)
+        yield from drain_program()
+        # Apart from the unit: a new API must not restart the proxy.
+        gate = template("gate.sh.j2", table="proxy", address=host.management, ports=_behind(cloud, host), drain=DRAIN)
+        yield File(path=_GATE, content=gate, mode=0o755)
+        yield File(path=_UNIT, content=_unit())
+        shown = (certificate.path for certificate in certificates)
+        yield Unit(name="haproxy-local.service", reads=(_UNIT,), reload_reads=(_CFG, *shown))
+
+    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        for placement, mesh in _meshes(cloud, host):
+            name = placement.name
+            names = (host.management, host.name)
+            yield Certificate(f"{name}-{host.name}", names, f"/etc/haproxy/{name}.pem", mesh.port)
+
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        return Http(awaits="the host's own proxy to answer", url=_HEALTH)
+
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        return Command(awaits="the host's own proxy", argv=("python3", "-ISc", _FACTS))
+
+
+def proxied(cloud: Cloud) -> tuple[tuple[Placement, Proxy], ...]:
+    """Services of this cloud that are reached so, each with how, by name."""
+    return tuple(
+        (cloud.services[name], service.proxy)
+        for name, service in catalogue().items()
+        if service.proxy and name in cloud.services and cloud.services[name].strategy.reach == "proxy"
+    )
+
+
+def _behind(cloud: Cloud, host: Host) -> list[int]:
+    """Ports of that host's servers that cannot do without its proxy."""
+    return sorted(
+        endpoint.port
+        for placement in cloud.services.values()
+        if host in placement.hosts and any(need.target == HaproxyLocal.name for need in placement.needs)
+        for endpoint in placement.endpoints
+    )
+
+
+def _meshes(cloud: Cloud, host: Host) -> tuple[tuple[Placement, Mesh], ...]:
+    """Services whose members on other hosts are reached from this one's by TLS of their proxies, each with how."""
+    return tuple(
+        (placement, service.mesh)
+        for name, service in catalogue().items()
+        if service.mesh and (placement := cloud.services.get(name)) and host in placement.hosts
+        if service.mesh.ways(placement.hosts, host)
+    )
+
+
+def _unit() -> str:
+    return unit(
+        "HAProxy of this host's own clients",
+        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
+        service=[
+            ("Type", "notify"),
+            ("ExecStartPre", f"/usr/sbin/haproxy -q -c -f {_CFG}"),
+            ("ExecStart", f"/usr/sbin/haproxy -Ws -f {_CFG} -p /run/haproxy-local.pid"),
+            ("ExecReload", f"/usr/sbin/haproxy -q -c -f {_CFG}"),
+            ("ExecReload", "/bin/kill -USR2 $MAINPID"),
+            ("ExecStartPost", f"{_GATE} open"),
+            ("ExecStop", f"{_GATE} drain"),
+            # Also after a start that failed.
+            ("ExecStopPost", f"{_GATE} close"),
+            ("KillMode", "mixed"),
+            ("SuccessExitStatus", "143"),
+            ("Restart", "always"),
+            ("RestartSec", "1"),
+            PASSED,
+        ],
+    )

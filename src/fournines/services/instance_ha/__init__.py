@@ -1,0 +1,1 @@
+"""Instance HA: evacuates the guests of a failed compute host and restarts crashed ones."""

@@ -1,0 +1,1 @@
+"""memcached: the token and identity cache."""

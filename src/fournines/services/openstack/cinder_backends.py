@@ -1,0 +1,144 @@
+"""The backends under `services.cinder.backends`: what each needs on the hosts and in Ceph, and what cannot work.
+
+An RBD backend lies in the cloud's own Ceph unless its `rbd_ceph_conf` or `rbd_cluster_name` names another. For another
+Ceph the operator provides the configuration file, the keyring and the libvirt secret.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple, cast
+
+from fournines.model.cloud import Cloud
+from fournines.model.offers import Complaint
+from fournines.model.strategies import ACTIVE_ACTIVE
+
+Backend = Mapping[str, str]
+
+CEPH = "ceph"
+"""Name of the backend that every cloud with Ceph has."""
+_DRIVERS = "cinder.volume.drivers."
+RBD = f"{_DRIVERS}rbd.RBDDriver"
+NFS = f"{_DRIVERS}nfs.NfsDriver"
+_LVM = f"{_DRIVERS}lvm.LVMVolumeDriver"
+_OWN_CONF = "/etc/ceph/ceph.conf"
+_ACTIVE_ACTIVE = (
+    *("ceph", "lightos", "netapp", "pure", "rbd", "solidfire", "yadro"),
+    *(f"dell_emc.{name}" for name in ("powerflex", "powermax", "powerstore", "vmax", "vxflexos")),
+)
+"""Modules of Cinder 26 with a driver that sets `SUPPORTS_ACTIVE_ACTIVE`. Other drivers refuse to start in a cluster."""
+_SECTIONS = re.compile(
+    r"default|backend|backend_defaults|coordination|database|keystone_authtoken|nova|service_user|oslo_.*", re.I
+)
+_USERS = re.compile(r"(client|rgw)\..*|admin|cinder-backup|glance|instance-ha|nova")
+_NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]*")
+_UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+
+
+class Rbd(NamedTuple):
+    """A backend in the cloud's own Ceph."""
+
+    pool: str
+    user: str
+    secret_uuid: str | None
+    """As the cloud file states it."""
+
+
+def stated(cloud: Cloud) -> Mapping[str, Backend]:
+    """By name, as in the cloud file."""
+    cinder = cloud.services.get("cinder")
+    return cast("Mapping[str, Backend]", cinder.options.get("backends", {}) if cinder else {})
+
+
+def in_own_ceph(cloud: Cloud) -> Mapping[str, Rbd]:
+    """By name, the default one among them."""
+    if "ceph-osd" not in cloud.services:
+        return {}
+    return {
+        name: Rbd(
+            each.get("rbd_pool", "volumes" if name == CEPH else "rbd"),
+            each.get("rbd_user", "cinder"),
+            each.get("rbd_secret_uuid", "").lower() or None,
+        )
+        for name, each in {CEPH: {"volume_driver": RBD}, **stated(cloud)}.items()
+        if each["volume_driver"] == RBD
+        and each.get("rbd_ceph_conf", _OWN_CONF) == _OWN_CONF
+        and each.get("rbd_cluster_name", "ceph") == "ceph"
+    }
+
+
+def packages(cloud: Cloud) -> tuple[str, ...]:
+    """What volume hosts and compute hosts need to mount volumes."""
+    said = (f"{each['volume_driver']} {each.get('netapp_storage_protocol')}" for each in stated(cloud).values())
+    return ("nfs-common",) if any("nfs" in each.lower() for each in said) else ()
+
+
+def operator_files(cloud: Cloud) -> Iterable[tuple[str, str]]:
+    """Files that backends read on volume hosts and that nines does not write: (the key that names it, path)."""
+    own = in_own_ceph(cloud)
+    for name, each in stated(cloud).items():
+        key = {RBD: "rbd_ceph_conf", NFS: "nfs_shares_config"}.get(each["volume_driver"], "")
+        # oslo.config expands `$state_path` and the like.
+        if name not in own and "nas_host" not in each and (path := each.get(key)) and "$" not in path:
+            yield f"services.cinder.backends.{name}.{key}", path
+
+
+def complaints(cloud: Cloud, taken_pools: Collection[str]) -> Iterable[Complaint]:
+    """`taken_pools`: those of other services."""
+    own = in_own_ceph(cloud)
+    for name, each in stated(cloud).items():
+        found = [*_syntax(name, each), *_driver(cloud, each)]
+        if name in own:
+            found += _own_rbd(own[name], own.values(), taken_pools)
+        elif each["volume_driver"] == RBD and not each.get("rbd_user"):
+            found.append(("", "rbd_user is required for an external Ceph: without it no guest can attach a volume"))
+        elif each["volume_driver"] == NFS:
+            found += _nfs(each)
+        for key, text in found:
+            loc = ("services", "cinder", "backends", name, *([key] if key else []))
+            yield Complaint(loc, f"{'.'.join(loc)}: {text}")
+
+
+def _syntax(name: str, backend: Backend) -> Iterable[tuple[str, str]]:
+    if not _NAME.fullmatch(name):
+        yield "", "use only letters, digits and _ . - in a backend's name"
+    elif _SECTIONS.fullmatch(name):
+        yield "", "cinder.conf has a section of that name; give the backend another"
+    for key, value in backend.items():
+        if not _NAME.fullmatch(key) or not value.isprintable():
+            yield key, "an option of cinder.conf has a name without spaces and a value of one line"
+
+
+def _driver(cloud: Cloud, backend: Backend) -> Iterable[tuple[str, str]]:
+    driver, cinder = backend["volume_driver"], cloud.services["cinder"]
+    shares = not driver.startswith(_DRIVERS) or driver.startswith(tuple(f"{_DRIVERS}{m}." for m in _ACTIVE_ACTIVE))
+    if not re.fullmatch(r"\w+(\.\w+)+", driver):
+        yield "volume_driver", f"{driver!r} is not the full name of a driver class, such as {NFS}"
+    elif driver == _LVM and len(cinder.hosts) > 1:
+        yield "volume_driver", "LVM volumes lie on one host, and cinder-volume moves between hosts; use RBD or NFS"
+    elif cinder.strategy == ACTIVE_ACTIVE and not shares:
+        remedy = "set services.cinder.strategy: active-backup (only possible while the cloud has no volumes)"
+        yield "volume_driver", f"Cinder does not support active-active with this driver; {remedy}"
+
+
+def _own_rbd(rbd: Rbd, every: Iterable[Rbd], taken_pools: Collection[str]) -> Iterable[tuple[str, str]]:
+    for key, value in (("rbd_pool", rbd.pool), ("rbd_user", rbd.user)):
+        if not _NAME.fullmatch(value):
+            yield key, f"{value!r}: use only letters, digits and _ . -, and begin with a letter or digit"
+    if rbd.pool in taken_pools:
+        yield "rbd_pool", f"{rbd.pool} is another service's pool; name a new one, and it is created"
+    if _USERS.fullmatch(rbd.user):
+        yield "rbd_user", f"{rbd.user} is reserved; leave rbd_user out, or name a new user without 'client.'"
+    if rbd.secret_uuid and not _UUID.fullmatch(rbd.secret_uuid):
+        yield "rbd_secret_uuid", "not a UUID; leave it out, and one is chosen"
+    elif rbd.secret_uuid and any(other.secret_uuid == rbd.secret_uuid and other.user != rbd.user for other in every):
+        yield "rbd_secret_uuid", "a backend with another rbd_user has this UUID; leave it out, and one is chosen"
+
+
+def _nfs(backend: Backend) -> Iterable[tuple[str, str]]:
+    host, path = backend.get("nas_host"), backend.get("nas_share_path")
+    if host and path and not path.startswith("/"):
+        yield "nas_share_path", "must be the export's absolute path, such as /export/volumes"
+    elif not (host and path) and not backend.get("nfs_shares_config"):
+        yield "", "name the export by nas_host and nas_share_path, or a file of exports by nfs_shares_config"

@@ -1,0 +1,1 @@
+"""Neutron: its servers, its agents and Open vSwitch."""

@@ -1,0 +1,34 @@
+"""Neutron's metadata agents: pass on what guests ask at 169.254.169.254, with a proof of who asked."""
+
+from __future__ import annotations
+
+from fournines.model.cloud import Cloud, Host
+from fournines.model.strategies import LOCAL
+from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.neutron.agent import OSLO, NeutronAgent
+from fournines.services.tls import authority_file
+from fournines.state import Vault
+
+
+class NeutronMetadata(NeutronAgent):
+    name = "neutron-metadata"
+    roles = ("network",)
+    strategies = (LOCAL,)
+    binary = "neutron-metadata-agent"
+    conf = "/etc/neutron/metadata_agent.ini"
+    oslo = ("neutron.metadata.agent", *OSLO)
+    packages = (binary,)
+    log_units = (f"{binary}.service",)
+
+    def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
+        nova = cloud.endpoints["nova-metadata"]
+        return {
+            "DEFAULT": {
+                "nova_metadata_host": cloud.vip,
+                "nova_metadata_port": nova.vip_port,
+                "nova_metadata_protocol": "https",
+                "auth_ca_cert": authority_file(cloud),
+                "metadata_proxy_shared_secret": vault.password("nova metadata"),
+                "metadata_workers": 1,
+            }
+        }

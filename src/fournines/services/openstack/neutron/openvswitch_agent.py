@@ -1,0 +1,56 @@
+"""Neutron's agent for Open vSwitch: virtual networks by VXLAN, and security groups, where there are guests or routers.
+
+The switch keeps what the agent gave it: a host forwards on while the agent is away.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from fournines.model.cloud import Cloud, Host
+from fournines.model.steps import Command
+from fournines.model.strategies import LOCAL
+from fournines.services import Remark, Said
+from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.neutron import openvswitch
+from fournines.services.openstack.neutron.agent import OSLO, NeutronAgent
+from fournines.services.openstack.patches import digests
+from fournines.state import Vault
+
+
+class NeutronOpenVSwitch(NeutronAgent):
+    """Facts: as `_patches.facts` has them."""
+
+    name = "neutron-openvswitch"
+    roles = ("network", "compute")
+    strategies = (LOCAL,)
+    binary = "neutron-openvswitch-agent"
+    started_by = "neutron_openvswitch_agent.py"
+    conf = "/etc/neutron/plugins/ml2/openvswitch_agent.ini"
+    # Of the second it reads polling_interval, which its own does not list.
+    oslo = ("neutron.ml2.ovs.agent", "neutron.ml2.macvtap.agent", *OSLO)
+    packages = (binary,)
+    log_units = (f"{binary}.service",)
+
+    def facts(self, cloud: Cloud, host: Host) -> Command | None:
+        return digests.facts(self.name, cloud, host)
+
+    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+        return digests.remarks(facts[self.name])
+
+    def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
+        outside = {"bridge_mappings": f"{openvswitch.EXTERNAL}:{openvswitch.EXTERNAL_BRIDGE}"}
+        return {
+            "agent": {
+                "tunnel_types": "vxlan",
+                "l2_population": True,
+                "arp_responder": True,
+                # A guest that arrives by live migration waits for the next look: seconds, 2 by default.
+                "polling_interval": 1,
+            },
+            "ovs": {
+                "local_ip": str(host.addresses[openvswitch.TUNNEL]),
+                **(outside if "network" in host.roles else {}),
+            },
+            "securitygroup": {"firewall_driver": "openvswitch", "enable_security_group": True},
+        }

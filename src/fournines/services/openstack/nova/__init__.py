@@ -1,0 +1,1 @@
+"""Nova: the control plane, nova-compute and libvirt."""

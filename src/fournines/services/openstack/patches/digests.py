@@ -1,0 +1,198 @@
+"""The patches of upstream's code that are needed for correctness, with digests of the code that each was written for.
+
+`nines status` compares the digests, and unattended-upgrades holds the packages. See docs/upstream-patches.md.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+
+from fournines.model.cloud import Cloud, Host
+from fournines.model.steps import Command
+from fournines.programs import on_host
+from fournines.services import Remark, Said
+
+_MODULES = "/usr/lib/python3/dist-packages"
+_REPORTERS = ("keystone", "neutron-openvswitch", "ceph-mgr")
+"""The first of these that runs on a host has the digests of all its patches as facts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Code:
+    """Upstream code that a patch replaces or relies on."""
+
+    package: str
+    path: str
+    """Absolute, or below Debian's folder of Python modules."""
+    digests: Mapping[str, str]
+    """Function, method or constant -> its digest by `onhost/patch_digests.py`."""
+
+    def piece(self, name: str) -> str:
+        """The argument of `onhost/patch_digests.py` for one of its names."""
+        return f"{posixpath.join(_MODULES, self.path)}:{name}"
+
+
+@dataclass(frozen=True, slots=True)
+class Patch:
+    name: str
+    services: tuple[str, ...]
+    """It is loaded on the hosts of these."""
+    code: tuple[Code, ...]
+
+
+PATCHES = (
+    Patch(
+        "keep_queues",
+        ("keystone", "neutron-openvswitch"),
+        (
+            Code(
+                "python3-oslo.messaging",
+                "oslo_messaging/_drivers/impl_rabbit.py",
+                {"Consumer.declare": "02270161da4c", "Consumer.consume": "25570767045b"},
+            ),
+            Code("python3-kombu", "kombu/entity.py", {"Queue.delete": "41b3fdae5aa9"}),
+        ),
+    ),
+    Patch(
+        "keystone_public",
+        ("keystone",),
+        (
+            Code(
+                "python3-keystone",
+                "keystone/common/rbac_enforcer/enforcer.py",
+                {"RBACEnforcer._enforcer": "c85b99ce73cd"},
+            ),
+            Code("python3-keystone", "keystone/server/wsgi.py", {"initialize_public_application": "b43a8ed59051"}),
+        ),
+    ),
+    Patch(
+        "nova_compute",
+        ("nova-compute",),
+        (
+            Code("python3-nova", "nova/cmd/compute.py", {"main": "fdcec64250e9"}),
+            Code("python3-nova", "nova/service.py", {"serve": "6be1121d4084"}),
+            Code(
+                "python3-nova",
+                "nova/compute/manager.py",
+                {
+                    "ComputeManager.start_instance": "72dbd62fbf56",
+                    "ComputeManager.stop_instance": "d744b9d02bce",
+                    "ComputeManager.reboot_instance": "4b0c04287a51",
+                    "ComputeManager.rescue_instance": "41c30520012c",
+                    "ComputeManager.rebuild_instance": "cb769219c972",
+                },
+            ),
+            Code("python3-nova", "nova/virt/libvirt/host.py", {"Host.initialize": "4836cc70b516"}),
+        ),
+    ),
+    Patch(
+        "nova_node",
+        ("nova-compute",),
+        (
+            Code(
+                "python3-nova",
+                "nova/virt/node.py",
+                {
+                    "read_local_node_uuid": "c4944657d0ca",
+                    "write_local_node_uuid": "754b8dccf1cc",
+                    "get_local_node_uuid": "27de9e161d6a",
+                },
+            ),
+            Code(
+                "python3-nova",
+                "nova/compute/manager.py",
+                {"ComputeManager._ensure_existing_node_identity": "415f509d3894"},
+            ),
+        ),
+    ),
+    Patch(
+        "neutron_l3_agent",
+        ("neutron-l3",),
+        (
+            Code(
+                "python3-neutron",
+                "neutron/agent/linux/keepalived.py",
+                {"KeepalivedInstance.__init__": "bbe10d86db18", "KeepalivedInstance.build_config": "092bf61700d1"},
+            ),
+            Code("python3-neutron", "neutron/agent/l3/namespaces.py", {"Namespace.create": "6ace112f6fea"}),
+            Code(
+                "python3-neutron",
+                "neutron/agent/linux/external_process.py",
+                {"ProcessMonitor._respawn_action": "98a091ecfd19"},
+            ),
+        ),
+    ),
+    Patch(
+        "neutron_openvswitch_agent",
+        ("neutron-openvswitch",),
+        (
+            Code(
+                "python3-neutron",
+                "neutron/agent/rpc.py",
+                {"CacheBackedPluginApi.get_devices_details_list_and_failed_devices": "016d066a3b50"},
+            ),
+            Code(
+                "python3-neutron",
+                "neutron/plugins/ml2/drivers/openvswitch/agent/openflow/native/ofswitch.py",
+                {
+                    "OpenFlowSwitchMixin._send_msg_retry": "cc611e77217f",
+                    "OpenFlowSwitchMixin._send_msg": "2dc4539b0f5c",
+                },
+            ),
+            Code(
+                "python3-neutron-lib",
+                "neutron_lib/plugins/ml2/ovs_constants.py",
+                {"MAX_DEVICE_RETRIES": "9f2c489a048e"},
+            ),
+            Code("python3-os-ken", "os_ken/app/ofctl/api.py", {"send_msg": "9b5e381caf90"}),
+        ),
+    ),
+    Patch(
+        "ceph_mgr_bcrypt",
+        ("ceph-mgr",),
+        (Code("ceph-mgr", "/usr/share/ceph/mgr/mgr_util.py", {"password_hash": "a9beafcd45db"}),),
+    ),
+)
+
+
+def packages(cloud: Cloud, host: Host) -> set[str]:
+    """The Debian packages whose code is patched on that host."""
+    return {code.package for patch in _loaded(cloud, host) for code in patch.code}
+
+
+def facts(service: str, cloud: Cloud, host: Host) -> Command | None:
+    """Facts: digests (`Code.piece` -> digest). None where another service reports them for that host."""
+    if service != next((name for name in _REPORTERS if _runs(cloud, host, name)), None):
+        return None
+    pieces = [code.piece(name) for patch in _loaded(cloud, host) for code in patch.code for name in code.digests]
+    argv = ("python3", "-IS", "-", *pieces)
+    return Command(awaits="digests of patched code", argv=argv, stdin=on_host("patch_digests.py"))
+
+
+def remarks(said: Said) -> Iterable[Remark]:
+    """One for each patch and package whose code differs. No trouble by itself: the patch may well work still."""
+    for patch in PATCHES:
+        changed: dict[str, tuple[set[str], set[str]]] = {}
+        for host, told in said.items():
+            for code in patch.code:
+                for name, digest in code.digests.items():
+                    if told.get("digests", {}).get(code.piece(name), digest) != digest:
+                        hosts, names = changed.setdefault(code.package, (set(), set()))
+                        hosts.add(host)
+                        names.add(name)
+        for package, (hosts, names) in changed.items():
+            yield Remark(
+                f"patch {patch.name} may no longer work on {', '.join(sorted(hosts))}: an update of {package} changed "
+                f"{', '.join(sorted(names))}. Upgrade fournines, or review the patch (docs/upstream-patches.md) before "
+                "you update other hosts"
+            )
+
+
+def _loaded(cloud: Cloud, host: Host) -> list[Patch]:
+    return [patch for patch in PATCHES if any(_runs(cloud, host, name) for name in patch.services)]
+
+
+def _runs(cloud: Cloud, host: Host, service: str) -> bool:
+    return service in cloud.services and any(each.name == host.name for each in cloud.services[service].hosts)

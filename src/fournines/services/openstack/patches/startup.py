@@ -1,0 +1,32 @@
+"""The module that every Python program on a host with OpenStack daemons imports first, through a `.pth` file.
+
+It installs `onhost/keep_queues.py` everywhere. With `Profile.resource_patches` it also has lazy imports
+(`onhost/lazy_imports.py`), a faster exit (`onhost/skip_gc_at_exit.py`) and a faster plugin scan (`onhost/plugins.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fournines.model.cloud import Cloud
+from fournines.model.resources import Absent, File, Resource
+from fournines.programs import on_host
+
+_MODULES = "/usr/lib/python3/dist-packages"
+_ALL, _CORRECTNESS = "fournines_later", "fournines_keep_queues"
+
+
+def module(resource_patches: bool = True) -> str:
+    """Its source."""
+    return on_host("startup_patches.py" if resource_patches else "keep_queues.py")
+
+
+def begin(cloud: Cloud) -> Iterable[Resource]:
+    patched = cloud.profile.resource_patches
+    name = _ALL if patched else _CORRECTNESS
+    yield File(path=f"{_MODULES}/{name}.py", content=module(patched))
+    yield File(path=f"{_MODULES}/{name}.pth", content=f"import {name}\n")
+    if not patched:
+        # Earlier releases put these on real hosts too.
+        yield Absent(path=f"{_MODULES}/{_ALL}.pth")
+        yield Absent(path=f"{_MODULES}/{_ALL}.py")

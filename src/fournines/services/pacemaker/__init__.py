@@ -1,0 +1,1 @@
+"""Pacemaker and Corosync: the VIP, fencing and active/backup services."""

@@ -1,0 +1,230 @@
+"""Pacemaker: keeps the VIP next to an HAProxy that answers, fences by each host's BMC, and runs on one host at a time
+what a strategy gives it. Nothing else.
+
+Databases and brokers are not its business: they replicate and recover by themselves, and a second supervisor
+over them has been the cause of outages rather than their cure (field notes, peers).
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Iterable, Mapping
+from pathlib import Path
+from typing import Literal
+from xml.etree.ElementTree import Element
+
+from fournines.errors import NinesError
+from fournines.model.cloud import Bmc, Cloud, Host, Needs
+from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.steps import Check, Command, Step
+from fournines.model.strategies import QUORUM
+from fournines.programs import on_host
+from fournines.services import Options, Remark, Said, Service, Trial, catalogue
+from fournines.services.pacemaker import cib
+from fournines.state import Vault
+
+_DROP_IN = "/etc/systemd/system/pacemaker.service.d/fournines.conf"
+_CIB_PROGRAM = "/usr/local/lib/fournines/cib.py"
+_FENCE_AGENT = f"/usr/sbin/{cib.FENCE_AGENT}"
+_FENCE_CHECKED = "/usr/local/lib/fournines/fence_checked.py"
+_DEFAULTS = "/etc/default/pacemaker"
+
+# Who is no member is not in standby, though Pacemaker may be installed: a lab's hosts have one image.
+_STANDBY = f'[ -e {_DROP_IN} ] || exit 0; crm_attribute --quiet --node "$(crm_node -n)" --name standby'
+# Every controller has it on its loopback.
+_CARRIES = r"""
+if ip -o -4 address show to "$1" | grep -qv '^[0-9]*: lo '; then
+    echo '{"accepted": true, "seen": "it carries the VIP"}'
+else
+    echo '{"accepted": false, "seen": "it does not carry the VIP"}'
+fi
+"""
+# Nodes that it knows beside those named. One that left while it was to be fenced would be waited for.
+_GONE = """crm_node --list | cut -d' ' -f2 | grep -vxF "$(printf '%s\\n' "$@")" """
+
+
+class PacemakerOptions(Options):
+    fence_action: Literal["off", "reboot"] | None = None
+    """What fencing does to a controller. Default: off in a lab, reboot on real hosts, so that it returns by itself. A
+    fenced compute host always stays off until `nines power on HOST` or `nines up`."""
+
+
+class Pacemaker(Service):
+    """Facts: vip (this host carries it), quorate, online, unclean, standby (lists of hosts, the last null where that
+    is not known), dc; unfenced (hosts whose BMCs do not work for it), idle (options that somebody set, with which it
+    mends nothing)."""
+
+    name = "pacemaker"
+    strategies = (QUORUM,)
+    voters = "corosync"
+    needs = (Needs("corosync", "majority"),)
+    packages = ("pacemaker", "pacemaker-cli-utils", "resource-agents", "fence-agents-redfish")
+    options = PacemakerOptions
+    log_units = ("pacemaker.service",)
+    leaves = ()
+    primary = "vip"
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        hosts = cloud.services[self.name].hosts
+        yield Directory(path="/etc/fournines")
+        for other in (*hosts, *_others(cloud)):
+            if other.bmc:
+                yield File(
+                    path=cib.PASSWORD_SCRIPT.format(host=other.name),
+                    content=f"#!/bin/sh\nprintf '%s\\n' {shlex.quote(bmc_password(other.bmc, vault))}\n",
+                    mode=0o700,
+                    secret=True,
+                )
+        yield File(path=_DEFAULTS, content="PCMK_logfile=none\nPCMK_logpriority=notice\nPCMK_logfacility=daemon\n")
+        yield Directory(path="/usr/local/lib/fournines")
+        yield File(path=_CIB_PROGRAM, content=on_host("cib.py"))
+        yield Directory(path="/etc/systemd/system/pacemaker.service.d")
+        yield File(path=_DROP_IN, content=_drop_in())
+        yield File(path=_FENCE_CHECKED, content=on_host("fence_checked.py"))
+        yield File(path=_FENCE_AGENT, content=on_host("fence_bmc.sh"), mode=0o755)
+        yield Directory(path=str(Path(cib.VIP_AGENT).parent))
+        yield File(path=cib.VIP_AGENT, content=on_host("vip.sh"), mode=0o755)
+        yield File(
+            path="/var/lib/pacemaker/cib/cib.xml",
+            content=cib.cib(self._configuration(cloud)),
+            owner="hacluster",
+            group="haclient",
+            mode=0o600,
+            once=True,
+        )
+        yield Unit(name="pacemaker.service", reads=(_DEFAULTS, _DROP_IN))
+
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        return Command(
+            awaits="Pacemaker to have this node online, with quorum and a DC",
+            argv=("python3", "-IS", "-", cloud.vip),
+            stdin=on_host("pacemaker_facts.py"),
+        )
+
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        return Command(
+            awaits="Pacemaker's own view",
+            argv=("python3", "-IS", "-", cloud.vip),
+            stdin=on_host("pacemaker_facts.py"),
+        )
+
+    def trial(self, cloud: Cloud, host: Host) -> Trial:
+        """To carry the VIP. A host without quorum is fenced or gives it up, when fencing has had its time."""
+        timers = cloud.timers
+        command = Command(awaits="the VIP to be there", argv=("sh", "-c", _CARRIES, "nines", cloud.vip), timeout=5)
+        return Trial(command, after_s=timers.vip_failover() + timers.fence_timeout)
+
+    def without(self, lost: Collection[str]) -> Command:
+        """Their BMCs may have died with them: what waits until they are fenced starts then."""
+        return Command(
+            awaits="", argv=("sh", "-ec", 'for host; do stonith_admin --confirm "$host"; done', "sh", *lost), timeout=60
+        )
+
+    def quorum(self, said: Said) -> tuple[int, str]:
+        """Members of a quorate partition."""
+        quorate = [facts for facts in said.values() if facts.get("quorate") is True]
+        online = max([len(facts.get("online") or []) for facts in quorate], default=0)
+        return online, f"{online} of {len(said)} online"
+
+    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+        """What will be missed when the next host dies."""
+        said = facts[self.name].values()
+        if unfenced := sorted({host for told in said for host in told.get("unfenced", ())}):
+            yield Remark(
+                f"pacemaker cannot fence {', '.join(unfenced)}: the BMC is unreachable, or its account may not reset "
+                f"the host; if such a host dies, its guests stay down. See nines power status {unfenced[0]}",
+                trouble=True,
+            )
+        for option in sorted({option for told in said for option in told.get("idle", ())}):
+            undone = f"crm_attribute --name {option.partition('=')[0]} --delete, on a controller"
+            yield Remark(f"pacemaker has {option}, and does not mend what fails: {undone}", trouble=True)
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        hosts = cloud.services[self.name].hosts
+        desired = cib.text(self._configuration(cloud))
+        yield Step(
+            name="put the cluster configuration in place",
+            host=hosts[0].name,
+            done=Command(
+                awaits="Pacemaker to run the VIP and fencing",
+                argv=("python3", _CIB_PROGRAM, "check"),
+                stdin=desired,
+                timeout=20,
+            ),
+            run=Command(awaits="", argv=("python3", _CIB_PROGRAM, "replace"), stdin=desired, timeout=60),
+            bound=90,
+        )
+        names = ("nines", *(host.name for host in hosts))
+        removed = f'for name in $({_GONE}); do crm_node --force --remove "$name"; done'
+        yield Step(
+            name="forget controllers that are no more",
+            host=hosts[0].name,
+            done=Command(awaits="Pacemaker to know its members alone", argv=("sh", "-c", f"! {_GONE}", *names)),
+            run=Command(awaits="", argv=("sh", "-c", removed, *names), timeout=60),
+            bound=15,
+        )
+
+    def _configuration(self, cloud: Cloud) -> Element:
+        options = PacemakerOptions.model_validate(cloud.services[self.name].options)
+        action = options.fence_action or cloud.profile.fence_action
+        hosts = cloud.services[self.name].hosts
+        return cib.configuration(cloud, hosts, action, _moved(cloud), _others(cloud))
+
+
+def _others(cloud: Cloud) -> tuple[Host, ...]:
+    """Hosts that a service asks the members to fence, and that are none themselves."""
+    members = cloud.services["pacemaker"].hosts
+    fenced = {host.name: host for name in cloud.services for host in catalogue()[name].fenced(cloud)}
+    return tuple(host for host in fenced.values() if host not in members)
+
+
+def started(cloud: Cloud, unit: str) -> Step:
+    """Pacemaker tried to run that one before it was there, and does not try again by itself."""
+    name = unit.removesuffix(".service")
+    found = f"crm_resource --locate --resource {name} 2>&1 | grep 'is running on'"
+    return Step(
+        name=f"have Pacemaker run {name}",
+        host=cloud.services["pacemaker"].hosts[0].name,
+        done=Command(awaits=f"Pacemaker to run {name}", argv=("sh", "-c", found)),
+        run=Command(awaits="", argv=("crm_resource", "--cleanup", "--resource", name), timeout=60),
+        bound=90,
+    )
+
+
+def standby(on: bool) -> Command:
+    """Run on a host: Pacemaker takes all that it keeps from it, or may use it again. Idempotent; ends when that is
+    done. Nothing is done on a host that is no member."""
+    change = "--update on" if on else "--delete"
+    return Command(
+        awaits="Pacemaker to have moved what it keeps",
+        argv=("sh", "-ec", f"{_STANDBY} {change}; crm_resource --wait --timeout 60s"),
+        timeout=90,
+    )
+
+
+def _moved(cloud: Cloud) -> tuple[str, ...]:
+    """Units of services whose strategy gives them to Pacemaker."""
+    kept = [name for name, placement in cloud.services.items() if placement.strategy.supervisor == "pacemaker"]
+    return tuple(unit for name in sorted(kept) for unit in catalogue()[name].moved)
+
+
+def _drop_in() -> str:
+    return (
+        # At a shutdown the VIP leaves before the HAProxy that serves it ends.
+        "[Unit]\nAfter=haproxy.service\n\n"
+        # It comes before what it protects: while it waits for a busy processor's answers it sleeps whole seconds.
+        # Debian waits half an hour for a stop.
+        f"[Service]\nNice=-10\nExecStartPre=-{_FENCE_AGENT} remember\nTimeoutStopSec=90\n"
+    )
+
+
+def bmc_password(bmc: Bmc, vault: Vault) -> str:
+    """Of the operator's file, else the lab's own. Raises NinesError when the file cannot be read."""
+    if not bmc.password_file:
+        return vault.password("bmc")
+    try:
+        return Path(bmc.password_file).read_text(encoding="utf-8").strip()
+    except (OSError, UnicodeDecodeError) as error:
+        raise NinesError(
+            f"cannot read the password of the BMC {bmc.address}: {error}", "check bmc.password_file"
+        ) from None

@@ -1,0 +1,371 @@
+"""RabbitMQ 4: a cluster of quorum queues that heals itself. Clients are given every member, never the VIP."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
+from typing import Literal
+
+from pydantic import PositiveInt
+
+from fournines.model.cloud import Cloud, Failover, Host, Spread
+from fournines.model.columns import Letter
+from fournines.model.ports import Port
+from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.steps import Check, Command, Obstacle, Spared, Step
+from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
+from fournines.programs import on_host
+from fournines.services import Certificate, Options, Remark, Said, Service, Trial, catalogue
+from fournines.services.galera import service as galera
+from fournines.services.render import FIRST, template, unit
+from fournines.services.sizing import sizes
+from fournines.services.tls import authority_file, pem_file
+from fournines.state import Vault
+
+PORT = 5671
+"""TLS; there is no plain listener."""
+_PROBE = "nines"
+_CONF = "/etc/rabbitmq/rabbitmq.conf"
+_DEFINITIONS = "/etc/rabbitmq/definitions.json"
+_ADVANCED = "/etc/rabbitmq/advanced.config"
+_ENV = "/etc/rabbitmq/rabbitmq-env.conf"
+_PLUGINS = "/etc/rabbitmq/enabled_plugins"
+_COOKIE = "/var/lib/rabbitmq/.erlang.cookie"
+_PEM = "/etc/rabbitmq/tls/member.pem"
+_DISTRIBUTION = "/etc/rabbitmq/distribution.config"
+_EPMD = "/etc/systemd/system/epmd.socket.d/fournines.conf"
+_BROKER = "/usr/local/lib/fournines/rabbitmq_broker.py"
+_CHECK = "/etc/fournines/rabbitmq-check.json"
+_CHECK_PROGRAM = "/usr/local/lib/fournines/rabbitmq_check.py"
+_UNIT = "/etc/systemd/system/rabbitmq-server.service"
+# Brokers that this one knows beside those named; none where it does not run.
+_GONE = (
+    "systemctl is-active --quiet rabbitmq-server.service && "
+    "grep -o 'rabbit@[A-Za-z0-9_.-]*' /var/lib/rabbitmq/mnesia/rabbit@*/cluster_nodes.config | "
+    """sort -u | grep -vxF "$(printf 'rabbit@%s\\n' "$@")" """
+)
+_PACKAGES_MB = 3000
+"""Allowance for a controller's packages and their downloads. Those of all roles together install 2.2 GB."""
+REGROWN_S = 60
+"""How often each broker looks for queues that lack a member, and gives them one."""
+
+
+class RabbitmqOptions(Options):
+    memory_megabytes: PositiveInt | None = None
+    """Above it on one broker, all of them block publishers. Default: an eighth of the controllers' memory, 1024 to
+    8192; 512 in a lab."""
+    disk_free_megabytes: PositiveInt | None = None
+    """With less free disk space on one broker, all of them block publishers. Default: `memory_megabytes`; 200 in a
+    lab."""
+    disk: Literal["drbd", "shared"] = "drbd"
+    """Of the strategy active-backup: a disk that the hosts copy to each other, or one that both reach."""
+    schedulers: PositiveInt | None = None
+    """Erlang schedulers: about one a core that the broker may use. Default: half the cores, 16 at most; 1 in a lab."""
+
+
+class Rabbitmq(Service):
+    """Facts: running (list of hosts), partitions (list), alarms (of any broker: list of [host, `memory` or `disk`])."""
+
+    name = "rabbitmq"
+    strategies = (QUORUM,)
+    designs = (SHARED_DISK, EXTERNAL)
+    failover = Failover("bus_failover", of="each")
+    packages = ("rabbitmq-server", "python3-pika")
+    # Clients, epmd, members among themselves; and rabbitmqctl, to which all members connect to answer it.
+    ports = (Port(PORT, reach="cluster"), Port(4369), Port(25672), Port(35672, last=35682))
+    options = RabbitmqOptions
+    log_units = ("rabbitmq-server.service",)
+
+    def fault_class(self, unit: str) -> Letter:
+        return "E"
+
+    def spread(self, cloud: Cloud) -> Spread:
+        """Each queue is led by one of them, and a change passes some three: its call, the answer, who is told next."""
+        return replace(super().spread(cloud), copies=3)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        placement = cloud.services[self.name]
+        options = settings(cloud)
+        yield File(
+            path=_CONF,
+            content=template(
+                "rabbitmq.conf.j2",
+                cloud=cloud,
+                host=host,
+                hosts=placement.hosts,
+                options=options,
+                definitions=_DEFINITIONS,
+                port=PORT,
+                regrown_ms=REGROWN_S * 1000,
+                authority=authority_file(cloud),
+                pem=_PEM,
+            ),
+        )
+        yield File(path=_DEFINITIONS, content=_definitions(cloud, vault), group="rabbitmq", mode=0o640, secret=True)
+        yield Directory(path="/etc/rabbitmq/tls", owner="rabbitmq", group="rabbitmq", mode=0o700)
+        for certificate in self.certificates(cloud, host):
+            yield pem_file(vault, certificate, owner="rabbitmq")
+        yield File(path=_DISTRIBUTION, content=_distribution(authority_file(cloud)))
+        yield File(path=_ADVANCED, content=_advanced(cloud))
+        yield File(path=_ENV, content=_environment(host, options))
+        yield File(path=_PLUGINS, content="[].\n")
+        yield File(
+            path=_COOKIE,
+            content=vault.password("erlang cookie"),
+            owner="rabbitmq",
+            group="rabbitmq",
+            mode=0o400,
+            secret=True,
+        )
+        yield Directory(path="/etc/fournines")
+        yield Directory(path="/usr/local/lib/fournines")
+        yield File(
+            path=_CHECK,
+            content=json.dumps(
+                {
+                    "name": host.name,
+                    "members": [other.name for other in placement.hosts],
+                    "host": host.management,
+                    "port": PORT,
+                    "user": _PROBE,
+                    "password": vault.password(account(_PROBE)),
+                    "authority": authority_file(cloud),
+                }
+            ),
+            mode=0o600,
+            secret=True,
+        )
+        yield File(path=_CHECK_PROGRAM, content=on_host("rabbitmq_check.py"))
+        yield File(path=_BROKER, content=on_host("rabbitmq_broker.py"))
+        yield File(path=_UNIT, content=_unit(host, placement.hosts))
+        yield Directory(path="/etc/systemd/system/epmd.socket.d")
+        yield File(path=_EPMD, content=_epmd(host))
+        yield Unit(name="epmd.socket", reads=(_EPMD,))
+        # It reads its certificate again for each connection: see `_environment`.
+        yield Unit(
+            name="rabbitmq-server.service",
+            reads=(_CONF, _DEFINITIONS, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT),
+        )
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        """Queues have a member on a broker that is gone, and get none on the one that replaces it, until it is
+        forgotten. Whoever knows it does that: one after the other, for the first may be new itself."""
+        hosts = cloud.services[self.name].hosts
+        names = ("nines", *(host.name for host in hosts))
+        forget = f'for name in $({_GONE}); do rabbitmqctl forget_cluster_node "$name"; done'
+        for host in hosts:
+            yield Step(
+                name=f"have the broker of {host.name} forget those that are no more",
+                host=host.name,
+                when="before",
+                done=Command(awaits="it to know its members alone", argv=("sh", "-c", f"! {{ {_GONE}; }}", *names)),
+                run=Command(awaits="", argv=("sh", "-c", forget, *names), timeout=120),
+                bound=15,
+            )
+
+    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+        """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
+        if not cloud.profile.operator_hosts:
+            return
+        database = galera.settings(cloud)
+        to_install = _PACKAGES_MB + (database.gcache_megabytes or 0) + (database.log_megabytes or 0)
+        megabytes = (settings(cloud).disk_free_megabytes, disk_reserve(cloud) // 1_000_000, to_install)
+        for host in cloud.services[self.name].hosts:
+            argv = ("python3", "-IS", "-", host.name, _CONF, "/var/lib/rabbitmq", *map(str, megabytes))
+            yield Obstacle(
+                host=host.name,
+                found=Command(awaits="", argv=argv, stdin=on_host("rabbitmq_disk.py")),
+                remedy=f"free disk space there, or set services.{self.name}.disk_free_megabytes lower",
+            )
+
+    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        yield Certificate(f"rabbitmq-{host.name}", (host.management, host.name), _PEM, PORT)
+
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        return Command(
+            awaits="RabbitMQ to confirm and return a message",
+            argv=("python3", _CHECK_PROGRAM, _CHECK),
+            timeout=10,
+        )
+
+    def spared(self, cloud: Cloud, host: Host) -> Spared:
+        """A queue has its member on a broker that is new, or back, some seconds later. With two of three it would stand
+        still, and all that waits for it, while one of them is restarted."""
+        brokers = [f"rabbit@{other.name}" for other in cloud.services[self.name].hosts]
+        argv = ("python3", _BROKER, "whole", f"rabbit@{host.name}", *brokers)
+        check = Command(awaits="each queue to have a member on every broker", argv=argv, timeout=30)
+        return Spared(host=host.name, check=check)
+
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        return Command(
+            awaits="RabbitMQ's own view",
+            argv=("python3", _BROKER, "facts", f"rabbit@{host.name}"),
+            timeout=15,
+        )
+
+    def trial(self, cloud: Cloud, host: Host) -> Trial:
+        program = on_host("rabbitmq_trial.py")
+        return Trial(
+            Command(awaits="RabbitMQ to confirm a message", argv=("python3", "-", _CHECK), stdin=program),
+        )
+
+    def without(self, lost: Collection[str]) -> Command:
+        program = on_host("rabbitmq_lost.py")
+        return Command(awaits="", argv=("python3", "-IS", "-", _CHECK), stdin=program, timeout=510)
+
+    def quorum(self, said: Said) -> tuple[int, str]:
+        """Brokers that the best-placed member sees running."""
+        if any(facts.get("partitions") for facts in said.values()):
+            return 0, "a partition"
+        clusters = {tuple(facts["running"]) for facts in said.values() if facts.get("running")}
+        if any(set(one).isdisjoint(other) for one in clusters for other in clusters):
+            return 0, f"{len(clusters)} clusters: {' and '.join(', '.join(each) for each in sorted(clusters))}"
+        running = max([len(facts.get("running") or []) for facts in said.values()], default=0)
+        return running, f"{running} of {len(said)} running"
+
+    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+        """Who stops all. Each broker's own health says no more than that it takes no message."""
+        alarms = {(host, what) for told in facts[self.name].values() for host, what in told.get("alarms", ())}
+        for host, what in sorted(alarms):
+            more = "make room there" if what == "disk" else f"more for it: services.{self.name}.memory_megabytes"
+            text = f"rabbitmq: {host} is short of {what}, and no broker takes messages until it is not: {more}"
+            yield Remark(text, trouble=True)
+
+
+def settings(cloud: Cloud) -> RabbitmqOptions:
+    """The cloud file's options, with all defaults filled in."""
+    options, default = RabbitmqOptions.model_validate(cloud.services[Rabbitmq.name].options), sizes(cloud)
+    memory = options.memory_megabytes or default.rabbitmq_megabytes
+    return options.sized(
+        memory_megabytes=memory,
+        disk_free_megabytes=cloud.profile.rabbitmq_disk_free_megabytes or memory,
+        schedulers=default.rabbitmq_schedulers,
+    )
+
+
+def disk_free_limit(cloud: Cloud) -> int:
+    """Bytes. Below it on one broker, all of them block publishers."""
+    return (settings(cloud).disk_free_megabytes or 0) * 1_000_000
+
+
+def disk_reserve(cloud: Cloud) -> int:
+    """Bytes. With less free, a controller takes itself out of service before its broker reaches `disk_free_limit`."""
+    limit = disk_free_limit(cloud)
+    return limit + min(limit, 1_000_000_000)
+
+
+def queues(host: str) -> Command:
+    """All quorum queues and all alarms, as the broker on that host sees them; `QUEUES` in `onhost/rabbitmq_broker.py`
+    says how. Sent whole: a cloud that was built by an earlier version answers too."""
+    return Command(
+        awaits="all queues",
+        argv=("python3", "-IS", "-", "queues", f"rabbit@{host}"),
+        stdin=on_host("rabbitmq_broker.py"),
+        timeout=30,
+    )
+
+
+def account(service: str) -> str:
+    """Name of a service's password in the vault; user and virtual host have the service's name."""
+    return f"rabbitmq {service}"
+
+
+def _definitions(cloud: Cloud, vault: Vault) -> str:
+    """Users and virtual hosts, as each broker takes them in when it starts: one a service, and `/` for our check."""
+    needing = [name for name, each in cloud.services.items() if any(need.target == "rabbitmq" for need in each.needs)]
+    clients = {catalogue()[name].part_of or name for name in needing}
+    places = {_PROBE: "/", **{name: name for name in sorted(clients)}}
+    everything = dict.fromkeys(("configure", "write", "read"), ".*")
+    return (
+        json.dumps(
+            {
+                "users": [
+                    {
+                        "name": user,
+                        "password_hash": _hash(vault.password(account(user))),
+                        "hashing_algorithm": "rabbit_password_hashing_sha256",
+                        "tags": [],
+                        "limits": {},
+                    }
+                    for user in places
+                ],
+                "vhosts": [{"name": place, "default_queue_type": "quorum"} for place in places.values()],
+                "permissions": [{"user": user, "vhost": place, **everything} for user, place in places.items()],
+            },
+            indent=1,
+        )
+        + "\n"
+    )
+
+
+def _hash(password: str) -> str:
+    """RabbitMQ's: four bytes of salt, then SHA-256 of salt and password. The salt follows from the password, so that
+    the file is the same each time."""
+    salt = hashlib.sha256(b"salt " + password.encode()).digest()[:4]
+    return base64.b64encode(salt + hashlib.sha256(salt + password.encode()).digest()).decode()
+
+
+def _advanced(cloud: Cloud) -> str:
+    """What rabbitmq.conf has no words for. At each of its ticks a queue's leader asks all its members how they are, and
+    brokers say ten times a second that they live, though whether they do is looked at each 5 s: in a lab, whose
+    OpenStack has 225 queues, idle brokers take 0.6 as much with these."""
+    said = [f"{{kernel, [{{net_ticktime, {round(cloud.timers.rabbit_ticktime)}}}]}}"]
+    if cloud.profile.slow_rabbitmq_ticks:
+        said += ["{rabbit, [{quorum_tick_interval, 20000}]}", "{aten, [{heartbeat_interval, 500}]}"]
+    return f"[{', '.join(said)}].\n"
+
+
+def _distribution(authority: str) -> str:
+    """TLS between brokers: each shows a certificate of the cloud's authority and asks the other for one."""
+    both = f'{{cacertfile, "{authority}"}}, {{certfile, "{_PEM}"}}, {{keyfile, "{_PEM}"}}, {{verify, verify_peer}}'
+    return f"[{{server, [{both}, {{fail_if_no_peer_cert, true}}]}},\n {{client, [{both}]}}].\n"
+
+
+def _environment(host: Host, options: RabbitmqOptions) -> str:
+    distribution = f"-proto_dist inet_tls -ssl_dist_optfile {_DISTRIBUTION}"
+    interface = host.management.replace(".", ",")
+    busy_wait = "+sbwt none +sbwtdcpu none +sbwtdio none"
+    # Who would tell it to empty its cache must pass the very certificate that is to go, which may have expired.
+    uncached = "-ssl bypass_pem_cache true"
+    return (
+        f"NODENAME=rabbit@{host.name}\n"
+        f'SERVER_ADDITIONAL_ERL_ARGS="+S {options.schedulers}:{options.schedulers} +A 8 {busy_wait} {distribution} '
+        f'{uncached} -kernel inet_dist_use_interface {{{interface}}}"\n'
+        f'CTL_ERL_ARGS="{distribution}"\n'
+    )
+
+
+def _epmd(host: Host) -> str:
+    # Brokers ask it on the management network, its own broker on the loopback.
+    return f"[Socket]\nListenStream=\nListenStream=127.0.0.1:4369\nListenStream={host.management}:4369\nFreeBind=true\n"
+
+
+def _unit(host: Host, hosts: Iterable[Host]) -> str:
+    others = " ".join(f"rabbit@{other.name}" for other in hosts if other != host)
+    return unit(
+        "RabbitMQ",
+        unit=[("After", "network.target epmd.socket"), ("Wants", "epmd.socket"), ("StartLimitIntervalSec", "0")],
+        service=[
+            ("Type", "notify"),
+            ("NotifyAccess", "all"),
+            ("User", "rabbitmq"),
+            ("Group", "rabbitmq"),
+            ("UMask", "0027"),
+            ("WorkingDirectory", "/var/lib/rabbitmq"),
+            ("ExecStartPre", f"/usr/bin/python3 {_BROKER} enter rabbit@{host.name} {others}".rstrip()),
+            ("ExecStart", "/usr/lib/rabbitmq/bin/rabbitmq-server"),
+            # A member waits for its peers' tables after a blackout; those who wait for it bound the wait.
+            ("TimeoutStartSec", "infinity"),
+            ("TimeoutStopSec", "60"),
+            # The Erlang VM ends by itself on SIGTERM in good order, without the price of a second VM for rabbitmqctl.
+            ("SuccessExitStatus", "143 69"),
+            FIRST,
+            ("Restart", "always"),
+            ("RestartSec", "2"),
+            ("LimitNOFILE", "65536"),
+            ("OOMScoreAdjust", "-500"),
+        ],
+    )

@@ -1,0 +1,44 @@
+"""The sizes of a cloud's control plane: the profile's own, or those of its smallest controller.
+
+All controllers get the same sizes, because each must be able to take over another's load.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from fournines.model.cloud import Cloud, Host
+from fournines.model.profile import ASSUMED_CORES, ASSUMED_GIGABYTES, MOST_WORKERS, Sizes, sizes_for
+from fournines.services.ceph import cluster as ceph
+
+_CONNECTIONS = 130
+"""Database connections that one controller keeps open for each step of `Sizes.workers`, at most."""
+
+
+def sizes(cloud: Cloud) -> Sizes:
+    """Controllers whose cores or memory are unknown do not count, so an unreachable one resizes nothing."""
+    if cloud.profile.sizes is not None:
+        return cloud.profile.sizes
+    hosts = cloud.having("control")
+    # What the cloud file states for the database comes first: the defaults get the memory and connections left.
+    stated: Mapping[str, object] = cloud.services["galera"].options if "galera" in cloud.services else {}
+    pool, limit = stated.get("buffer_pool_megabytes"), stated.get("max_connections")
+    database = pool * 5 // 4 if isinstance(pool, int) else 0
+    cores = [host.cores * _share(host) for host in hosts if host.cores]
+    memory = [
+        (host.memory_gigabytes * 1024 - osd_megabytes(cloud, host)) * _share(host) - database
+        for host in hosts
+        if host.memory_gigabytes
+    ]
+    most = limit // (_CONNECTIONS * len(hosts)) if isinstance(limit, int) and hosts else MOST_WORKERS
+    return sizes_for(min(cores, default=ASSUMED_CORES), min(memory, default=ASSUMED_GIGABYTES * 1024), most)
+
+
+def osd_megabytes(cloud: Cloud, host: Host) -> int:
+    """MiB that a host's OSDs use: their memory target, and a quarter more during recovery."""
+    return len(host.disks) * ceph.osd_memory(cloud, host) * 5 // 4 if ceph.used(cloud) else 0
+
+
+def _share(host: Host) -> float:
+    """A controller that also runs guests leaves most of itself to them."""
+    return 0.25 if "compute" in host.roles else 1

@@ -1,0 +1,62 @@
+"""A daemon that its host has only one of, and that hangs, is started again (`onhost/liveness.py`).
+
+Nobody can go round a host's own switch, proxies, cache or agent, and systemd sees only that they died. Which daemons
+are asked each service says itself (`Service.pulse`).
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from dataclasses import asdict
+
+from fournines.model.cloud import Cloud, Host
+from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.steps import Check, Command
+from fournines.model.strategies import LOCAL
+from fournines.programs import on_host
+from fournines.services import Service, catalogue
+from fournines.services.render import PASSED, unit
+from fournines.state import Vault
+
+_UNIT = "liveness.service"
+_PROGRAM = "/usr/local/lib/fournines/liveness.py"
+_CONF = "/etc/fournines/liveness.json"
+
+
+class Liveness(Service):
+    name = "liveness"
+    roles = ("control", "network", "compute")
+    strategies = (LOCAL,)
+    packages = ()
+    log_units = (_UNIT,)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        here = (catalogue()[name] for name, placement in cloud.services.items() if host in placement.hosts)
+        asked = {service.log_units[0]: asdict(service.pulse) for service in here if service.pulse}
+        for pulse in asked.values():
+            pulse["address"] = pulse["address"].replace("{management}", str(host.management))
+        path = f"/etc/systemd/system/{_UNIT}"
+        yield Directory(path="/etc/fournines")
+        yield Directory(path="/usr/local/lib/fournines")
+        yield File(path=_PROGRAM, content=on_host("liveness.py"))
+        yield File(path=_CONF, content=json.dumps(asked, indent=1) + "\n")
+        yield File(path=path, content=_unit())
+        yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
+
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        return Command(awaits="it to run", argv=("systemctl", "is-active", _UNIT))
+
+
+def _unit() -> str:
+    return unit(
+        "Starts this host's switch, proxies and cache again when they hang",
+        unit=[("StartLimitIntervalSec", "0")],
+        service=[
+            ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM}"),
+            ("StandardInput", f"file:{_CONF}"),
+            ("Restart", "always"),
+            ("RestartSec", "1"),
+            PASSED,
+        ],
+    )

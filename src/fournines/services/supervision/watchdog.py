@@ -1,0 +1,76 @@
+"""A daemon of Nova or Cinder that runs, and that its service no longer hears of, is started again
+(`onhost/watchdog.py`).
+
+systemd sees a process, and health checks a connection to the broker. When two of three controllers had been without
+power, a volume manager once did nothing for good; and one that starts before Ceph answers tries four times, then never.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+
+from fournines.model.cloud import Cloud, Host, Needs
+from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.steps import Check, Command
+from fournines.model.strategies import LOCAL
+from fournines.programs import on_host
+from fournines.services import Service, catalogue
+from fournines.services.openstack.common.base import OpenStack
+from fournines.services.render import timer, unit
+from fournines.services.supervision import stale_heartbeats
+from fournines.state import Vault
+
+_NAME = "watchdog"
+_PROGRAM = f"/usr/local/lib/fournines/{_NAME}.py"
+_CONF = f"/etc/fournines/{_NAME}.json"
+_UNIT = f"/etc/systemd/system/fournines-{_NAME}"
+_PATIENCE = 10
+"""Times the silence after which a daemon is given no work."""
+
+
+class Watchdog(Service):
+    name = _NAME
+    strategies = (LOCAL,)
+    needs = (Needs("galera", "local", soft=True),)
+    packages = ()
+    log_units = (f"fournines-{_NAME}.service",)
+    jobs = log_units
+    leaves = ()
+
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        runs = 'systemctl is-active "$1.timer" && ! systemctl is-failed --quiet "$1.service"'
+        return Command(awaits="it to look each minute", argv=("sh", "-c", runs, "sh", f"fournines-{_NAME}"))
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        watched = {
+            name: {"units": service.log_units, "ages": stale_heartbeats.ages(*service.heartbeat)}
+            for name, service in catalogue().items()
+            if name in cloud.services and isinstance(service, OpenStack) and any(service.heartbeat)
+        }
+        down = cloud.timers.service_down
+        yield Directory(path="/etc/fournines")
+        yield Directory(path="/usr/local/lib/fournines")
+        yield File(path=_PROGRAM, content=on_host(f"{_NAME}.py"))
+        yield File(path=_CONF, content=json.dumps(watched, indent=1) + "\n")
+        description = "Starts daemons again that hang"
+        yield File(
+            path=f"{_UNIT}.service",
+            content=unit(
+                description,
+                unit=[("After", "mariadb.service")],
+                service=[
+                    ("Type", "oneshot"),
+                    ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} {_PATIENCE * down} {down}"),
+                    ("StandardInput", f"file:{_CONF}"),
+                    ("Nice", "10"),
+                    ("LogLevelMax", "notice"),
+                ],
+                wanted_by=None,
+            ),
+        )
+        yield File(
+            path=f"{_UNIT}.timer",
+            content=timer(description, "OnActiveSec=60", "OnUnitInactiveSec=60"),
+        )
+        yield Unit(name=f"fournines-{_NAME}.timer", reads=(f"{_UNIT}.timer",))

@@ -1,0 +1,52 @@
+"""What is removed with the demo, and what is somebody else's."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from fournines.clients.demo import remove
+from fournines.model.names import DEMO
+
+
+class Neutron:
+    """With a network outside that nobody uses just now."""
+
+    def __init__(self, description: str, demos: int = 0) -> None:
+        self.inside = [SimpleNamespace(id=f"i{number}", name=DEMO) for number in range(demos)]
+        self.outside = SimpleNamespace(id="n", name="external", description=description)
+        self.between = [SimpleNamespace(id=f"r{number}", name=DEMO) for number in range(demos)]
+        self.deleted: list[str] = []
+
+    def networks(self, name: str) -> list[Any]:
+        return [each for each in (*self.inside, self.outside) if each.name == name]
+
+    def routers(self, name: str = DEMO) -> list[Any]:
+        return [each for each in self.between if each.name == name and each.id not in self.deleted]
+
+    def delete_network(self, found: Any) -> None:
+        self.deleted.append(found.id)
+
+    delete_router = delete_network
+
+    def none(self, **query: object) -> list[Any]:
+        return []
+
+    ips = ports = security_groups = none
+
+
+def removed(neutron: Neutron) -> list[str]:
+    at: Any = SimpleNamespace(sdk=SimpleNamespace(network=neutron))
+    remove._networks(at)  # pyright: ignore[reportPrivateUsage]
+    return neutron.deleted
+
+
+@pytest.mark.parametrize(("description", "deleted"), [("nines-demo", ["n"]), ("", []), ("to the world", [])])
+def test_the_network_outside_stays_where_the_demo_did_not_make_it(description: str, deleted: list[str]) -> None:
+    assert removed(Neutron(description)) == deleted
+
+
+def test_what_two_tries_have_made_goes_both() -> None:
+    assert removed(Neutron(DEMO, demos=2)) == ["r0", "r1", "i0", "i1", "n"]

@@ -1,0 +1,46 @@
+"""A failed step shows its program's output, and no secret reaches the error, the events, the journal or JSON."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from fournines.deploy.apply import apply
+from fournines.deploy.plan import plan
+from fournines.errors import HostError
+from fournines.hosts import run
+from fournines.hosts.fleet import fleet
+from fournines.model import load
+from fournines.model.steps import Command, Stage, Step
+from fournines.services import catalogue
+from fournines.state import State
+
+ERANGE = "Error ERANGE: pg_num 32 size 3 would mean 864 total pgs"
+
+
+def test_a_failed_secret_step(host, tmp_path, monkeypatch):
+    monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
+    (tmp_path / "bmc").write_text("calvin\n")
+    cloud = load(Path(__file__).parents[3] / "clouds/metal-example.yaml", catalogue())
+    first = cloud.hosts[0]
+    cloud = replace(cloud, hosts=(replace(first, bmc=replace(first.bmc, password_file=str(tmp_path / "bmc"))),))
+    state = State(cloud.name)
+    # Connects to nothing; from here on the cloud's secrets are masked.
+    fleet(cloud, state)
+    password = state.vault().password("database nova")
+    argv = ("sh", "-c", f'echo "{ERANGE}: $(cat)" >&2; exit 34')
+    command = Command(awaits="the pool", argv=argv, stdin=f"{password} and calvin", secret=True)
+    step = Step(name="make pools", host="c1", done=command, run=command, again=(0,))
+    stages = (Stage(name="ceph", after=(), parts=(), steps=(step,)),)
+    events = []
+    with pytest.raises(HostError) as caught:
+        apply(stages, {"c1": host}, events.append, tmp_path / "journal")
+    assert caught.value.message == f"c1: ceph: make pools: exit 34: {ERANGE}: *** and ***"
+    with pytest.raises(HostError) as ran:
+        run(host, argv, stdin=command.stdin)
+    planned = json.dumps(plan(stages, {"c1": host}).as_json())
+    for shown in (str(events), (tmp_path / "journal").read_text(), planned, ran.value.message):
+        assert f"{ERANGE}: *** and ***" in shown
+        assert password not in shown
+        assert "calvin" not in shown

@@ -1,0 +1,71 @@
+"""Cores, memory and virtualization, gathered from real hosts."""
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import pytest
+
+from fournines.deploy import hardware
+from fournines.model import load
+from fournines.services import catalogue
+from fournines.state import State
+
+EXAMPLE = Path(__file__).parents[3] / "clouds/metal-example.yaml"
+
+
+@dataclass
+class Answering:
+    name: str
+    says: str | None
+
+    def argv(self, command):
+        return ["false"] if self.says is None else ["printf", "%s", self.says]
+
+
+@pytest.fixture
+def state(tmp_path, monkeypatch):
+    monkeypatch.setenv("NINES_STATE", str(tmp_path))
+    return State("metal")
+
+
+@pytest.fixture(scope="module")
+def cloud():
+    return load(EXAMPLE, catalogue())
+
+
+def gathered(cloud, state, says):
+    return hardware.gather(cloud, {host.name: Answering(host.name, says) for host in cloud.hosts}, state)
+
+
+def of(host):
+    return host.cores, host.memory_gigabytes, host.container
+
+
+def test_services_see_what_was_gathered(cloud, state):
+    found = gathered(cloud, state, "Welcome!\nnone\n64\n263921000 kB\n")
+    assert {of(host) for host in (*found.hosts, *found.services["galera"].hosts)} == {(64, 252, False)}
+    assert found.fidelity == "metal"
+
+
+def test_a_container_lowers_the_fidelity_for_every_later_verb(cloud, state):
+    gathered(cloud, state, "systemd-nspawn\n2\n8388608 kB\n")
+    assert hardware.recall(cloud, state).fidelity == "container"
+
+
+def test_the_cloud_file_wins(cloud, state):
+    stated = cloud.with_hosts([replace(cloud.hosts[0], memory_gigabytes=16)])
+    assert of(gathered(stated, state, "none\n64\n263921000 kB\n").hosts[0]) == (64, 16, False)
+
+
+@pytest.mark.parametrize(
+    ("says", "gigabytes"), [(None, 31), ("garbage", 31), ("none\n8\n33100000 kB\n", 31), ("none\n8\n66000000 kB\n", 63)]
+)
+def test_only_a_real_change_of_memory_resizes(cloud, state, says, gigabytes):
+    gathered(cloud, state, "none\n8\n33000000 kB\n")
+    assert of(gathered(cloud, state, says).hosts[0]) == (8, gigabytes, False)
+
+
+def test_a_damaged_record_is_gathered_anew(cloud, state):
+    (state.folder / "hardware.json").write_text("[")
+    assert hardware.recall(cloud, state) == cloud
+    assert gathered(cloud, state, "none\n8\n33000000 kB\n").hosts[0].cores == 8

@@ -1,0 +1,136 @@
+"""What ails a host though all its daemons answer: its disks, its links."""
+
+from __future__ import annotations
+
+import errno
+import os
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from fournines.deploy.onhost import host_facts
+
+BOND = """Ethernet Channel Bonding Driver: v6.12.57
+
+Bonding Mode: IEEE 802.3ad Dynamic link aggregation
+MII Status: up
+MII Polling Interval (ms): 100
+
+Slave Interface: eno1
+MII Status: up
+Speed: 25000 Mbps
+
+Slave Interface: eno2
+MII Status: down
+Speed: Unknown
+"""
+
+
+def test_a_bond_that_lost_a_link_is_told_while_the_other_one_carries_all() -> None:
+    assert host_facts.bond("bond0", BOND) == ["bond0 goes on without eno2, which has no link"]
+    assert host_facts.bond("bond0", BOND.replace("down", "up")) == []
+    assert host_facts.bond("bond0", BOND.replace("MII Status: up", "MII Status: down")) == [], "its address is told of"
+
+
+def test_each_network_has_an_address_on_an_interface_with_a_link() -> None:
+    links: list[dict[str, Any]] = [
+        {"ifname": "lo", "flags": ["LOOPBACK", "UP", "LOWER_UP"], "addr_info": [{"local": "127.0.0.1"}]},
+        {"ifname": "bond0", "flags": ["UP", "LOWER_UP"], "addr_info": [{"local": "10.0.0.11"}, {"local": "10.0.0.10"}]},
+        {"ifname": "eno3", "flags": ["NO-CARRIER", "UP"], "addr_info": [{"local": "10.0.2.11"}]},
+    ]
+    assert host_facts.networks({"management": "10.0.0.11"}, links) == []
+    assert host_facts.networks({"storage": "10.0.2.11", "tunnel": "10.0.1.11"}, links) == [
+        "eno3 has no link: the host is cut off from the network storage",
+        "no interface has its address 10.0.1.11 on the network tunnel",
+    ]
+
+
+def test_a_job_that_failed_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """With old fernet keys a controller would refuse the tokens of the others."""
+    said = "keystone-fernet.service loaded failed failed Keystone's fernet keys of this hour"
+    (tmp_path / "systemctl").write_text(f'#!/bin/sh\n[ "$5" = keystone-fernet.service ] && echo "{said}"\n')
+    (tmp_path / "systemctl").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
+    assert host_facts.failed(["keystone-fernet.service"]) == ["keystone-fernet.service failed when it ran last"]
+    assert host_facts.failed(["nova-purge.service"]) == []
+    assert host_facts.failed([]) == []
+
+
+def test_a_disk_is_written_to_and_nothing_is_left_there(tmp_path: Path) -> None:
+    # It may be slow, or nearly full, as those are on which tests run.
+    assert "takes no writes" not in host_facts.disk(str(tmp_path))
+    assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize(("seconds", "slow"), [([0.2], False), ([3.0, 0.2], False), ([3.0, 1.5], True)])
+def test_a_disk_that_is_slow_is_told(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seconds: list[float], slow: bool
+) -> None:
+    """All that the cloud writes waits for it, and each daemon answers that it is well."""
+    now = 0.0
+
+    def fsync(file: int) -> None:
+        nonlocal now
+        now += seconds.pop(0)
+
+    monkeypatch.setattr(os, "fsync", fsync)
+    monkeypatch.setattr(host_facts.time, "monotonic", lambda: now)
+    assert host_facts.disk(str(tmp_path)).startswith(f"{tmp_path} is slow: it took 1.5 s") is slow
+    assert seconds == []
+
+
+def test_a_disk_that_takes_no_writes_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def refused(path: str, flags: int, mode: int) -> int:
+        raise OSError(errno.EROFS, os.strerror(errno.EROFS))
+
+    monkeypatch.setattr(os, "open", refused)
+    assert host_facts.disk("/var/lib/mysql") == "/var/lib/mysql takes no writes: Read-only file system"
+
+
+@pytest.mark.parametrize(
+    ("gigabytes", "free", "inodes", "said"),
+    [
+        (40, 3.0, 0.5, ""),
+        (40, 1.5, 0.5, "nearly full: 1.5 of 40.0 GiB are free"),
+        (4000, 20.0, 0.5, ""),
+        (4000, 4.0, 0.5, "nearly full: 4.0 of 4000.0 GiB are free"),
+        (40, 3.0, 0.005, "nearly full: 5000 of 1000000 inodes are free"),
+    ],
+)
+def test_a_disk_with_little_room_is_told(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, gigabytes: int, free: float, inodes: float, said: str
+) -> None:
+    state = SimpleNamespace(
+        f_frsize=4096,
+        f_blocks=gigabytes << 18,
+        f_bavail=int(free * 2**18),
+        f_files=1_000_000,
+        f_favail=int(inodes * 1_000_000),
+    )
+
+    def statvfs(path: str) -> SimpleNamespace:
+        return state
+
+    monkeypatch.setattr(os, "statvfs", statvfs)
+    monkeypatch.setattr(host_facts, "_SLOW_S", 600)
+    assert host_facts.disk(str(tmp_path)) == (f"{tmp_path} is {said}" if said else "")
+
+
+def test_only_disks_on_which_the_system_and_its_daemons_write_are_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
+    mounts = """\
+/dev/sda2 / ext4 rw,relatime 0 0
+proc /proc proc rw 0 0
+tmpfs /var/lib/ceph/osd/ceph-0 tmpfs rw 0 0
+/dev/sda1 /boot/efi vfat ro 0 0
+/dev/sda2 /var/tmp ext4 rw 0 0
+/dev/md0 /var/lib/mysql xfs rw 0 0
+/dev/sr0 /media/cdrom iso9660 ro 0 0
+"""
+
+    def asked(point: str) -> str:
+        return point
+
+    monkeypatch.setattr(host_facts, "disk", asked)
+    assert host_facts.disks(mounts) == ["/", "/var/lib/mysql"]

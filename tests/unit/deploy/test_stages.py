@@ -1,0 +1,368 @@
+"""The real catalogue and the lab's cloud as stages; and a look at three such hosts."""
+
+from __future__ import annotations
+
+import json
+import re
+import threading
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from pathlib import Path
+from types import MappingProxyType
+
+import pytest
+from deploy_support import NOWHERE, LocalHost
+
+from fournines.deploy import base, firewall
+from fournines.deploy import inspect as inspect_module
+from fournines.deploy import stages as deploy
+from fournines.deploy.inspect import HostView, glance, inspect
+from fournines.errors import NinesError
+from fournines.events import Event
+from fournines.model import Cloud, load
+from fournines.model.cloud import Host, Needs, Placement
+from fournines.model.resources import File, Package, Resource, Sysctl, Unit
+from fournines.model.steps import Check, Command, HostPart, Stage, Tcp
+from fournines.model.strategies import QUORUM
+from fournines.services import Service, catalogue
+from fournines.state import Vault
+
+LAB = Path(__file__).parents[3] / "clouds/lab.yaml"
+
+
+class Store(Service):
+    """A made-up service whose files a test chooses."""
+
+    name = "store"
+    strategies = (QUORUM,)
+    packages = ("store-server",)
+    masked = ("store.service",)
+    content = "one\n"
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield File(path="/etc/shared.conf", content=self.content)
+
+    def health(self, cloud: Cloud, host: Host) -> Check | None:
+        return Tcp(awaits="the store to accept connections", address="127.0.0.1", port=9, timeout=1)
+
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        return Command(awaits="", argv=("echo", json.dumps({"host": host.name, "size": 3})))
+
+    def rolling_order(self, placement: Placement) -> tuple[Host, ...]:
+        return placement.hosts[::-1]
+
+
+class Other(Store):
+    name = "other"
+    packages = ("other-server",)
+    masked = ()
+    content = "two\n"
+
+    def health(self, cloud: Cloud, host: Host) -> Check | None:
+        return None
+
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        return Command(awaits="", argv=("sh", "-c", "echo Traceback; exit 1"))
+
+
+@pytest.fixture(scope="module")
+def lab() -> Cloud:
+    return load(LAB, catalogue())
+
+
+@pytest.fixture
+def vault(tmp_path: Path) -> Vault:
+    return Vault(tmp_path / "vault")
+
+
+def small(lab: Cloud, monkeypatch: pytest.MonkeyPatch, *offered: Service, **needs: tuple[Needs, ...]) -> Cloud:
+    """The lab's hosts with only these services."""
+    offers: Mapping[str, Service] = MappingProxyType({service.name: service for service in offered})
+    for module in (deploy, firewall, inspect_module):
+        monkeypatch.setattr(module, "catalogue", lambda: offers)
+    placed = {
+        name: Placement(name, QUORUM, lab.hosts, needs.get(name, ()), endpoints=(), options={}) for name in offers
+    }
+    return replace(lab, services=placed)
+
+
+def test_the_labs_stages(lab: Cloud, vault: Vault) -> None:
+    stages = deploy.stages(lab, vault)
+    names = [stage.name for stage in stages]
+    assert names[0] == "base"
+    assert set(names[1:-1]) == set(lab.services)
+    assert names[-1] == "leftovers"
+    assert set(stages[-1].after) == set(names[:-1])
+    # Disks take days to be emptied: everything that stands on Ceph would wait.
+    assert "empty disks that left the spec" in {step.name for step in stages[-1].steps}
+    for position, stage in enumerate(stages):
+        assert set(stage.after) <= set(names[:position]), f"{stage.name} comes before what it needs"
+        assert {part.host for part in stage.parts} <= {host.name for host in lab.hosts}
+    assert all("base" in stage.after for stage in stages[1:])
+    assert json.dumps([part.resources[0].as_data() for stage in stages for part in stage.parts])
+    wanted = {r.name for s in stages for p in s.parts for r in p.resources if isinstance(r, Package)}
+    assert deploy.packages(lab) == tuple(sorted(wanted))
+    masks = {r.name for s in stages for p in s.parts for r in p.resources if isinstance(r, Unit) and r.masked}
+    assert set(deploy.masked(lab)) <= masks
+
+
+def test_certificates_are_renewed_on_the_hosts_that_are_there_and_nothing_else(lab: Cloud, vault: Vault) -> None:
+    first, *stages = deploy.renewal(lab, vault, {"c1", "c2", "n1", "g1"})
+    assert [part.host for part in first.parts] == ["c1", "c2", "n1", "g1"]
+    (authority,) = first.parts[0].resources
+    assert isinstance(authority, File)
+    assert authority.content == vault.ca(), "hosts that have another one are refused"
+    assert all((stage.after, stage.steps) == ((), ()) for stage in stages)
+    parts = [(stage.name, part) for stage in stages for part in stage.parts]
+    assert {part.host for _, part in parts} == {"c1", "c2", "g1"}
+    files = {(part.host, each.path) for _, part in parts for each in part.resources if isinstance(each, File)}
+    assert files == {
+        (host.name, certificate.path)
+        for name, placement in lab.services.items()
+        for host in placement.hosts
+        for certificate in catalogue()[name].certificates(lab, host)
+        if host.name in ("c1", "c2", "g1")
+    }
+    units = {(name, each) for name, part in parts for each in part.resources if isinstance(each, Unit)}
+    reloaded = {name for name, _ in units}
+    assert reloaded >= {"galera", "haproxy", "haproxy-local"}
+    assert "rabbitmq" in {name for name, _ in parts} - reloaded, "a broker reads its own at each handshake"
+    assert all((each.running, each.enabled) == (None, None) for _, each in units), "they are reloaded, no more"
+
+
+def test_a_part_has_packages_masks_own_resources_and_health(
+    lab: Cloud, vault: Vault, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    needs = (Needs("other"), Needs("cache", soft=True))
+    cloud = small(lab, monkeypatch, Other(), Store(), store=needs)
+    monkeypatch.setattr(Other, "content", "one\n")
+    _, _, store, _ = deploy.stages(cloud, vault)
+    assert store.after == ("base", "other")
+    assert [part.host for part in store.parts] == [host.name for host in lab.hosts[::-1]]
+    assert store.parts[0] == HostPart(
+        host=lab.hosts[-1].name,
+        resources=(
+            Package(name="store-server"),
+            Unit(name="store.service", masked=True, enabled=None, running=None),
+            File(path="/etc/shared.conf", content="one\n"),
+        ),
+        health=Tcp(awaits="the store to accept connections", address="127.0.0.1", port=9, timeout=1),
+    )
+
+
+def test_two_services_that_want_different_things_of_one_path(
+    lab: Cloud, vault: Vault, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    cloud = small(lab, monkeypatch, Store(), Other())
+    first = lab.hosts[-1].name
+    with pytest.raises(NinesError) as caught:
+        deploy.stages(cloud, vault)
+    assert str(caught.value) == (
+        f"{first}: store and other declare the path /etc/shared.conf twice, with different content"
+    )
+    monkeypatch.setattr(Other, "content", "one\n")
+    assert len(deploy.stages(cloud, vault)) == 4
+
+
+def test_a_service_that_nobody_offers(lab: Cloud, vault: Vault, monkeypatch: pytest.MonkeyPatch) -> None:
+    cloud = small(lab, monkeypatch, Store())
+    cloud = replace(cloud, services={"stroe": replace(cloud.services["store"], name="stroe")})
+    with pytest.raises(NinesError, match="there is no service stroe") as caught:
+        deploy.stages(cloud, vault)
+    assert caught.value.remedy == "there are: store"
+
+
+def test_the_base_stage(lab: Cloud, vault: Vault, host: LocalHost, monkeypatch: pytest.MonkeyPatch) -> None:
+    stage: Stage = base.stage(lab, vault)
+    text = base.hosts_file(lab)
+    assert [line.split() for line in text.splitlines()[3:]] == [[h.management, h.name] for h in lab.hosts]
+    assert len(stage.steps) == 2 * len(lab.hosts)
+    rules = [r.content for p in stage.parts for r in p.resources if isinstance(r, File) and r.path.endswith(".nft")]
+    assert len(set(rules)) == len(lab.hosts), "each host has rules of its own"
+    # Its check compares with what the bundle holds, whatever else is in it.
+    bundle = host.path("/bundle")
+    done = stage.steps[0].done
+    assert isinstance(done, Command)
+    argv = tuple(word.replace("/etc/ssl/certs/ca-certificates.crt", str(bundle)) for word in done.argv)
+    check = replace(done, argv=argv).as_data()
+    bundle.write_text("another\n")
+    assert not host.ask("wait", check=check, bound=0)["ok"]
+    bundle.write_text("another\n" + vault.ca() + "one more\n")
+    assert host.ask("wait", check=check, bound=30)["ok"]
+
+
+def as_provider(lab: Cloud, provider: str) -> Cloud:
+    hosts = {host.name: replace(host, container=provider == "lab") for host in lab.hosts}
+    services = {name: replace(it, hosts=tuple(hosts[h.name] for h in it.hosts)) for name, it in lab.services.items()}
+    return replace(lab, provider=provider, hosts=tuple(hosts.values()), services=services)
+
+
+def test_real_hosts_have_room_for_many_guests_and_disks(lab: Cloud, vault: Vault) -> None:
+    """The kernel counts the neighbours of all routers together, and by default runs out with some hundred; and what all
+    OSDs ask of their disks at a time."""
+
+    def room(cloud: Cloud, host: str) -> set[str]:
+        stages = (base.stage(cloud, vault), *deploy.stages(cloud, vault))
+        found = [each for stage in stages for part in stage.parts if part.host == host for each in part.resources]
+        counts = [each for each in found if isinstance(each, Sysctl) and not each.key.endswith("_us")]
+        return {each.key for each in counts if int(each.value) > 1024}
+
+    metal = as_provider(lab, "ssh")
+    neighbours = {f"net.{version}.neigh.default.gc_thresh{step}" for version in ("ipv4", "ipv6") for step in (2, 3)}
+    assert room(metal, "n1") == neighbours
+    assert room(metal, "s1") == {"fs.aio-max-nr"}
+    assert room(metal, "g1") == set()
+    assert room(lab, "n1") == room(lab, "s1") == set(), "these are its machine's"
+
+
+def test_no_host_upgrades_what_the_cloud_runs_on_by_itself(lab: Cloud, vault: Vault) -> None:
+    """Debian's unattended upgrades begin between six and seven on each host."""
+    metal = as_provider(lab, "ssh")
+    kept = {
+        part.host: re.findall(r'^    "(.*)";$', each.content, re.MULTILINE)
+        for part in base.stage(metal, vault).parts
+        for each in part.resources
+        if isinstance(each, File) and "Package-Blacklist {" in each.content
+    }
+
+    def upgraded(host: str, *packages: str) -> set[str]:
+        """As unattended-upgrade itself decides."""
+        return {package for package in packages if not any(re.match(name, package) for name in kept[host])}
+
+    common = ("mariadb-server", "erlang-base", "ceph-osd", "openvswitch-switch", "libssl3t64", "nova-compute-kvm")
+    assert upgraded("c1", *common) == {"ceph-osd", "openvswitch-switch", "libssl3t64", "nova-compute-kvm"}
+    assert upgraded("s1", *common) == {"mariadb-server", "openvswitch-switch", "libssl3t64", "nova-compute-kvm"}
+    assert upgraded("g1", *common) == {"mariadb-server", "ceph-osd", "libssl3t64"}
+
+
+def test_only_hosts_with_their_own_kernel_synchronize_their_clock(lab: Cloud, vault: Vault) -> None:
+    cloud = replace(as_provider(lab, "ssh"), ntp=("ntp1.example.net", "10.0.0.1"))
+    first, *others = cloud.hosts
+    stage = base.stage(cloud.with_hosts([replace(first, container=True)]), vault)
+    steps = [step for step in stage.steps if step.name == "synchronize the clock"]
+    assert [step.host for step in steps] == [each.host for each in stage.obstacles] == [host.name for host in others]
+    assert steps[0].run.argv[-3:] == ("apply", "ntp1.example.net", "10.0.0.1")
+    assert Sysctl(key="kernel.panic", value="30") not in stage.parts[0].resources
+
+
+def test_a_real_host_whose_kernel_gave_up_starts_again(lab: Cloud, vault: Vault) -> None:
+    for provider, hosts in (("ssh", len(lab.hosts)), ("lab", 0)):
+        parts = base.stage(as_provider(lab, provider), vault).parts
+        assert sum(Sysctl(key="kernel.panic", value="30") in part.resources for part in parts) == hosts
+
+
+def test_cloud_init_leaves_the_names_of_the_hosts_alone(lab: Cloud, vault: Vault) -> None:
+    for part in base.stage(replace(lab, provider="ssh"), vault).parts:
+        # Of Debian's own files there the last one is 05_logging.cfg: ours is read after it.
+        files = {each.path: each.content for each in part.resources if isinstance(each, File)}
+        assert files["/etc/cloud/cloud.cfg.d/99-fournines.cfg"] == "manage_etc_hosts: false\n"
+
+
+def test_inspect_tells_health_facts_and_who_does_not_answer(
+    lab: Cloud, monkeypatch: pytest.MonkeyPatch, make_host: Callable[[str], LocalHost]
+) -> None:
+    cloud = small(lab, monkeypatch, Store(), Other())
+    fleet = {host.name: make_host(host.name) for host in lab.hosts}
+    there = lab.hosts[1].name
+    del fleet[lab.hosts[2].name]
+    views = inspect(cloud, fleet)
+    assert set(views) == {host.name for host in lab.hosts}
+    assert not views[lab.hosts[2].name].reachable
+    assert views[lab.hosts[2].name].why == "no such host in this cloud"
+    view = views[there]
+    assert view.reachable
+    assert not view.healthy
+    store, other = view.services["store"], view.services["other"]
+    assert store.health is not None
+    assert "refused" in store.health.seen
+    assert store.facts == {"host": there, "size": 3}
+    assert other.health is None
+    assert other.facts is None
+    assert other.problem == "no facts: Traceback"
+    cut_off = [f"no interface has its address {at} on the network {net}" for net, at in lab.hosts[1].addresses.items()]
+    assert list(view.ails)[: len(cut_off)] == cut_off, "this machine is none of the lab's hosts"
+
+
+def test_inspect_is_bounded_for_a_host_that_hangs(
+    lab: Cloud, monkeypatch: pytest.MonkeyPatch, make_host: Callable[[str], LocalHost]
+) -> None:
+    class Hung(LocalHost):
+        def argv(self, command: object) -> list[str]:
+            return ["sleep", "60"]
+
+    monkeypatch.setattr(inspect_module, "BOUND", 0.5)
+    cloud = small(lab, monkeypatch, Store())
+    fleet = {host.name: Hung(host.name, NOWHERE, NOWHERE) for host in lab.hosts}
+    for view in inspect(cloud, fleet).values():
+        assert (view.reachable, view.why) == (False, "no answer within 0.5 s")
+
+
+@pytest.mark.parametrize(("starved_after", "reached"), [(0, True), (600, False)])
+def test_a_glance_takes_a_host_s_own_share_only_when_what_was_left_was_too_little(
+    lab: Cloud,
+    monkeypatch: pytest.MonkeyPatch,
+    make_host: Callable[[str], LocalHost],
+    starved_after: float,
+    reached: bool,
+) -> None:
+    class Starved(LocalHost):
+        def argv(self, command: object) -> list[str]:
+            return ["false"]
+
+    class Shared(LocalHost):
+        def give_way_while(self, path: str, after: float) -> None:
+            raise AssertionError("a look changes no host's weight")
+
+        def sparing(self) -> LocalHost:
+            return Starved(self.name, NOWHERE, NOWHERE)
+
+    monkeypatch.setattr(inspect_module, "_STARVED", starved_after)
+    cloud, plain = small(lab, monkeypatch, Store()), make_host(lab.hosts[0].name)
+    views = glance(cloud, {plain.name: Shared(plain.name, plain.root, plain.doubles)}, [plain.name])
+    assert {name: view.reachable for name, view in views.items()} == {plain.name: reached}
+
+
+@pytest.mark.parametrize(("late", "named"), [(("c2", "s1"), "c2, s1"), (("c", "n", "s", "g"), "c1 and 9 more")])
+def test_a_long_look_says_whom_it_waits_for(
+    lab: Cloud, monkeypatch: pytest.MonkeyPatch, late: tuple[str, ...], named: str
+) -> None:
+    events: list[Event] = []
+    heard = threading.Event()
+
+    def view(cloud: Cloud, host: Host, *words: object, **more: object) -> HostView:
+        assert not host.name.startswith(late) or heard.wait(60)
+        return HostView(True, "", {})
+
+    def hear(event: Event) -> None:
+        events.append(event)
+        if (event.kind, event.stage, event.text) == ("wait", "look", named):
+            heard.set()
+
+    monkeypatch.setattr(inspect_module, "_view", view)
+    monkeypatch.setattr("fournines.deploy.transport.TELL_EVERY_S", 0.01)
+    assert len(inspect(lab, {}, observer=hear)) == len(lab.hosts)
+    assert (events[-1].kind, events[-1].stage) == ("done", "look")
+    events.clear()
+    monkeypatch.setattr("fournines.deploy.transport.TELL_EVERY_S", 600)
+    inspect(lab, {}, observer=hear)
+    assert events == [], "a short one says nothing"
+
+
+def test_a_host_may_have_all_roles(tmp_path: Path) -> None:
+    """Three such hosts are what many begin with."""
+    (tmp_path / "cloud.yaml").write_text(
+        "name: three\n"
+        "networks:\n"
+        "  management: {cidr: 10.72.0.0/24, vip: 10.72.0.10}\n"
+        "  tunnel: {cidr: 10.72.1.0/24}\n"
+        "  external: {cidr: 10.72.3.0/24}\n"
+        "hosts:\n"
+        "  n[1-3]:\n"
+        "    roles: [control, network, compute, storage]\n"
+        '    networks: {management: "10.72.0.[11-13]", tunnel: "10.72.1.[11-13]", external: "10.72.3.[11-13]"}\n'
+        "    disks: {a: {}}\n"
+        "services: {heat: {}, masakari: {}}\n"
+    )
+    cloud = load(tmp_path / "cloud.yaml", catalogue())
+    deployed = deploy.stages(cloud, Vault(tmp_path / "vault"))
+    assert {part.host for stage in deployed for part in stage.parts} == {"n1", "n2", "n3"}

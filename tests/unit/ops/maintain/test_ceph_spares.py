@@ -1,0 +1,96 @@
+"""What is asked of Ceph, and what its answers mean."""
+
+from __future__ import annotations
+
+import contextlib
+from pathlib import Path
+from typing import Any
+
+import pytest
+from maintenance_views import cloud
+
+from fournines.errors import HostError
+from fournines.events import silent
+from fournines.model.steps import Command
+from fournines.ops.maintain.site import Site
+from fournines.ops.maintain.storage import Storage
+from fournines.services.ceph.onhost import ceph_maintain
+from fournines.state import Vault
+
+_TREE = {
+    "nodes": [
+        {"id": -1, "name": "default", "type": "root", "children": [-2, -3]},
+        {"id": -2, "name": "s1", "type": "host", "children": [1, 0]},
+        {"id": -3, "name": "s2", "type": "host", "children": [2]},
+    ]
+}
+
+
+class Said:
+    """A cluster that answers by what it is asked."""
+
+    def __init__(self, **answers: Any) -> None:
+        self.answers = {"osd tree": _TREE, "mon dump": {"mons": [{"name": "s1"}]}, **answers}
+        self.asked: list[tuple[str, Any]] = []
+
+    def must(self, prefix: str, **words: Any) -> Any:
+        return self.answers[prefix]
+
+    def ask(self, prefix: str, mgr: bool = False, **words: Any) -> tuple[int, Any, str]:
+        self.asked.append((prefix, words["ids"]))
+        return self.answers.get(prefix, (0, None, ""))
+
+
+def spare(host: str, **answers: Any) -> tuple[list[str], list[tuple[str, Any]]]:
+    cluster: Any = Said(**answers)
+    return ceph_maintain.spare(cluster, host), cluster.asked
+
+
+def test_ceph_is_asked_about_that_host_s_daemons_alone() -> None:
+    assert spare("s1") == ([], [("osd ok-to-stop", ["0", "1"]), ("mon ok-to-stop", ["s1"])])
+    assert spare("s2") == ([], [("osd ok-to-stop", ["2"])])
+    assert spare("g1") == ([], [])
+
+
+def test_its_reasons_are_told_in_its_own_words() -> None:
+    unsafe = (-16, None, "unsafe to stop osd(s) at this time (3 PGs are or would become offline)")
+    assert spare("s1", **{"osd ok-to-stop": unsafe})[0] == [unsafe[2]]
+    assert spare("s1", **{"mon ok-to-stop": (-16, None, "")})[0] == ["mon ok-to-stop: -16"]
+
+
+@pytest.mark.parametrize("code", [0, -16])
+def test_osds_are_restarted_only_when_ceph_can_spare_them(monkeypatch: pytest.MonkeyPatch, code: int) -> None:
+    cluster = Said(**{"osd ok-to-stop": (code, None, ""), "mon ok-to-stop": (-16, None, "")})
+    monkeypatch.setattr(ceph_maintain, "Cluster", lambda: contextlib.nullcontext(cluster))
+    assert ceph_maintain.main("spared", "s1") == (1 if code else 0)
+    assert ceph_maintain.main("spare", "s1") == 0, "its reader wants the reasons"
+
+
+def test_a_scrub_is_no_fault() -> None:
+    states = [("active+clean", 20), ("active+clean+scrubbing", 1), ("active+undersized+degraded", 4)]
+    groups = [{"state_name": name, "count": count} for name, count in states]
+    cluster: Any = Said(status={"pgmap": {"pgs_by_state": groups}})
+    assert ceph_maintain.whole(cluster, "s1") == ["4 active+undersized+degraded"]
+
+
+@pytest.mark.parametrize(("down", "waits"), [(0, True), (2, False)], ids=["its own", "another host's"])
+def test_nobody_waits_for_copies_on_a_host_that_is_dead(down: int, waits: bool) -> None:
+    disks = [{"id": osd, "type": "osd", "status": "down" if osd == down else "up"} for osd in (0, 1, 2)]
+    groups = [{"state_name": "active+undersized+degraded", "count": 4}]
+    tree = {"nodes": [*_TREE["nodes"], *disks]}
+    cluster: Any = Said(**{"osd tree": tree, "status": {"pgmap": {"pgs_by_state": groups}}})
+    assert bool(ceph_maintain.whole(cluster, "s1")) is waits
+
+
+def test_another_mon_is_asked_where_the_first_one_is_dead(tmp_path: Path) -> None:
+    asked: list[str] = []
+
+    class Half(Site):
+        def run(self, host: str, command: Command) -> str:
+            asked.append(host)
+            if host == "n1":
+                raise HostError(host, "no end after 60 s")
+            return "[]"
+
+    Storage().take(Half(cloud(tmp_path), {}, Vault(tmp_path), silent), "n2")
+    assert asked == ["n1", "n3"]

@@ -1,0 +1,99 @@
+"""Powering hosts on and off."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import pytest
+from maintenance_views import cloud, well
+
+from fournines.errors import HostError, NinesError, WaitError
+from fournines.events import silent
+from fournines.model.steps import Command
+from fournines.ops.maintain.power import power_off, power_on, power_on_all
+from fournines.ops.maintain.site import Site
+from fournines.state import Vault
+
+
+@dataclass
+class Server:
+    name: str
+    state: str | None = "on"
+    """None: its BMC is dead."""
+    booting: int = 0
+    """Logins that still fail."""
+
+    def power(self) -> str:
+        if self.state is None:
+            raise HostError(self.name, "its BMC does not answer")
+        return self.state
+
+    def power_on(self) -> None:
+        if self.state == "off":
+            self.state, self.booting = "on", 3
+
+    def power_off(self) -> None:
+        self.state = "off"
+
+
+@dataclass(frozen=True)
+class Rack(Site):
+    marks: dict[str, Any] = field(default_factory=dict)
+
+    def look(self, hosts=None):
+        return well(self.cloud, **self.marks)
+
+    def run(self, host: str, command: Command) -> str:
+        if self.fleet[host].booting:
+            self.fleet[host].booting -= 1
+            raise HostError(host, "connection refused")
+        return ""
+
+
+@pytest.fixture
+def rack(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Rack:
+    monkeypatch.setattr("fournines.ops.maintain.site._POLL_S", 0)
+    small = cloud(tmp_path)
+    return Rack(small, {host.name: Server(host.name) for host in small.hosts}, Vault(tmp_path / "vault"), silent)
+
+
+def test_on_waits_for_the_boot(rack: Rack) -> None:
+    rack.fleet["g1"].state = "off"
+    assert power_on(rack, "g1")
+    assert rack.fleet["g1"] == Server("g1", "on", booting=0)
+    assert not power_on(rack, "g1")
+
+
+def test_all_that_are_off_are_powered_on_whatever_other_bmcs_do(rack: Rack) -> None:
+    rack.fleet["n1"].state, rack.fleet["n2"] = None, object()
+    rack.fleet["g1"].state = rack.fleet["n3"].state = "off"
+    assert power_on_all(rack) == ["n3", "g1"]
+    assert [rack.fleet[name] for name in ("n3", "g1")] == [Server("n3"), Server("g1")]
+    assert power_on_all(rack) == []
+
+
+def test_a_host_that_does_not_boot_is_named(rack: Rack, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fournines.ops.maintain.power.ANSWER_S", 0)
+    rack.fleet["g2"].state = "off"
+    with pytest.raises(WaitError, match="g2"):
+        power_on_all(rack)
+
+
+def test_off_needs_maintenance_or_force(rack: Rack) -> None:
+    rack.marks["disabled"] = {"g1": "nines maintain", "g2": "somebody's own reason"}
+    with pytest.raises(NinesError) as caught:
+        power_off(rack, "g2")
+    assert "nines maintain g2" in caught.value.remedy
+    assert rack.fleet["g2"].state == "on"
+    assert power_off(rack, "g1")
+    assert power_off(rack, "g2", force=True)
+    assert not power_off(rack, "g2")
+    assert [name for name, host in rack.fleet.items() if host.state == "off"] == ["g1", "g2"]
+
+
+def test_a_host_without_a_bmc(rack: Rack) -> None:
+    rack.fleet["g1"] = object()
+    with pytest.raises(HostError, match="no BMC"):
+        power_on(rack, "g1")

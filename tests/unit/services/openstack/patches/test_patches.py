@@ -1,0 +1,124 @@
+"""An update that changes patched upstream code is noticed."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from fournines.deploy import base
+from fournines.model.resources import File
+from fournines.services import catalogue
+from fournines.services.openstack.patches import digests
+from fournines.services.openstack.patches.digests import PATCHES
+from fournines.services.openstack.patches.onhost.patch_digests import digest
+
+SOURCE = """\
+LIMIT = 5
+
+class Other:
+    def delete(self):
+        return 0
+
+class Queue:
+    @first
+    def before(self):
+        return 1
+
+    @retry(
+        stop=5)
+    def delete(
+        self, unused=False
+    ):
+        # Why.
+
+        return 2
+
+    def delete_all(self):
+        return 3
+"""
+
+
+@pytest.mark.parametrize(
+    ("name", "old", "new", "changes"),
+    [
+        ("Queue.delete", "return 2", "return 4", True),
+        ("Queue.delete", "unused=False", "unused=True", True),
+        ("Queue.delete", "stop=5", "stop=6", True),
+        ("Queue.delete", "class Queue", "class Renamed", True),
+        ("Queue.delete", "# Why.", "# Because.", False),
+        ("Queue.delete", "return 0", "return 4", False),
+        ("Queue.delete", "return 1", "return 4", False),
+        ("Queue.delete", "@first", "@second", False),
+        ("Queue.delete", "return 3", "return 4", False),
+        ("LIMIT", "LIMIT = 5", "LIMIT = 6", True),
+        ("LIMIT", "class Other", "class Another", False),
+    ],
+)
+def test_a_digest_is_of_the_named_code_alone(tmp_path, name, old, new, changes):
+    file = tmp_path / "entity.py"
+    file.write_text(SOURCE)
+    before = digest(f"{file}:{name}")
+    assert len(before) == 12
+    file.write_text(SOURCE.replace(old, new))
+    assert (digest(f"{file}:{name}") != before) == changes
+
+
+def asked(cloud, host):
+    """Service -> its command, of those that report digests on that host."""
+    here = cloud.host(host)
+    commands = {name: catalogue()[name].facts(cloud, here) for name, it in cloud.services.items() if here in it.hosts}
+    return {name: command for name, command in commands.items() if command and '"digests"' in command.stdin}
+
+
+def pieces(*names):
+    chosen = [patch for patch in PATCHES if patch.name in names]
+    assert len(chosen) == len(names)
+    return {code.piece(name): value for patch in chosen for code in patch.code for name, value in code.digests.items()}
+
+
+@pytest.mark.parametrize(
+    ("host", "names"),
+    [
+        ("ctl1", ("keep_queues", "keystone_public", "neutron_l3_agent", "neutron_openvswitch_agent")),
+        ("cmp01", ("keep_queues", "nova_compute", "nova_node", "neutron_openvswitch_agent")),
+        ("sto1", ("ceph_mgr_bcrypt",)),
+    ],
+)
+def test_each_host_reports_its_patches_once(metal, host, names):
+    (command,) = asked(metal(), host).values()
+    assert set(command.argv[3:]) == set(pieces(*names))
+
+
+def test_status_names_patch_host_and_package_of_changed_code(metal, tmp_path):
+    cloud = metal()
+    ((service, command),) = asked(cloud, "cmp01").items()
+    same = {"digests": pieces("keep_queues", "nova_node")}
+    assert not list(catalogue()[service].remarks(cloud, {service: {"cmp01": same, "cmp02": {}}}))
+    (tmp_path / "entity.py").write_text(SOURCE)
+    argv = [sys.executable, *command.argv[1:3], f"{tmp_path}/entity.py:Queue.delete", f"{tmp_path}/gone.py:main"]
+    said = json.loads(subprocess.run(argv, input=command.stdin, capture_output=True, text=True, check=True).stdout)
+    piece = "/usr/lib/python3/dist-packages/kombu/entity.py:Queue.delete"
+    assert len(said["digests"]) == 2
+    for found in said["digests"].values():
+        facts = {service: {"cmp01": same, "cmp02": {"digests": same["digests"] | {piece: found}}}}
+        (remark,) = catalogue()[service].remarks(cloud, facts)
+        assert all(word in remark.text for word in ("keep_queues", "cmp02", "python3-kombu", "Queue.delete"))
+        assert "cmp01" not in remark.text
+
+
+def test_unattended_upgrades_hold_the_patched_packages(metal, vault):
+    cloud = metal()
+    (part,) = (part for part in base.stage(cloud, vault).parts if part.host == "cmp01")
+    (held,) = (each.content for each in part.resources if isinstance(each, File) and "Blacklist" in each.content)
+    patched = {f"python3-{name}" for name in ("oslo.messaging", "kombu", "os-ken", "nova", "neutron", "neutron-lib")}
+    assert digests.packages(cloud, cloud.host("cmp01")) == patched
+    assert all(f'"{name}$";' in held for name in patched)
+
+
+def test_the_page_lists_every_patch():
+    page = (Path(__file__).parents[5] / "docs/upstream-patches.md").read_text()
+    assert [patch.name for patch in PATCHES if f"`{patch.name}`" not in page] == []

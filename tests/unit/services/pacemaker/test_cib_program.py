@@ -1,0 +1,104 @@
+"""What leaves Pacemaker's configuration takes its constraints along first, and a fence device that fails says why."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from fournines.programs import on_host
+
+THERE = """<configuration><crm_config/><nodes/><resources><primitive id="vip"/><primitive id="fence-c4"/></resources>
+<constraints><rsc_location id="vip-fit" rsc="vip"/><rsc_location id="fence-c4-elsewhere" rsc="fence-c4"/></constraints>
+</configuration>"""
+WANTED = """<configuration><crm_config/><nodes/><resources><primitive id="vip"/></resources>
+<constraints><rsc_location id="vip-fit" rsc="vip"/></constraints></configuration>"""
+CIBADMIN = """#!/bin/sh
+if [ "$1" = --query ]; then cat "$(dirname "$0")/there"; else echo "$*" >>"$(dirname "$0")/done"; fi
+"""
+
+
+@pytest.mark.parametrize(
+    ("wanted", "done"),
+    [
+        (
+            WANTED,
+            [
+                '--delete --xml-text <rsc_location id="fence-c4-elsewhere"/>',
+                "--replace --scope resources --xml-pipe",
+                "--replace --scope constraints --xml-pipe",
+            ],
+        ),
+        (THERE, []),
+    ],
+    ids=["a controller that is no more", "nothing differs"],
+)
+def test_constraints_of_what_leaves_go_first(tmp_path: Path, wanted: str, done: list[str]) -> None:
+    (tmp_path / "there").write_text(THERE)
+    (tmp_path / "done").touch()
+    (tmp_path / "cibadmin").write_text(CIBADMIN)
+    (tmp_path / "cibadmin").chmod(0o755)
+    program = [sys.executable, "-c", on_host("cib.py"), "replace"]
+    subprocess.run(program, input=wanted, text=True, check=True, env={"PATH": f"{tmp_path}:/usr/bin:/bin"})
+    assert (tmp_path / "done").read_text().splitlines() == done
+
+
+FENCED = """<configuration><crm_config/><resources><primitive id="vip" class="ocf"/>
+<primitive id="fence-c1" class="stonith"/><primitive id="fence-g1" class="stonith"/></resources><constraints/>
+</configuration>"""
+
+
+@pytest.mark.parametrize(
+    ("running", "good"),
+    [
+        (("vip", "fence-c1", "fence-g1"), True),
+        (("vip", "fence-c1"), True),
+        (("vip",), False),
+        (("fence-c1", "fence-g1"), False),
+    ],
+    ids=["all", "a BMC is dead", "no BMC answers as it should", "no VIP"],
+)
+def test_one_dead_bmc_holds_up_no_change(tmp_path: Path, running: tuple[str, ...], good: bool) -> None:
+    (tmp_path / "there").write_text(FENCED)
+    said = "".join(f'<resource id="{name}" role="Started" failed="false"/>' for name in running)
+    doubles = {"cibadmin": CIBADMIN, "crm_mon": f"#!/bin/sh\necho '<result>{said}</result>'\n"}
+    for name, text in doubles.items():
+        (tmp_path / name).write_text(text)
+        (tmp_path / name).chmod(0o755)
+    program = [sys.executable, "-c", on_host("cib.py"), "check"]
+    done = subprocess.run(program, input=FENCED, text=True, check=False, env={"PATH": f"{tmp_path}:/usr/bin:/bin"})
+    assert (done.returncode == 0) is good
+
+
+REFUSED = """<configuration><crm_config/><resources><primitive id="fence-c1" class="stonith" type="fence_bmc">
+<instance_attributes><nvpair name="ip" value="192.0.2.1"/><nvpair name="pcmk_host_list" value="c1"/>
+</instance_attributes></primitive></resources></configuration>"""
+MON = """#!/bin/sh
+echo '<status><resource id="fence-c1" role="Stopped" failed="false"/>{failure}</status>'
+"""
+
+
+@pytest.mark.parametrize(
+    ("failure", "told"),
+    [
+        ('<failure op_key="fence-c1_start_0"/>', "fence-c1: SSL ip=192.0.2.1 action=monitor; not started: fence-c1\n"),
+        ("", "not started: fence-c1\n"),
+    ],
+    ids=["it failed", "it is on its way"],
+)
+def test_a_fence_device_that_does_not_start(tmp_path: Path, failure: str, told: str) -> None:
+    """Most often its BMC shows a certificate that nobody trusts. It is asked only then, for that takes a while."""
+    (tmp_path / "there").write_text(REFUSED)
+    for name, text in (
+        ("cibadmin", CIBADMIN),
+        ("crm_mon", MON.format(failure=failure)),
+        ("fence_bmc", "#!/bin/sh\necho 'Failed (Caused by SSL' $(cat) >&2; exit 1\n"),
+    ):
+        (tmp_path / name).write_text(text)
+        (tmp_path / name).chmod(0o755)
+    program = [sys.executable, "-c", on_host("cib.py"), "check"]
+    path = {"PATH": f"{tmp_path}:/usr/bin:/bin"}
+    done = subprocess.run(program, input=REFUSED, text=True, capture_output=True, check=False, env=path)
+    assert (done.returncode, done.stdout) == (1, told)

@@ -1,0 +1,53 @@
+"""Every error and status line in the source has a code, and `nines explain` knows it."""
+
+import ast
+import re
+from pathlib import Path
+
+import pytest
+
+import fournines
+from fournines import codes, errors
+from fournines.design import checks
+
+SOURCE = Path(fournines.__file__).parent
+PACKAGES = sorted(path.parent.name for path in SOURCE.glob("*/__init__.py"))
+CODED = {"BmcError", "BrokenError", "Refusal", "Remark"} | {name for name in vars(errors) if name.endswith("Error")}
+SHAPE = re.compile(r"[A-Z][A-Z0-9]*(-[A-Z0-9]+)*")
+
+
+def nodes(folder):
+    for path in sorted(folder.rglob("*.py")):
+        for node in ast.walk(ast.parse(path.read_text())):
+            yield f"{path.relative_to(SOURCE)}:{getattr(node, 'lineno', 0)}", node
+
+
+def literals(node):
+    return {each.value for each in ast.walk(node) if isinstance(each, ast.Constant) and isinstance(each.value, str)}
+
+
+@pytest.mark.parametrize("package", PACKAGES)
+def test_errors_and_status_lines_have_a_known_code(package):
+    uncoded, unknown = [], []
+    for place, node in nodes(SOURCE / package):
+        if isinstance(node, ast.Call):
+            given = [keyword.value for keyword in node.keywords if keyword.arg == "code"]
+            if getattr(node.func, "id", "") in CODED and not given:
+                uncoded.append(place)
+            named = {text for value in given for text in literals(value) if SHAPE.fullmatch(text)}
+            unknown += [(place, code) for code in named - {*codes.catalogue(), *checks.codes()}]
+    assert (uncoded, unknown) == ([], [])
+
+
+def test_every_code_is_used():
+    used = {text for _, node in nodes(SOURCE) if isinstance(node, ast.Module) for text in literals(node)}
+    assert set(codes.catalogue()) - used == set()
+
+
+def test_codes_are_well_formed_and_differ_from_findings():
+    assert set(codes.catalogue()) & set(checks.codes()) == set()
+    for code, each in codes.catalogue().items():
+        assert SHAPE.fullmatch(code)
+        assert len(f"{code:<28} {each.title}") <= 80, code
+        assert each.why, code
+        assert each.fix, code
