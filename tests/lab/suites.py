@@ -47,6 +47,10 @@ SUITES = {
         "each kind of host out of service and back",
         ("maintain",),
     ),
+    "upgrade": (
+        "a lab built by the release, upgraded by apply",
+        ("upgrade",),
+    ),
 }
 
 

@@ -1,0 +1,92 @@
+"""A lab that the release built is upgraded by `nines apply`, and loses nothing."""
+
+import json
+import os
+import subprocess
+import sys
+import time
+from ipaddress import IPv4Address
+
+import pytest
+from standing_lab import REPOSITORY, Standing, until
+
+from fournines.clients.demo.ask import ask
+from fournines.clients.verify.client import clients
+from fournines.clients.verify.s3 import new_key, s3
+
+pytestmark = [
+    pytest.mark.lab,
+    pytest.mark.guests,
+    pytest.mark.timeout(2700),
+    pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
+]
+
+RELEASE = "8a3dc1c0"
+BUCKET = "before-upgrade"
+
+
+@pytest.fixture(scope="module")
+def released(file, lab_state, tmp_path_factory, request):
+    """The default lab with its guest, built by the release's source with today's libraries."""
+    source = tmp_path_factory.mktemp("release")
+    archive = subprocess.run(["git", "archive", RELEASE, "src"], cwd=REPOSITORY, capture_output=True)
+    assert archive.returncode == 0, f"this suite needs commit {RELEASE} in the clone: {archive.stderr.decode()}"
+    subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
+    lab = Standing(file)
+    lab.nines("down")
+    try:
+        up = subprocess.run(
+            [sys.executable, "-P", "-m", "fournines.cli", "up", file],
+            env=os.environ | {"PYTHONPATH": str(source / "src")},
+            capture_output=True,
+            text=True,
+            timeout=1500,
+        )
+        assert up.returncode == 0, up.stdout + up.stderr
+        yield lab
+    finally:
+        if not request.config.getoption("--keep"):
+            lab.nines("down")
+
+
+def client(lab):
+    return clients(lab.cloud, lab.state.vault(), time.monotonic() + 300, 60)()
+
+
+def guest(lab):
+    """The demo guest's status, once its disk is mounted. Asked directly: `nines demo` would repair the guest."""
+    (floating,) = client(lab).sdk.network.ips()
+    address = IPv4Address(floating.floating_ip_address)
+    until(lambda: ask(address, timeout=60).counter is not None, "the guest to mount its disk", 300)
+    return ask(address, timeout=60)
+
+
+def test_apply_keeps_the_guest_its_volume_the_objects_and_the_secrets(released):
+    folder = released.state.folder / "vault"
+    keys = {path.name: path.read_bytes() for path in folder.iterdir() if path.suffix in (".pem", ".key")}
+    secrets = json.loads((folder / "secrets.json").read_text())
+    before = guest(released)
+    _, access, secret = new_key(client(released), "upgrade")
+    objects = {f"object-{number}": os.urandom(50_000) for number in range(5)}
+    store = s3(client(released), "radosgw", access, secret)
+    store.create_bucket(Bucket=BUCKET)
+    for key, data in objects.items():
+        store.put_object(Bucket=BUCKET, Key=key, Body=data)
+
+    assert released.json("apply", timeout=2000)["changes"], "the release built the same hosts as today's code"
+
+    released.well()
+    after = guest(released)
+    assert (after.boot_id, after.disk_error) == (before.boot_id, "")
+    assert after.counter > before.counter
+    store = s3(client(released), "radosgw", access, secret)
+    assert {key: store.get_object(Bucket=BUCKET, Key=key)["Body"].read() for key in objects} == objects
+    assert {name: (folder / name).read_bytes() for name in keys} == keys
+    assert json.loads((folder / "secrets.json").read_text()).items() >= secrets.items()
+
+
+def test_up_accepts_the_upgraded_lab_and_changes_nothing(released):
+    before = guest(released)
+    up = released.json("up", timeout=900)
+    assert (up["changes"], up["moved"]) == ([], [])
+    assert guest(released).boot_id == before.boot_id
