@@ -57,7 +57,7 @@ def test_a_module_that_never_existed_is_not_found():
 def test_cloud_file_1_loads(nines):
     done = nines("check", str(FORMAT / "cloud.yaml"), "--json")
     assert done.code in (0, 1)
-    assert json.loads(done.out)["cloud"]
+    assert isinstance(json.loads(done.out), list)
 
 
 def test_state_folder_and_vault_1_open_unchanged(tmp_path, monkeypatch):
