@@ -1,7 +1,8 @@
-"""One file a service, found by module name: there is no list to edit.
+"""The `Service` base class, and the catalogue of all services.
 
-A service declares, as plain data, all that others need to deploy, check, predict and break it. Each module in
-this folder that defines one subclass of `Service` adds that service; `catalogue()` finds them.
+A service declares, as plain data, everything needed to deploy, check, predict and drill it. To add one, define a
+subclass of `Service` in a module of this package or of a family's folder: `catalogue()` finds it, and no list is
+edited. `memcached/service.py` is a small example; see also docs/internals/extending.md.
 """
 
 from __future__ import annotations
@@ -26,24 +27,24 @@ from fournines.state import Vault
 
 
 class Options(BaseModel):
-    """The keys that a service takes under `services.NAME` in the spec, besides `strategy`."""
+    """The keys that a service accepts under `services.NAME` in the cloud file, besides `strategy`."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
     def sized(self, **defaults: int) -> Self:
-        """With these defaults for the options that the cloud file leaves out."""
+        """A copy with these defaults for the options that the cloud file leaves unset."""
         return self.model_copy(update={name: size for name, size in defaults.items() if getattr(self, name) is None})
 
 
 class VoterOptions(Options):
-    """Of a service in whose votes somebody may join that serves nothing."""
+    """Options of a quorum-based service that can have an arbitrator."""
 
     tie_breaker: str | None = None
-    """A host that only votes (Corosync's qnetd, Galera's garbd). Checked and predicted, not built."""
+    """A host that only votes (Corosync's qnetd, Galera's garbd). Checked and predicted, but not deployed."""
 
 
 Said = Mapping[str, Mapping[str, Any]]
-"""Host -> the facts that its member tells."""
+"""Host -> the output of `Service.facts` there; empty for a member that did not respond."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,128 +53,137 @@ class Remark:
 
     text: str
     trouble: bool = False
-    """It is a problem: `nines status` exits 1."""
+    """A problem rather than information: `nines status` exits 1."""
     code: str = ""
     """See `fournines.codes`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Certificate:
-    """A certificate of the cloud's authority that a daemon on one host shows, to clients, peers or servers."""
+    """A certificate, issued by the cloud's CA, that a daemon on one host presents to clients, peers or servers."""
 
     name: str
-    """In the vault; several hosts may share one."""
+    """Its name in the vault. Several hosts may share one certificate."""
     addresses: tuple[str, ...]
-    """DNS names and addresses that it is good for."""
+    """Subject alternative names: DNS names and IP addresses."""
     path: str
-    """Where it lies on the host, with its key."""
+    """The PEM file on the host, with chain and key."""
     port: int | None
-    """Where it is shown, TLS beginning with the first byte, at the first of `addresses`. None: by clients only."""
+    """A port on the first of `addresses` that presents it by implicit TLS. None for a client certificate."""
 
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """A try to have one member of a service accept something, itself and by no other's help: for drills that cut it
-    off. It leaves nothing behind that would grow.
+    """A split-brain check: a write sent directly to one member, which must reject it while it is in a minority.
 
-    The command prints {accepted: true, false, or null where it could not be tried, seen: in words}, within 5 s after
-    its start.
+    The command finishes within 5 s, accumulates no data, and prints JSON: `accepted` (true, false, or null if the
+    write could not be attempted) and `seen` (a short description of the response).
     """
 
     command: Command
     after_s: float = 0
-    """For so long a member that was cut off may still accept it: until timers have run out."""
+    """Seconds for which an isolated member may still accept the write, until its failure detection expires."""
 
 
 class Service(ABC):
-    """One thing that the cloud offers or stands on. Instances hold no state."""
+    """One component of the cloud, such as Galera or Keystone. A member is its copy on one host.
+
+    A subclass must define `name`, `strategies`, `packages` and `resources`, and should define `health` and
+    `log_units`. Everything else is optional. Instances are stateless, and methods only return data: they never
+    contact a host.
+    """
 
     name: ClassVar[str]
-    """As in the spec and in daemon ids: the upstream project's own name, such as `keystone`."""
+    """The name in the cloud file and in daemon ids: the upstream project's, such as `keystone`."""
     part_of: ClassVar[str | None] = None
-    """The service that it belongs to and whose accounts it uses, where that is another one."""
+    """The parent service, whose accounts this one uses."""
     roles: ClassVar[tuple[Role, ...]] = ("control",)
-    """Hosts with one of these run it."""
+    """Hosts with any of these roles run the service."""
     strategies: ClassVar[tuple[Strategy, ...]]
-    """Those that suit it, the default first."""
+    """The HA strategies that can be deployed, the default first."""
     voters: ClassVar[str | None] = None
-    """The service whose votes decide for it, where they are not its own."""
+    """Another service whose quorum applies to this one, as Corosync's does to Pacemaker."""
     designs: ClassVar[tuple[Strategy, ...]] = ()
-    """Those that can be checked and predicted, and that nothing here builds."""
+    """Further strategies that can be checked and predicted, but not deployed."""
     needs: ClassVar[tuple[Needs, ...]] = ()
+    """Dependencies. They order the deployment, and feed the design checks and the prediction."""
     failover: ClassVar[Failover | None] = None
-    """What the loss of a member costs while enough live; None: nothing that a client sees."""
+    """The interruption when a member fails and enough others survive. None: clients see none."""
     endpoints: ClassVar[tuple[Endpoint, ...]] = ()
+    """The APIs that HAProxy serves on the VIP."""
     administers: ClassVar[bool] = True
-    """Its account at Keystone is an administrator's, for it asks other services of its own accord. Else the account
-    only finds out whose a token is."""
+    """Its Keystone account is an administrator, because it calls other services on its own behalf. Otherwise the
+    account can only validate tokens."""
     by_default: ClassVar[bool] = True
-    """Runs in every cloud that has hosts of its roles; else only where the spec names it under `services`."""
+    """Runs in every cloud that has hosts of its roles. Otherwise only if the cloud file lists it under `services`."""
     resource_patch: ClassVar[bool] = False
-    """It only saves CPU or memory, and runs only with `Profile.resource_patches`."""
+    """The service only saves CPU or memory, and runs only with `Profile.resource_patches`."""
     at_most: ClassVar[int | None] = None
-    """At most so many hosts of its roles run it, in as many racks as can be. None: all of them."""
+    """The maximum number of members, spread over as many racks as possible. None: every host of its roles."""
     proxy: ClassVar[Proxy | None] = None
-    """How a host's own proxy leads to its members, under a strategy whose reach is `proxy`."""
+    """How each controller's local HAProxy reaches the members, under a strategy whose reach is `proxy`."""
     mesh: ClassVar[Mesh | None] = None
-    """How its members reach each other, where they have no TLS of their own."""
+    """TLS tunnels between the members, for a daemon without TLS of its own."""
     pulse: ClassVar[Pulse | None] = None
-    """Of a main daemon that is killed when it hangs: one that keeps nothing, and is back within a second or two."""
+    """The liveness probe of the main daemon, which is killed when it hangs. Only for a stateless daemon that restarts
+    within a second or two."""
     ports: ClassVar[tuple[Port, ...]] = ()
-    """Where it listens, what follows from `endpoints`, `proxy` and `mesh` aside. Others are closed."""
+    """Listening ports, besides those of `endpoints`, `proxy` and `mesh`. The firewall closes all others."""
     options: ClassVar[type[Options]] = Options
+    """The model of its keys in the cloud file."""
     packages: ClassVar[tuple[str, ...]]
     """Debian packages."""
     masked: ClassVar[tuple[str, ...]] = ()
-    """Units that those packages bring and that must never start by themselves."""
+    """Units of those packages that must be masked."""
     moved: ClassVar[tuple[str, ...]] = ()
-    """Units that run on one host at a time under a strategy that Pacemaker supervises."""
+    """Units that Pacemaker runs on one host at a time, under a strategy that it supervises."""
     log_units: ClassVar[tuple[str, ...]] = ()
-    """Units whose journal is this service's log, its main daemon first. `@*` stands for every instance."""
+    """Units whose journal is the service's log, the main daemon first. `@*` matches every instance of a template."""
     jobs: ClassVar[tuple[str, ...]] = ()
-    """Those of them that are no daemons: a timer starts them, and they end by themselves."""
+    """The `log_units` that are one-shot jobs started by a timer, not daemons."""
     helpers: ClassVar[tuple[str, ...]] = ()
-    """Daemons of `log_units` without which a member still serves all that predictions count on. A drill of one says
-    nothing of the member's loss."""
+    """The `log_units` that are auxiliary daemons: without them a member still serves all that predictions count on.
+    Drilling one is not evidence about the loss of a member."""
     leaves: ClassVar[tuple[str, ...] | None] = None
-    """Units that end on a controller which takes itself out of service (`outlier.py`). None: all of `log_units` that
-    are daemons, servers of APIs aside."""
+    """Units stopped on a controller that ejects itself as an outlier (`supervision/outlier.py`). None: all daemons of
+    `log_units` except API servers."""
     leaves_first: ClassVar[bool] = False
-    """They end at once, and those of other services seconds later: every request waits until its clients have moved."""
+    """Stop `leaves` at once, seconds before other services' units: all requests stall until its clients have moved."""
     primary: ClassVar[str] = ""
+    """The drill target that `NAME:primary` means, such as `writer` or `vip` (`fournines.drills.targets`)."""
     """Target of a drill that means the member which does for all what only one does (`fournines.drills.targets`)."""
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
-        """Of all hosts those that may run it, in their order; none: the cloud does without it."""
+        """The hosts eligible to run the service, in order. Empty: the cloud does not have the service."""
         return tuple(host for host in hosts if host.roles & {*self.roles})
 
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
-        """Debian packages that it needs only for what this cloud's file asks for."""
+        """Debian packages that only this cloud's options require."""
         return ()
 
     @abstractmethod
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        """What must be so on one of its hosts, packages and masks aside."""
+        """The desired state of one member, besides `packages` and `masked`."""
 
     def health(self, cloud: Cloud, host: Host) -> Check | None:
-        """Holds when the member on that host serves: a real round trip where one is possible."""
+        """A check that passes when the member on that host is serving; a real round trip where possible."""
         return None
 
     def spared(self, cloud: Cloud, host: Host) -> Spared | None:
-        """Whether the others can do without the member on that host, where their own health does not say it."""
+        """A check that the member on that host is safe to restart, if the other members' health does not show that."""
         return None
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        """A program whose standard output is one JSON object of facts about the member on that host, for
-        `nines status` and for audits. Each service documents its keys."""
+        """A command that prints the state of the member on that host as one JSON object, for `nines status` and
+        audits. Each service documents the keys in its class docstring."""
         return None
 
     def trial(self, cloud: Cloud, host: Host) -> Trial | None:
-        """What its member on that host must not accept without a majority of the others."""
+        """A write that the member on that host must reject without quorum."""
         return None
 
     def spread(self, cloud: Cloud) -> Spread:
-        """What its members may lose at a time."""
+        """The failure domain of the members, and how many domains may fail at once."""
         if self.voters is not None:
             return catalogue()[self.voters].spread(cloud)
         placement = cloud.services[self.name]
@@ -183,25 +193,25 @@ class Service(ABC):
         return Spread("host", max(0, min(spare[placement.strategy.alive], members - 1)))
 
     def parts(self, cloud: Cloud, host: Host) -> Iterable[str]:
-        """Names of the disks there without each of which its member is not whole."""
+        """Names of the disks on that host that the member needs to be complete."""
         return ()
 
     def quorum(self, said: Said) -> tuple[int, str] | None:
-        """From the facts of its members (none of one that said nothing): how many serve together, and that in words.
-        None: it lives by no majority."""
+        """The number of members that serve together according to their facts, and a short description of that.
+        None: the service is not quorum-based."""
         return None
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        """What `nines status` says of it in words, from the facts of all services."""
+        """Lines for `nines status`. `facts` holds the facts of all services, by service name."""
         return ()
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        """What is wrong with a cloud whose every part is right; told before anything else."""
+        """Errors in a cloud file that is valid key by key but not as a whole. Reported before any other work."""
         return ()
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int | None:
-        """How many requests one member serves at a time at that endpoint; None: not known to be bounded. The load
-        balancer gives it no more, so that its checks are answered however busy it is."""
+        """Concurrent requests that one member can serve at that endpoint; None: no known limit. HAProxy stays below
+        it, so that a busy member still answers health checks."""
         return None
 
     def processes(self, cloud: Cloud) -> Iterable[tuple[int, int | None]]:
@@ -210,57 +220,57 @@ class Service(ABC):
         return ()
 
     def units(self, cloud: Cloud) -> tuple[str, ...]:
-        """Those of `log_units` that this cloud has."""
+        """The `log_units` that exist in this cloud."""
         return self.log_units
 
     def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
-        """That one of its endpoints, where it depends on the cloud how requests are to be spread."""
+        """That endpoint, with its load balancing adjusted to this cloud."""
         return endpoint
 
     def fault_class(self, unit: str) -> Letter:
-        """What the loss of that one daemon is, in the budget table."""
+        """The fault class, in the budget table, of losing that daemon."""
         return "A"
 
     def fenced(self, cloud: Cloud) -> Iterable[Host]:
-        """Hosts that Pacemaker must be able to switch off for it."""
+        """Hosts that Pacemaker must be able to fence for this service."""
         return ()
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
-        """What its member on that host shows to clients and peers."""
+        """The certificates that the member on that host presents."""
         return ()
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        """What is done once for the whole cloud, in order."""
+        """Actions that run once for the whole cloud, in order, such as creating a database."""
         return ()
 
     def last_steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        """What is done once all else is, for it may take days."""
+        """Steps that run after all other stages, because they may take days."""
         return ()
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
-        """What a running cloud could not take of its changed file, such as guests on a host that left it."""
+        """Preflight checks for changes that are unsafe on a running cloud, such as removing a host that has guests."""
         return ()
 
     def without(self, lost: Collection[str]) -> Command | None:
-        """What its members are told, one after another, when they shall not wait any more for those on other hosts,
-        which are off. Idempotent."""
+        """A command that forces quorum without the `lost` hosts, which are powered off. `nines lost` runs it on each
+        surviving member in turn. Must be idempotent."""
         return None
 
     def rolling_order(self, placement: Placement) -> tuple[Host, ...]:
-        """The order in which a rolling change walks its hosts."""
+        """The order of hosts in a rolling restart."""
         return placement.hosts
 
 
 @cache
 def catalogue() -> Mapping[str, Service]:
-    """Every service of this folder by name, sorted. Raises TypeError when two modules claim one name."""
+    """Every service by name, sorted. Raises TypeError when two modules define the same name."""
     return instances(sys.modules[__name__], Service)
 
 
 @cache
 def daemons() -> Mapping[str, tuple[Service, str]]:
-    """Name of a service, or of a daemon of one without `.service` and `@*` -> the service, and the daemon's unit. A
-    service's own name stands for its main daemon."""
+    """Daemon name -> (service, unit). A daemon's name is its unit without `.service` and `@*`; a service's name
+    stands for its main daemon."""
     found = catalogue().values()
     every = [(service, unit) for service in found for unit in service.log_units if unit not in service.jobs]
     main = {service.name: (service, service.log_units[0]) for service in found if service.log_units}

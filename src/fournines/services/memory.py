@@ -8,14 +8,14 @@ from fournines.services.galera import service as galera
 from fournines.services.memcached import service as memcached
 from fournines.services.sizing import osd_megabytes
 
-_CONTROLLER = 4096
-"""MiB of a controller at least, without its database: 2.2 GB were measured in a lab, which has fewer processes."""
-_BASE, _PROCESS = 1024, 150
-"""MiB, assumed: of a controller without OpenStack's processes, and of each of those."""
+_MIN_CONTROLLER = 4096
+"""Minimum MiB for a controller, without its database. A lab controller, with fewer processes, measured 2.2 GB."""
+_BASE, _PER_PROCESS = 1024, 150
+"""Assumed MiB for a controller without OpenStack's processes, and for each such process."""
 
 
 def taken(cloud: Cloud, host: Host) -> int:
-    """MiB that its OSDs and its part of the control plane use; small daemons are left out."""
+    """MiB used by the host's OSDs and its share of the control plane. Small daemons are ignored."""
     return osd_megabytes(cloud, host) + (_controller(cloud) if "control" in host.roles else 0)
 
 
@@ -25,4 +25,4 @@ def _controller(cloud: Cloud) -> int:
     names = {each.name for each in services}
     database = (galera.settings(cloud).buffer_pool_megabytes or 0) * 5 // 4 if "galera" in names else 0
     cache = memcached.megabytes(cloud) if "memcached" in names else 0
-    return max(_CONTROLLER, _BASE + processes * _PROCESS + cache) + database
+    return max(_MIN_CONTROLLER, _BASE + processes * _PER_PROCESS + cache) + database

@@ -1,4 +1,4 @@
-"""The certificate that the operator has for the cloud's public name (`public` in the cloud file)."""
+"""The operator's TLS certificate for the cloud's public name (`public` in the cloud file)."""
 
 from __future__ import annotations
 
@@ -7,51 +7,59 @@ from pathlib import Path
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Public
+from fournines.services import Remark
 
 _WARN_DAYS = 14
 
 
 def certificate(public: Public) -> str:
-    """Chain and key, as the file has them. Raises NinesError where clients would refuse it."""
+    """The chain and key as PEM. Raises NinesError if clients would reject the certificate."""
     text, _ = _read(public)
     return text
 
 
-def problem(public: Public) -> str:
-    """What its operator must soon do about it; empty: nothing."""
+def problem(public: Public) -> Remark | None:
+    """A status line if the certificate is invalid or expires soon."""
     try:
-        _, ends = _read(public)
+        _, expiry = _read(public)
     except NinesError as error:
-        return f"{error.message}: {error.remedy}"
-    left = (ends - dt.datetime.now(dt.UTC)).days
-    return f"{_of(public)} ends in {left} days: put a new one there, then nines apply" if left < _WARN_DAYS else ""
+        return Remark(f"{error.message}: {error.remedy}", trouble=True, code=error.code)
+    days = (expiry - dt.datetime.now(dt.UTC)).days
+    text = f"{_describe(public)} expires in {days} days: replace the file, then run nines apply"
+    return Remark(text, trouble=True, code="PUBLIC-CERT-EXPIRING") if days < _WARN_DAYS else None
 
 
-def _of(public: Public) -> str:
+def _describe(public: Public) -> str:
     return f"the certificate of {public.name} in {public.certificate}"
 
 
 def _read(public: Public) -> tuple[str, dt.datetime]:
-    """Its text, and when it ends."""
+    """The file's text, and the certificate's expiry."""
     from cryptography import x509
     from cryptography.hazmat.primitives import serialization
 
-    remedy = "public.certificate: the chain, its own certificate first, and the key without a passphrase, as PEM"
+    remedy = "public.certificate must be a PEM file with the chain, leaf first, and the unencrypted private key"
     try:
         data = Path(str(public.certificate)).read_bytes()
-        first = x509.load_pem_x509_certificates(data)[0]
+        leaf = x509.load_pem_x509_certificates(data)[0]
         key = serialization.load_pem_private_key(data, password=None)
     except (OSError, ValueError, TypeError) as error:
-        raise NinesError(f"{_of(public)} cannot be read: {error}", remedy) from None
-    if key.public_key() != first.public_key():
-        raise NinesError(f"{_of(public)} has another one's key", remedy)
+        raise NinesError(f"cannot read {_describe(public)}: {error}", remedy, code="PUBLIC-CERT-UNREADABLE") from None
+    if key.public_key() != leaf.public_key():
+        raise NinesError(f"{_describe(public)} does not match the private key", remedy, code="PUBLIC-CERT-KEY-MISMATCH")
     names: list[str] = []
-    for extension in first.extensions:
+    for extension in leaf.extensions:
         if isinstance(extension.value, x509.SubjectAlternativeName):
             names = extension.value.get_values_for_type(x509.DNSName)
     if not {public.name, f"*.{public.name.partition('.')[2]}"} & {name.lower() for name in names}:
-        raise NinesError(f"{_of(public)} is made out to {', '.join(names) or 'nobody'}", "get one for that name")
-    ends = first.not_valid_after_utc
-    if ends < dt.datetime.now(dt.UTC):
-        raise NinesError(f"{_of(public)} ended on {ends:%Y-%m-%d}", "put a new one there")
-    return data.decode(), ends
+        raise NinesError(
+            f"{_describe(public)} is valid for {', '.join(names) or 'no DNS name'}",
+            f"get a certificate for {public.name}",
+            code="PUBLIC-CERT-NAME-MISMATCH",
+        )
+    expiry = leaf.not_valid_after_utc
+    if expiry < dt.datetime.now(dt.UTC):
+        raise NinesError(
+            f"{_describe(public)} expired on {expiry:%Y-%m-%d}", "replace the file", code="PUBLIC-CERT-EXPIRED"
+        )
+    return data.decode(), expiry

@@ -1,4 +1,4 @@
-"""Rendering of configuration files: Jinja templates of this folder, oslo INI, systemd units."""
+"""Renders configuration files: Jinja templates, oslo INI files and systemd units."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ IniValue = str | int | float | bool | Iterable[str]
 
 @cache
 def _environment() -> Environment:
-    # Here, for check and predict know all services and render nothing.
+    # Imported lazily: `check` and `predict` load all services but render nothing.
     from jinja2 import Environment, FunctionLoader, StrictUndefined
 
     def load(name: str) -> str:
@@ -33,7 +33,7 @@ def _environment() -> Environment:
 
 
 def template(name: str, **values: object) -> str:
-    """The rendered template `templates/NAME`. An undefined name is an error."""
+    """Renders the file with that name from any `templates/` folder. An undefined variable is an error."""
     return _environment().get_template(name).render(**values)
 
 
@@ -54,25 +54,24 @@ def ini(sections: Mapping[str, Mapping[str, IniValue]]) -> str:
 
 
 def timer(description: str, *when: str) -> str:
-    """A systemd timer of the service of its name: lines of its section, such as `OnCalendar=daily`."""
+    """A systemd timer for the service of the same name. `when`: its `[Timer]` lines, such as `OnCalendar=daily`."""
     lines = "\n".join(when)
     return f"[Unit]\nDescription={description}\n\n[Timer]\n{lines}\n\n[Install]\nWantedBy=timers.target\n"
 
 
 LOADS = ("TimeoutStartSec", "600")
-"""Of a daemon of OpenStack. All of a host start together, and on full cores some were ended after 300 s, to load once
-more from the beginning."""
+"""For OpenStack daemons. All start together at boot; on saturated CPUs some need more than 300 s, and a timeout makes
+them start over."""
 
-FIRST = ("Nice", "-15")
-"""Of a daemon whose peers give it up after seconds of silence: it comes before the host's APIs, which all start at once
-when the host returns. With -5 the database's member on such a host once waited 2.7 s for a core, and all three lost
-each other."""
+QUORUM_PRIORITY = ("Nice", "-15")
+"""For a daemon whose peers evict it after seconds of silence. It must outrank the APIs, which all start together at
+boot: at -5, a Galera member waited 2.7 s for a CPU and the cluster fell apart."""
 
-KEPT_PORT = (("NotifyAccess", "main"), ("FileDescriptorStoreMax", "1"))
-"""Of a daemon that listens by `onhost/fd_store.py`."""
+FD_STORE = (("NotifyAccess", "main"), ("FileDescriptorStoreMax", "1"))
+"""For a daemon whose listening socket comes from `onhost/fd_store.py`."""
 
 PASSED = ("Nice", "-5")
-"""Of a daemon that requests to any API pass: after a failover all that waited is asked at once, and waits for it."""
+"""For a daemon on the path of every API request: after a failover, the whole backlog reaches it at once."""
 
 
 def unit(

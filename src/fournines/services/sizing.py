@@ -1,4 +1,4 @@
-"""The sizes of a cloud's control plane: the profile's own, or those of its smallest controller.
+"""The sizes of a cloud's control plane: fixed by the profile, or derived from the smallest controller.
 
 All controllers get the same sizes, because each must be able to take over another's load.
 """
@@ -20,7 +20,7 @@ def sizes(cloud: Cloud) -> Sizes:
     if cloud.profile.sizes is not None:
         return cloud.profile.sizes
     hosts = cloud.having("control")
-    # What the cloud file states for the database comes first: the defaults get the memory and connections left.
+    # Explicit database options come first: the defaults get the remaining memory and connections.
     stated: Mapping[str, object] = cloud.services["galera"].options if "galera" in cloud.services else {}
     pool, limit = stated.get("buffer_pool_megabytes"), stated.get("max_connections")
     database = pool * 5 // 4 if isinstance(pool, int) else 0
@@ -30,8 +30,8 @@ def sizes(cloud: Cloud) -> Sizes:
         for host in hosts
         if host.memory_gigabytes
     ]
-    most = limit // (_CONNECTIONS * len(hosts)) if isinstance(limit, int) and hosts else MOST_WORKERS
-    return sizes_for(min(cores, default=ASSUMED_CORES), min(memory, default=ASSUMED_GIGABYTES * 1024), most)
+    max_workers = limit // (_CONNECTIONS * len(hosts)) if isinstance(limit, int) and hosts else MOST_WORKERS
+    return sizes_for(min(cores, default=ASSUMED_CORES), min(memory, default=ASSUMED_GIGABYTES * 1024), max_workers)
 
 
 def osd_megabytes(cloud: Cloud, host: Host) -> int:
@@ -40,5 +40,5 @@ def osd_megabytes(cloud: Cloud, host: Host) -> int:
 
 
 def _share(host: Host) -> float:
-    """A controller that also runs guests leaves most of itself to them."""
+    """A controller that also runs guests reserves most of its resources for them."""
     return 0.25 if "compute" in host.roles else 1

@@ -1,4 +1,4 @@
-"""Certificates of the cloud's own authority as daemons read them: chain and key in one file, replaced at once."""
+"""Certificate files on hosts. Chain and key share one PEM file, so they are replaced atomically."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ AUTHORITIES = "/usr/local/share/ca-certificates/fournines-"
 
 
 def authority_file(cloud: Cloud) -> str:
-    """The authority's certificate on every host; the stage `base` puts it there."""
+    """The path of the CA certificate on every host. The stage `base` installs it."""
     return f"{AUTHORITIES}{cloud.name}.crt"
 
 
 def pem_file(vault: Vault, certificate: Certificate, owner: str = "root", readers: str | None = None) -> File:
-    """Never a certificate with another one's key, whenever a daemon looks. `readers`: a group that may read it too."""
+    """The chain and key in one file, so a daemon never reads a mismatched pair. `readers`: a group with read access."""
     chain, key = vault.certificate(certificate.name, certificate.addresses)
     mode = 0o640 if readers else 0o600
     return File(path=certificate.path, content=chain + key, owner=owner, group=readers or owner, mode=mode, secret=True)

@@ -1,13 +1,13 @@
-"""etcd: a small store that a majority agrees on, for locks and leases of other services (cinder's coordination).
+"""etcd: a small Raft store for the locks and leases of other services (Cinder's coordination).
 
-Members and clients both show certificates of the cloud's authority; a member's has a name in it that no other one
-has. Clients' are not told apart: the HTTP gateway that tooz speaks to cannot connect to its own member when they are
-(`client-cert-allowed-hostname`, etcd 3.5.16). tooz knows one address only, so clients go through `haproxy_local` on
-their own host, which passes TLS on to a member that serves.
+Members and clients use mutual TLS with the cloud's CA. Only member certificates carry `_MEMBER_NAME`, which peers
+require. Any certificate of the CA is accepted as a client: with `client-cert-allowed-hostname`, the HTTP gateway that
+tooz uses cannot connect to its own member (etcd 3.5.16). tooz accepts only one address, so clients connect through
+`haproxy-local`, which passes TLS through to a healthy member.
 
-How a service becomes a client: it needs what is in `NEEDS`, installs `CLIENT_PACKAGES`, has its user in the group
-`GROUP` (`User(name="cinder", groups=(etcd.GROUP,))`), which may read the client's certificate, and takes
-`tooz_url(cloud)` as its `backend_url`.
+To become a client, a service adds `NEEDS` to its needs, installs `CLIENT_PACKAGES`, puts its user into `GROUP`, which
+can read the client certificate (`User(name="cinder", groups=(etcd.GROUP,))`), and uses `tooz_url(cloud)` as its
+`backend_url`.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import QUORUM_PROXIED
 from fournines.programs import on_host
 from fournines.services import Certificate, Options, Said, Service, Trial
-from fournines.services.render import FIRST, unit
+from fournines.services.render import QUORUM_PRIORITY, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -36,7 +36,7 @@ GROUP = "fournines-etcd"
 NEEDS = (Needs("etcd", "majority"), Needs("haproxy-local", "local"))
 CLIENT_PACKAGES = ("python3-tooz", "python3-etcd3gw")
 CLIENT_FILE = "/etc/fournines/etcd-client.pem"
-"""Certificate and key of every client on the host, together: never one with the other's former half."""
+"""Certificate and key for all clients on the host, in one file so that they are replaced atomically."""
 _ENV = "/etc/etcd/fournines.env"
 _CERTIFICATE = "/etc/etcd/member.pem"
 _UNIT = "/etc/systemd/system/etcd.service"
@@ -49,13 +49,13 @@ _PROGRAM = "/usr/local/lib/fournines/etcd_member.py"
 
 class EtcdOptions(Options):
     quota_megabytes: PositiveInt = 256
-    """Size of the store beyond which it takes no more writes; locks and leases take almost nothing."""
+    """Database size above which etcd rejects writes. Locks and leases need very little."""
     history_minutes: PositiveInt = 60
-    """How long former values are kept."""
+    """How long old revisions are retained before compaction."""
 
 
 class Etcd(Service):
-    """Facts: members (list of hosts), leader (host, or null), term, megabytes (of its store), errors (list)."""
+    """Facts: members (list of hosts), leader (host or null), term, megabytes (database size), errors (list)."""
 
     name = "etcd"
     strategies = (QUORUM_PROXIED,)
@@ -72,28 +72,29 @@ class Etcd(Service):
         member, client = self.certificates(cloud, host)
         yield pem_file(vault, member, owner="etcd")
         yield File(path=_ENV, content="".join(f"ETCD_{key}={value}\n" for key, value in _env(cloud, host, options)))
-        # The second name of Debian's unit would keep ours from being enabled.
+        # This alias of Debian's unit would prevent ours from being enabled.
         yield Absent(path="/etc/systemd/system/etcd2.service")
         yield File(path=_UNIT, content=_unit(cloud))
         yield Directory(path="/etc/fournines")
         yield pem_file(vault, client, readers=GROUP)
-        # Read at a member's first start alone: nobody is restarted for a list of members, which the cluster keeps.
+        # Read only at a member's first start. The cluster stores the member list, so a change restarts nothing.
         yield File(path=_MEMBER, content=_member(cloud, host))
         yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("etcd_member.py"))
-        # It reads its certificate again for each connection, and so do its clients.
+        # etcd and its clients reload their certificates for each connection.
         yield Unit(name="etcd.service", reads=(_ENV, _UNIT))
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         host = cloud.services[self.name].hosts[0]
 
-        def does(what: str) -> Command:
-            argv = ("python3", "-ISc", on_host("etcd_member.py"), what)
-            return Command(awaits="etcd to have no other members", argv=argv, stdin=_member(cloud, host), timeout=20)
+        def command(action: str) -> Command:
+            argv = ("python3", "-ISc", on_host("etcd_member.py"), action)
+            awaits = "etcd's member list to match the cloud file"
+            return Command(awaits=awaits, argv=argv, stdin=_member(cloud, host), timeout=20)
 
-        # Before others join: with a dead member among them the rest takes no new one.
+        # Before new members join: etcd refuses to add a member while another one is dead.
         name = "forget etcd's members that are no more"
-        yield Step(name=name, host=host.name, when="before", done=does("check"), run=does("forget"), bound=20)
+        yield Step(name=name, host=host.name, when="before", done=command("check"), run=command("forget"), bound=20)
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate, Certificate]:
         names = (host.management, host.name, "127.0.0.1", "localhost", _MEMBER_NAME)
@@ -103,12 +104,12 @@ class Etcd(Service):
         )
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        # It reads with the majority's consent: a member that has lost its peers is not healthy.
-        return Http(awaits="its etcd member to serve", url=f"http://{host.management}:{HEALTH_PORT}/health", timeout=8)
+        # The endpoint does a linearizable read, so a member without quorum is unhealthy.
+        return Http(awaits="etcd to be healthy", url=f"http://{host.management}:{HEALTH_PORT}/health", timeout=8)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
-            awaits="etcd's own view",
+            awaits="etcd's status",
             argv=("python3", "-IS", "-", f"https://{host.management}:{PORT}", authority_file(cloud), CLIENT_FILE),
             stdin=on_host("etcd_facts.py"),
             timeout=6,
@@ -117,14 +118,14 @@ class Etcd(Service):
     def trial(self, cloud: Cloud, host: Host) -> Trial:
         return Trial(
             Command(
-                awaits="etcd to take a write",
+                awaits="etcd to accept a write",
                 argv=("python3", "-IS", "-", f"https://{host.management}:{PORT}", authority_file(cloud), CLIENT_FILE),
                 stdin=on_host("etcd_trial.py"),
             )
         )
 
     def quorum(self, said: Said) -> tuple[int, str]:
-        """Members that follow one leader."""
+        """Counts the largest group of members that follow the same leader."""
         following: dict[str, int] = {}
         for facts in said.values():
             if facts.get("leader"):
@@ -136,11 +137,11 @@ class Etcd(Service):
 
 
 def tooz_url(cloud: Cloud) -> str:
-    """The `backend_url` of a tooz client on any host of the cloud's controllers.
+    """The `backend_url` for a tooz client on a controller.
 
-    A request waits out an election. One that had reached a leader who then died never gets an answer: it fails after
-    `timeout`, and the next one is served. A lock outlives its dead owner by 30 s. Leases are renewed after half of
-    `membership_timeout`, which by default is `timeout`.
+    `timeout` outlasts a leader election. A request to a leader that then dies gets no response: it fails after
+    `timeout`, and the next one succeeds. A lock expires 30 s after its owner dies. Leases are renewed after half of
+    `membership_timeout`, which defaults to `timeout`.
     """
     options = {
         "api_version": "v3",
@@ -155,7 +156,7 @@ def tooz_url(cloud: Cloud) -> str:
 
 
 def _env(cloud: Cloud, host: Host, options: EtcdOptions) -> Iterable[tuple[str, str | int]]:
-    """etcd's own names of its options, without their prefix."""
+    """etcd's environment variables, without the `ETCD_` prefix."""
     yield "NAME", host.name
     yield "DATA_DIR", _STORE
     yield "INITIAL_CLUSTER_TOKEN", cloud.name
@@ -170,7 +171,7 @@ def _env(cloud: Cloud, host: Host, options: EtcdOptions) -> Iterable[tuple[str, 
     yield "QUOTA_BACKEND_BYTES", options.quota_megabytes * 1024 * 1024
     yield "AUTO_COMPACTION_MODE", "periodic"
     yield "AUTO_COMPACTION_RETENTION", f"{options.history_minutes}m"
-    # Entries kept in memory for a member that was away; its default of 100 000 is for large clusters.
+    # Raft entries retained in memory for a lagging member. The default of 100,000 is meant for large clusters.
     yield "SNAPSHOT_COUNT", 10_000
     yield "LOGGER", "zap"
     yield "LOG_OUTPUTS", "stderr"
@@ -178,8 +179,8 @@ def _env(cloud: Cloud, host: Host, options: EtcdOptions) -> Iterable[tuple[str, 
 
 
 def _member(cloud: Cloud, host: Host) -> str:
-    """What `onhost/etcd_member.py` is told."""
-    told = {
+    """The configuration of `onhost/etcd_member.py`."""
+    config = {
         "name": host.name,
         "members": {other.name: other.management for other in cloud.services["etcd"].hosts},
         "port": PORT,
@@ -189,7 +190,7 @@ def _member(cloud: Cloud, host: Host) -> str:
         "store": _STORE,
         "environment": _FIRST_START,
     }
-    return json.dumps(told, indent=1) + "\n"
+    return json.dumps(config, indent=1) + "\n"
 
 
 def _tls(cloud: Cloud) -> Mapping[str, str]:
@@ -216,15 +217,15 @@ def _unit(cloud: Cloud) -> str:
             ("User", "etcd"),
             ("Group", "etcd"),
             ("ExecStartPre", f"/usr/bin/python3 -IS {_PROGRAM} start {_MEMBER}"),
-            # With more, Go wakes another thread to look for work at each heartbeat.
+            # With more, Go wakes a second thread at every heartbeat.
             *([("Environment", "GOMAXPROCS=1")] if cloud.profile.single_threaded_etcd else []),
             ("EnvironmentFile", _ENV),
             ("EnvironmentFile", f"-{_FIRST_START}"),
             ("ExecStart", "/usr/bin/etcd"),
-            # It is ready once a majority is there; those who wait for it bound the wait.
+            # etcd reports ready only with quorum. Callers apply their own timeout.
             ("TimeoutStartSec", "infinity"),
             ("TimeoutStopSec", "20"),
-            FIRST,
+            QUORUM_PRIORITY,
             ("Restart", "always"),
             ("RestartSec", "1"),
             ("LimitNOFILE", "65536"),

@@ -1,8 +1,8 @@
-"""MariaDB with Galera: one writer, synchronous copies, no acknowledged row lost.
+"""MariaDB with Galera: a single writer, synchronous replication, no loss of acknowledged writes.
 
-Clients never connect to a member: they go through `haproxy_local` on their own host, which keeps to one writer.
-Founding and rejoining is each member's own business (`onhost/galera_rule.py`), so that the cluster comes back
-after a blackout without `nines` and without a human.
+Clients connect through `haproxy-local` on their own host, which sends all of them to the same member. The members
+bootstrap and rejoin by themselves (`onhost/galera_rule.py`), so the cluster recovers from a blackout without `nines`
+or an operator.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from fournines.services import Certificate, Remark, Said, Service, Trial, VoterO
 from fournines.services.galera import connections
 from fournines.services.galera.onhost import galera_peers
 from fournines.services.openstack.common import database
-from fournines.services.render import FIRST, KEPT_PORT, template, unit
+from fournines.services.render import FD_STORE, QUORUM_PRIORITY, template, unit
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -54,19 +54,19 @@ class GaleraOptions(VoterOptions):
     log_megabytes: PositiveInt | None = None
     """Default: 128 to 512, by the controllers' memory; 48 in a lab."""
     max_connections: PositiveInt | None = None
-    """Default: enough for all daemons to be busy at once, and 1500 at least; 1500 in a lab."""
+    """Default: enough for all daemons to be busy at once, and at least 1500; 1500 in a lab."""
     applier_threads: PositiveInt | None = None
     """Default: 4 to 16, by the controllers' cores; 4 in a lab."""
     gcache_megabytes: PositiveInt | None = None
-    """How much history a member keeps for a rejoining one; too little turns a short absence into a full copy. Default
-    512 to 2048, by the controllers' memory; 128 in a lab."""
+    """Write-set cache for incremental state transfers (IST). If it is too small, a short absence needs a full SST.
+    Default: 512 to 2048, by the controllers' memory; 128 in a lab."""
     disk: Literal["drbd", "shared"] = "drbd"
-    """Of the strategy active-backup: a disk that the hosts copy to each other, or one that both reach."""
+    """For the strategy active-backup: a disk replicated by DRBD, or shared storage."""
 
 
 class Galera(Service):
-    """Facts: status, uuid, conf_id, size, state, ready (of the member), writer (host seen through its local proxy),
-    refuses (options by which somebody has it refuse writes, or everything)."""
+    """Facts: status, uuid, conf_id, size, state, ready (the member's wsrep status); writer (the host reached through
+    the local proxy); refuses (enabled options that make the member reject writes or all queries)."""
 
     name = "galera"
     strategies = (QUORUM_PROXIED,)
@@ -74,7 +74,7 @@ class Galera(Service):
     needs = (Needs("corosync", soft=True),)
     failover = Failover("database_failover")
     proxy = Proxy(PORT, check_port=HEALTH_PORT, one_writer=True)
-    # Full copies (`onhost/galera_member.py`), replication, what a returning member missed.
+    # SST (see `onhost/galera_member.py`), group communication, IST.
     ports = (Port(4444, last=4499), Port(4567), Port(4568))
     packages = (
         *("mariadb-server", "mariadb-client", "mariadb-backup", "galera-4", "libjemalloc2"),
@@ -83,7 +83,7 @@ class Galera(Service):
     options = GaleraOptions
     log_units = ("mariadb.service", "galera-member.service")
     helpers = ("galera-member.service",)
-    # Peers go on asking galera-member.
+    # galera-member keeps running, because the peers query it.
     leaves = ("mariadb.service",)
     leaves_first = True
     primary = "writer"
@@ -130,14 +130,14 @@ class Galera(Service):
         yield Unit(name="mariadb.service", reads=(_CNF, _UNIT), reload_reads=(_PEM,))
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
-        # 127.0.0.1: where each host's own proxy leads its clients to a member.
+        # 127.0.0.1: clients connect through their local proxy.
         yield Certificate(f"galera-{host.name}", (host.management, host.name, "127.0.0.1"), _PEM, _REPLICATION_PORT)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return Http(awaits="its Galera member to be synced", url=f"http://{host.management}:{HEALTH_PORT}/synced")
+        return Http(awaits="the Galera member to be synced", url=f"http://{host.management}:{HEALTH_PORT}/synced")
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="Galera's own view", argv=("python3", "-IS", "-"), stdin=on_host("galera_facts.py"))
+        return Command(awaits="Galera's status", argv=("python3", "-IS", "-"), stdin=on_host("galera_facts.py"))
 
     def trial(self, cloud: Cloud, host: Host) -> Trial:
         return Trial(
@@ -145,7 +145,7 @@ class Galera(Service):
         )
 
     def quorum(self, said: Said) -> tuple[int, str]:
-        """Ready members of the largest primary component: members of one name the same cluster and view."""
+        """Counts the ready members of the primary component, or none if there are several (split-brain)."""
         views: dict[tuple[Any, Any], int] = {}
         for facts in said.values():
             if facts.get("status") == "Primary" and facts.get("ready") is True:
@@ -174,7 +174,7 @@ class Galera(Service):
             name="make the table in which drills try to write",
             host=cloud.services[self.name].hosts[0].name,
             done=Command(
-                awaits="the table of drills",
+                awaits="the table fournines.trial",
                 argv=("sh", "-c", "mariadb -N -B | grep -q 1"),
                 stdin="SELECT 1 FROM information_schema.tables"
                 " WHERE table_schema = 'fournines' AND table_name = 'trial'",
@@ -186,22 +186,24 @@ class Galera(Service):
         return Command(awaits="", argv=("tee", galera_peers.LOST), stdin="\n".join(lost) + "\n")
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        said = facts[self.name]
-        for host, told in said.items():
-            for option in told.get("refuses", ()):
-                name, undone = option.partition("=")[0], "NONE" if "queries" in option else "OFF"
-                mend = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {undone}"'
-                yield Remark(f"the database on {host} refuses clients: {option}: {mend}", trouble=True)
-        silent = [host for host, told in said.items() if not told]
-        if 0 < 2 * len(silent) < len(said) and not any(told.get("status") == "Primary" for told in said.values()):
+        members = facts[self.name]
+        for host, member in members.items():
+            for option in member.get("refuses", ()):
+                name, default = option.partition("=")[0], "NONE" if "queries" in option else "OFF"
+                remedy = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {default}"'
+                text = f"the database on {host} rejects clients: {option}: {remedy}"
+                yield Remark(text, trouble=True, code="GALERA-REJECTS-CLIENTS")
+        down = [host for host, member in members.items() if not member]
+        if 0 < 2 * len(down) < len(members) and not any(each.get("status") == "Primary" for each in members.values()):
             yield Remark(
-                f"the database may wait for {', '.join(silent)}, which may hold what was written last: switch it on; "
-                f"if it is dead: nines lost {' '.join(silent)}",
+                f"galera has no primary component and may be waiting for {', '.join(down)}, which may have the latest "
+                f"commits: power it on, or if it is dead: nines lost {' '.join(down)}",
                 trouble=True,
+                code="GALERA-AWAITS-MEMBER",
             )
 
     def rolling_order(self, placement: Placement) -> tuple[Host, ...]:
-        """The preferred writer last: its clients move once."""
+        """The preferred writer goes last, so that clients fail over only once."""
         return tuple(reversed(placement.hosts))
 
 
@@ -218,18 +220,18 @@ def settings(cloud: Cloud) -> GaleraOptions:
 
 
 def tables(cells: int, only: Iterable[str] = ()) -> Command:
-    """What a member holds, to be compared with the others': JSON, as `read` in `onhost/galera_tables.py` says."""
+    """A command that prints checksums of a member's tables as JSON; see `read` in `onhost/galera_tables.py`."""
     return Command(
-        awaits="the contents of all tables",
+        awaits="the checksums of all tables",
         argv=("python3", "-IS", "-", str(cells), *only),
         stdin=on_host("galera_tables.py"),
         timeout=75,
     )
 
 
-# wsrep_sst_mariabackup lets its joiner listen again by sleeping for 10 s in every transfer. `sockopt` in the [sst]
-# section has socat try again instead. What the script leaves in the background ends with it: a transfer that had failed
-# at once was given up after half a minute, and had found a donor by then.
+# wsrep_sst_mariabackup sleeps 10 s in every SST until the joiner listens again. Skip that: `sockopt` in the [sst]
+# section makes socat retry instead. Also end the script's background jobs with it, or a failed SST lingers for half a
+# minute, long enough to be assigned a donor.
 _SST_SHELL = """\
 # Read by the bash that runs wsrep_sst_mariabackup.
 sleep() {
@@ -262,7 +264,7 @@ _RELOAD = "SET GLOBAL wsrep_provider_socket_ssl_reload = ON; FLUSH LOCAL SSL"
 
 
 def _mariadb_unit(cloud: Cloud) -> str:
-    # Debian's unit never kills a mariadbd that hangs in stop, and founds no cluster; ours does both.
+    # Replaces Debian's unit, which neither kills a mariadbd that hangs in shutdown nor bootstraps a cluster.
     return unit(
         "MariaDB, a Galera member",
         unit=[
@@ -277,29 +279,29 @@ def _mariadb_unit(cloud: Cloud) -> str:
             ("RuntimeDirectory", "mysqld"),
             ("RuntimeDirectoryMode", "0755"),
             ("RuntimeDirectoryPreserve", "yes"),
-            # mariadbd passes over an included file that it cannot read, and opens its data without Galera. This asks
-            # for no group that is there, so that nothing is printed.
+            # mariadbd skips an unreadable include file, and would open its data without Galera. This fails instead.
+            # The group `nothing` does not exist, so no options are printed.
             ("ExecStartPre", f"/usr/bin/my_print_defaults --defaults-file={_CNF} nothing"),
             ("ExecStartPre", f"/usr/bin/python3 {_MEMBER} start"),
             *([("Environment", f"BASH_ENV={_SHELL}")] if cloud.profile.resource_patches else []),
             ("EnvironmentFile", "-/run/mysqld/galera-start.env"),
             ("ExecStart", "/usr/sbin/mariadbd $GALERA_OPTIONS"),
             ("ExecStop", f"/usr/bin/python3 {_MEMBER} leave"),
-            # What its start said: one that was stopped does not start, and nobody must wait for it.
+            # Otherwise a stopped member still reports `starting`, and the others wait for it.
             ("ExecStopPost", "/bin/rm -f /run/mysqld/galera-position.json"),
             ("ExecStartPost", "/bin/rm -f /run/mysqld/galera-start.env"),
-            # New connections of either kind show the certificate that now lies there; those that stand stay. Asked
-            # without TLS, over its socket: who looks at the old certificate could not renew one that has expired.
+            # New client and replication connections use the new certificate; established ones are unaffected. Without
+            # TLS, over the Unix socket, so that an expired certificate can still be replaced.
             ("ExecReload", f'/usr/bin/mariadb --skip-ssl -e "{_RELOAD}"'),
-            # How long a start may take is for those who wait for it to bound: a full copy takes what it takes.
+            # An SST may take arbitrarily long. Callers apply their own timeout.
             ("TimeoutStartSec", "infinity"),
             ("TimeoutStopSec", "30"),
             ("Restart", "always"),
             ("RestartSec", "2"),
-            # The C library keeps what connections have used: a writer with 100 of them held 100 MB more.
+            # glibc's malloc retains memory that connections have freed: 100 MB more on a writer with 100 connections.
             ("Environment", "LD_PRELOAD=libjemalloc.so.2"),
             ("Environment", "MALLOC_CONF=narenas:4,background_thread:true,dirty_decay_ms:1000"),
-            FIRST,
+            QUORUM_PRIORITY,
             ("LimitNOFILE", "65536"),
             ("OOMScoreAdjust", "-600"),
             ("UMask", "007"),
@@ -314,10 +316,10 @@ def _member_unit() -> str:
         service=[
             ("User", "mysql"),
             ("ExecStart", f"/usr/bin/python3 {_MEMBER} serve"),
-            FIRST,
-            *KEPT_PORT,
+            QUORUM_PRIORITY,
+            *FD_STORE,
             ("Restart", "always"),
-            # Before the proxies' patience ends (`check_timeout`).
+            # Restart before the proxies' health checks time out (`check_timeout`).
             ("RestartSec", "100ms"),
         ],
     )

@@ -1,13 +1,13 @@
-"""HAProxy on each controller, under systemd: 127.0.0.1 leads to services whose strategy says `proxy`.
+"""The local HAProxy on each controller, run by systemd: forwards 127.0.0.1 to services whose reach is `proxy`.
 
-What it leads to and how, each of those services says itself (`Service.proxy`). It also encrypts what members of a
-service without TLS tell each other (`Service.mesh`).
+Each such service describes its backend in `Service.proxy`. This proxy also provides TLS tunnels between the members of
+a service that has no TLS (`Service.mesh`).
 
-Apart from the API's HAProxy on purpose: Pacemaker may stop that one (standby) while the host's own daemons still need
-their database.
+It is deliberately separate from the API load balancer: Pacemaker may stop that one (standby) while the host's daemons
+still need their database.
 
-While it is away the host's APIs refuse connections, so that load balancers ask other controllers. They would pass their
-checks, which need no database, and fail every request.
+While this proxy is down, the host's APIs refuse connections, so that the load balancers use other controllers.
+Otherwise the APIs would pass their health checks, which need no database, and fail every request.
 """
 
 from __future__ import annotations
@@ -35,9 +35,9 @@ _FACTS = f"import urllib.request; print(urllib.request.urlopen('{_HEALTH}', time
 
 
 class HaproxyLocal(Service):
-    """Facts: service -> how many of its members would be given a connection now (with one writer, 1 at most).
+    """Facts: service -> the number of its members that would get a connection now (at most 1 with a single writer).
 
-    It needs none of those services, and is healthy without them: who needs one of them says so itself.
+    The proxy is healthy without its backends and does not depend on them. Their clients declare those needs.
     """
 
     name = "haproxy-local"
@@ -66,12 +66,14 @@ class HaproxyLocal(Service):
         for certificate in certificates:
             yield pem_file(vault, certificate)
         yield from drain_program()
-        # Apart from the unit: a new API must not restart the proxy.
-        gate = template("gate.sh.j2", table="proxy", address=host.management, ports=_behind(cloud, host), drain=DRAIN)
+        # Separate from the unit file, so that adding an API does not restart the proxy.
+        gate = template(
+            "gate.sh.j2", table="proxy", address=host.management, ports=_dependent_ports(cloud, host), drain=DRAIN
+        )
         yield File(path=_GATE, content=gate, mode=0o755)
         yield File(path=_UNIT, content=_unit())
-        shown = (certificate.path for certificate in certificates)
-        yield Unit(name="haproxy-local.service", reads=(_UNIT,), reload_reads=(_CFG, *shown))
+        pem_paths = (certificate.path for certificate in certificates)
+        yield Unit(name="haproxy-local.service", reads=(_UNIT,), reload_reads=(_CFG, *pem_paths))
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
         for placement, mesh in _meshes(cloud, host):
@@ -80,14 +82,14 @@ class HaproxyLocal(Service):
             yield Certificate(f"{name}-{host.name}", names, f"/etc/haproxy/{name}.pem", mesh.port)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return Http(awaits="the host's own proxy to answer", url=_HEALTH)
+        return Http(awaits="the local HAProxy to respond", url=_HEALTH)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="the host's own proxy", argv=("python3", "-ISc", _FACTS))
+        return Command(awaits="the local HAProxy's status", argv=("python3", "-ISc", _FACTS))
 
 
 def proxied(cloud: Cloud) -> tuple[tuple[Placement, Proxy], ...]:
-    """Services of this cloud that are reached so, each with how, by name."""
+    """The services of this cloud that are reached through the local proxy, sorted by name."""
     return tuple(
         (cloud.services[name], service.proxy)
         for name, service in catalogue().items()
@@ -95,8 +97,8 @@ def proxied(cloud: Cloud) -> tuple[tuple[Placement, Proxy], ...]:
     )
 
 
-def _behind(cloud: Cloud, host: Host) -> list[int]:
-    """Ports of that host's servers that cannot do without its proxy."""
+def _dependent_ports(cloud: Cloud, host: Host) -> list[int]:
+    """The ports of that host's API servers that depend on its local proxy."""
     return sorted(
         endpoint.port
         for placement in cloud.services.values()
@@ -106,7 +108,7 @@ def _behind(cloud: Cloud, host: Host) -> list[int]:
 
 
 def _meshes(cloud: Cloud, host: Host) -> tuple[tuple[Placement, Mesh], ...]:
-    """Services whose members on other hosts are reached from this one's by TLS of their proxies, each with how."""
+    """The services on that host that need TLS tunnels to their other members."""
     return tuple(
         (placement, service.mesh)
         for name, service in catalogue().items()
@@ -127,7 +129,7 @@ def _unit() -> str:
             ("ExecReload", "/bin/kill -USR2 $MAINPID"),
             ("ExecStartPost", f"{_GATE} open"),
             ("ExecStop", f"{_GATE} drain"),
-            # Also after a start that failed.
+            # Also runs after a failed start.
             ("ExecStopPost", f"{_GATE} close"),
             ("KillMode", "mixed"),
             ("SuccessExitStatus", "143"),

@@ -1,8 +1,8 @@
-"""memcached: token and identity cache, one a controller. A controller's daemons ask their own, and no other.
+"""memcached: the token and identity cache, one per controller. Daemons read only from their local cache.
 
-Remote cache servers cost a 40 s tail when one of them lost power (field notes). But what one controller stores or
-forgets, it tells the others, without waiting for them (memcached's own proxy, `routelib`): so Keystone believes
-nowhere what has been changed elsewhere, and looks up once for all controllers what it needs all the time.
+With remote cache servers, a power loss on one caused a 40 s latency tail. Sets and deletes are instead replicated
+asynchronously by memcached's built-in proxy (`routelib`). A change therefore invalidates Keystone's cache on all
+controllers, and one lookup fills all caches.
 """
 
 from __future__ import annotations
@@ -58,16 +58,16 @@ class Memcached(Service):
             f"-m {megabytes(cloud)}",
             f"-t {sizes(cloud).memcached_threads}",
         ]
-        ways = _MESH.ways(placement.hosts, host)
+        peers = _MESH.ways(placement.hosts, host)
         reads = [_CONF, _DROP_IN]
-        if ways:
+        if peers:
             lines += [f"-l tag_peer_:127.0.0.1:{_MESH.hears}", f"-o proxy_config=routelib,proxy_arg={_ROUTES}"]
-            yield File(path=_ROUTES, content=template("memcached-routes.lua.j2", ways=ways))
+            yield File(path=_ROUTES, content=template("memcached-routes.lua.j2", peers=peers))
             reads.append(_ROUTES)
         yield File(path=_CONF, content="\n".join(lines) + "\n")
         yield Directory(path="/etc/systemd/system/memcached.service.d")
-        # Late is as good as dead to its clients, and without it they do several times the work. Debian's unit gives up
-        # after five starts that failed within half a second, as while memory is short.
+        # High priority: clients treat a slow cache as dead, and then do several times the work. No start limit:
+        # Debian's unit gives up after five failed starts within half a second, as when memory is short.
         drop_in = f"[Unit]\nStartLimitIntervalSec=0\n\n[Service]\n{'='.join(PASSED)}\nRestartSec=1\n"
         yield File(path=_DROP_IN, content=drop_in)
         yield Unit(name="memcached.service", reads=tuple(reads))

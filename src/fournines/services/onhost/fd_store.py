@@ -1,19 +1,19 @@
-"""A listening socket that outlives its server, which systemd keeps (`KEPT_PORT` of the unit): who asks while the server
-starts again waits for it, and is not refused."""
+"""A listening socket held in systemd's file descriptor store (`render.FD_STORE` in the unit). While the server
+restarts, connections queue instead of being refused."""
 
 import os
 import socket
 
 
-def kept_port(address: str, port: int) -> socket.socket:
-    """Listens there: what an earlier process of this unit left, or a new one, given to systemd to keep."""
+def stored_listener(address: str, port: int) -> socket.socket:
+    """The socket stored by an earlier process of this unit; otherwise a new one, which is handed to systemd."""
     if os.environ.get("LISTEN_PID") == str(os.getpid()):
-        kept = socket.socket(fileno=3)
-        if kept.getsockname() == (address, port):
-            return kept
+        inherited = socket.socket(fileno=3)
+        if inherited.getsockname() == (address, port):
+            return inherited
     listener = socket.create_server((address, port), backlog=64)
     if systemd := os.environ.get("NOTIFY_SOCKET"):
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notified:
-            notified.connect(systemd)
-            socket.send_fds(notified, [b"FDSTORE=1"], [listener.fileno()])
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
+            notify.connect(systemd)
+            socket.send_fds(notify, [b"FDSTORE=1"], [listener.fileno()])
     return listener

@@ -1,4 +1,4 @@
-"""The interfaces by which this host is on a network, and whether they have a link."""
+"""The interfaces that connect this host to a network, and whether they have carrier."""
 
 import json
 import subprocess
@@ -9,16 +9,18 @@ INTERFACES = Path("/sys/class/net")
 
 
 def interfaces(bridge: str, address: str) -> "list[str]":
-    """The ports of that bridge which are interfaces of this host; where there is no such bridge, the one that has the
-    address. Ends the program where the switch's database does not answer: a bridge has that address too."""
+    """The bridge's ports that are interfaces of this host; without that bridge, the interface that has the address.
+
+    Exits if OVSDB does not respond, because the address may then be on a bridge whose ports are unknown.
+    """
     done = _run("ovs-vsctl", "--timeout=5", "list-ports", bridge)
     if done.returncode == 0:
         return [port for port in done.stdout.split() if (INTERFACES / port).exists()]
     if "no bridge named" not in done.stderr:
-        sys.exit(done.stderr.strip()[-300:] or "ovs-vsctl: no answer")
-    shown = _run("ip", "-json", "address", "show", "to", address).stdout
-    holders = [each["ifname"] for each in json.loads(shown or "[]") if each]
-    # Of one interface for several networks another bridge may have all addresses.
+        sys.exit(done.stderr.strip()[-300:] or "ovs-vsctl: no response")
+    output = _run("ip", "-json", "address", "show", "to", address).stdout
+    holders = [each["ifname"] for each in json.loads(output or "[]") if each]
+    # When several networks share one interface, another bridge may hold all their addresses.
     return holders if bridge in holders else [port for holder in holders for port in interfaces(holder, address)]
 
 
@@ -26,7 +28,7 @@ def has_link(interface: str) -> bool:
     try:
         return (INTERFACES / interface / "carrier").read_text().strip() == "1"
     except OSError:
-        # It is switched off, or gone.
+        # The interface is administratively down, or gone.
         return False
 
 

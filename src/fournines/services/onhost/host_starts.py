@@ -1,13 +1,13 @@
-"""Whether this host still starts: beside all its daemons, none of them serves as it should."""
+"""Whether this host is still booting. While all its daemons start at once, each of them responds slowly."""
 
 import subprocess
 
 
 def host_starts() -> bool:
-    """Whether systemd has not yet come to the end of what it starts at boot."""
+    """True until systemd has finished the boot transaction."""
     try:
         command = ["systemctl", "is-system-running"]
-        said = subprocess.run(command, capture_output=True, text=True, timeout=10, check=False).stdout
+        state = subprocess.run(command, capture_output=True, text=True, timeout=10, check=False).stdout
     except subprocess.TimeoutExpired:
         return True
-    return said.strip() in ("initializing", "starting")
+    return state.strip() in ("initializing", "starting")

@@ -1,6 +1,6 @@
-"""The Pacemaker configuration (CIB) as XML: properties, the VIP, fencing, units that run on one host at a time.
+"""The Pacemaker configuration (CIB) as XML: cluster properties, the VIP, fence devices and active/backup units.
 
-Pure: cloud in, XML text out. Checked offline by `crm_verify` in the tests.
+Pure functions of the cloud. The tests validate the result with `crm_verify`.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fournines.model.cloud import Cloud, Host
 PROPERTY_SET = "fournines"
 VIP_AGENT = "/usr/lib/ocf/resource.d/fournines/vip"
 UNFIT = "unfit"
-"""Node attribute of a controller that takes itself out of service (`onhost/outlier.py`)."""
+"""Node attribute of a controller that has ejected itself (`supervision/onhost/outlier.py`)."""
 FENCE_AGENT = "fence_bmc"
 """In /usr/sbin."""
 PASSWORD_SCRIPT = "/etc/fournines/bmc-{host}"  # noqa: S105 - a path
@@ -38,47 +38,47 @@ def _operation(operations: Element, resource: str, name: str, interval: str, tim
 
 
 def _avoid_unfit(constraints: Element, resource: str) -> None:
-    # More than its stickiness; where every host is unfit, it stays.
+    # Outweighs stickiness. If every host is unfit, the resource stays where it is.
     fit = SubElement(constraints, "rsc_location", id=f"{resource}-fit", rsc=resource)
     rule = SubElement(fit, "rule", id=f"{resource}-fit-rule", score="1000")
     SubElement(rule, "expression", id=f"{resource}-fit-is", attribute=UNFIT, operation="not_defined")
 
 
-def _beside_the_dc(constraints: Element, resource: str) -> None:
-    # The death of the node that decides where everything runs costs an election before anything is moved: 0.3 to 0.5 s.
-    # Less than its stickiness: it moves for nothing else.
+def _avoid_dc(constraints: Element, resource: str) -> None:
+    # Losing the DC with the resource adds an election to the failover: 0.3 to 0.5 s. The score is below the
+    # stickiness, so this alone never moves the resource.
     apart = SubElement(constraints, "rsc_location", id=f"{resource}-apart", rsc=resource)
     rule = SubElement(apart, "rule", id=f"{resource}-apart-rule", score="-10")
     SubElement(rule, "expression", id=f"{resource}-apart-is", attribute="#is_dc", operation="eq", value="true")
 
 
 def properties(cloud: Cloud, fenced: int, fence_action: str) -> dict[str, str]:
-    """Cluster options. `fenced`: so many hosts may have to be. `fence_action`: off or reboot."""
+    """Cluster properties. `fenced`: the number of hosts that may need fencing. `fence_action`: off or reboot."""
     return {
         "cluster-name": cloud.name,
-        # Nobody can fence a host that is alone, and nobody needs to.
+        # A single host cannot be fenced, and need not be.
         "stonith-enabled": "true" if fenced > 1 else "false",
         "stonith-action": fence_action,
-        # Who was not seen since all others started still boots, or is dead: after a blackout the slowest host was
-        # switched off while it did, or what must run once waited for a BMC without power. The price: a controller that
-        # hangs while all others lose power may run such a unit too, for the seconds from its awakening until they meet.
+        # An unseen node is still booting, or dead. After a blackout, startup fencing powers off the slowest host, or
+        # blocks active/backup units on a BMC without power. The cost: a controller that hangs while all others lose
+        # power may run such a unit a second time, from when it resumes until it rejoins seconds later.
         "startup-fencing": "false",
         "stonith-timeout": f"{cloud.timers.fence_timeout:g}s",
         "no-quorum-policy": "stop",
         # How long a starting node listens for a DC before it calls an election.
         "dc-deadtime": f"{cloud.profile.dc_deadtime_seconds}s",
-        # Never reached: on busy hosts Pacemaker does one thing at a time, and the VIP waited behind a fence that could
-        # not be carried out, for a minute.
+        # Disables throttling: on busy hosts Pacemaker runs one action at a time, and the VIP can wait a minute behind
+        # a failing fence action.
         "load-threshold": "100000%",
-        # It sleeps for a second when it is to decide while its own notes of what happened are still being written: seen
-        # after 0.1 s in one of three losses of a host, not after this.
+        # Pacemaker sleeps 1 s if it starts a transition while CIB updates are pending. With a delay of 100 ms that
+        # happened in one of three host failures; with 200 ms it was not observed.
         "transition-delay": "200ms",
     }
 
 
 def power_timeout(cloud: Cloud) -> int:
-    """Whole seconds for which the fence agent awaits one change of power. A reboot has three such waits (off, a BMC
-    that is too busy for On, on), and must report its success before Pacemaker's own timeout."""
+    """Whole seconds for which the fence agent waits for one power change. A reboot has three such waits (off, a BMC
+    too busy for On, on), and must finish before Pacemaker's own timeout."""
     return math.ceil(max(cloud.timers.fence, cloud.timers.fence_timeout / 3 - 2, 1))
 
 
@@ -89,8 +89,8 @@ def configuration(
     moved: Iterable[str] = (),
     others: tuple[Host, ...] = (),
 ) -> Element:
-    """The `configuration` element. `moved`: systemd units, of which each runs on one host at a time. `others`: hosts
-    that are no members, and can be fenced by these."""
+    """The `configuration` element. `moved`: systemd units that each run on one host at a time. `others`: hosts
+    outside the cluster that its members can fence."""
     root = Element("configuration")
     options = SubElement(SubElement(root, "crm_config"), "cluster_property_set", id=PROPERTY_SET)
     _nvpairs(options, PROPERTY_SET, properties(cloud, len(hosts) + len(others), fence_action))
@@ -108,32 +108,32 @@ def configuration(
             "patience": str(cloud.timers.monitor_patience),
         },
     )
-    # One failure is enough: another host's HAProxy is as good. And a majority is: nothing is lost where two hosts have
-    # the address for a while, the last one to announce itself is heard, and a BMC may have died with its host.
-    moves = {"migration-threshold": "1", "requires": "quorum"}
-    _nvpairs(SubElement(vip, "meta_attributes", id="vip-meta"), "vip-meta", moves)
+    # Move after one failure, because any other HAProxy is as good. Require quorum but not fencing: a duplicate VIP is
+    # harmless, since the last gratuitous ARP wins, and a BMC may have died with its host.
+    meta = {"migration-threshold": "1", "requires": "quorum"}
+    _nvpairs(SubElement(vip, "meta_attributes", id="vip-meta"), "vip-meta", meta)
     operations = SubElement(vip, "operations")
     every = f"{cloud.timers.monitor_interval:g}s"
-    # It gives its answer by itself, once patience is over; that of an agent that hangs takes longer.
+    # The agent reports a failure by itself after `monitor_patience`. The timeout only catches a hung agent.
     _operation(operations, "vip", "monitor", every, f"{cloud.timers.monitor_patience + 8}s")
     _operation(operations, "vip", "start", "0s", "30s")
     _operation(operations, "vip", "stop", "0s", "20s")
 
     _avoid_unfit(constraints, "vip")
-    _beside_the_dc(constraints, "vip")
+    _avoid_dc(constraints, "vip")
 
     for name in moved:
         unit = name.removesuffix(".service")
         operations = SubElement(_primitive(resources, unit, {"class": "systemd", "type": unit}, {}), "operations")
         _operation(operations, unit, "monitor", every, "30s")
-        # It waits for its database and broker by itself.
+        # The daemon itself waits for its database and broker.
         _operation(operations, unit, "start", "0s", "300s")
         _operation(operations, unit, "stop", "0s", "60s")
         _avoid_unfit(constraints, unit)
 
     fenced = [(host, host.bmc) for host in (*hosts, *others) if host.bmc and hosts != (host,)]
-    # A program in Python each time, 0.3 s of a core: for a hundred hosts, once a minute, it would be half a core.
-    asked = f"{max(60, 12 * len(fenced))}s"
+    # Each monitor costs 0.3 CPU seconds: once a minute for a hundred hosts would be half a core.
+    monitor_interval = f"{max(60, 12 * len(fenced))}s"
     for host, bmc in fenced:
         fence = f"fence-{host.name}"
         device = _primitive(
@@ -149,15 +149,15 @@ def configuration(
                 "password_script": PASSWORD_SCRIPT.format(host=host.name),
                 "pcmk_host_list": host.name,
                 "power_timeout": str(power_timeout(cloud)),
-                # Under Pacemaker the agent otherwise ignores power_timeout, and waits for ever for an On that failed.
+                # Under Pacemaker the agent otherwise ignores power_timeout, and waits forever for a failed power-on.
                 "disable_timeout": "0",
                 **({} if bmc.verify else {"ssl_insecure": "1"}),
             },
         )
         operations = SubElement(device, "operations")
-        # It gives way to those who serve.
+        # Long timeouts, because the monitor runs at low CPU priority.
         _operation(operations, fence, "start", "0s", "60s")
-        _operation(operations, fence, "monitor", asked, "60s")
+        _operation(operations, fence, "monitor", monitor_interval, "60s")
         if host in hosts:
             # A host must not be trusted to fence itself.
             SubElement(
@@ -176,7 +176,7 @@ def configuration(
 
 
 def cib(configuration: Element) -> str:
-    """A whole CIB, as a node finds it at its very first start: options hold from the first election on."""
+    """A complete CIB for a node's first start, so that the properties apply from the first election."""
     root = Element(
         "cib",
         {"validate-with": "pacemaker-4.0", "admin_epoch": "0", "epoch": "1", "num_updates": "0"},

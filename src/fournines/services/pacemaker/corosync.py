@@ -1,11 +1,11 @@
 """Corosync: membership and quorum among the controllers, encrypted, over knet.
 
-Its members are not restarted for another configuration, for until the last one had been they would not agree who the
-members are: one command has all of them read their files at the same moment.
+A configuration change is a cluster-wide reload, not a rolling restart, during which the members would disagree about
+the node list.
 
-A member that loses packets is to hand the VIP over, by messages that go through Corosync. By default a token that was
-lost is sent again after a quarter of its time, and a link is down when one or two pings were. So tokens are sent again
-sooner and pings twice as often; silence counts after as long as ever.
+A member with packet loss must still hand over the VIP, using messages that pass through Corosync. By default a lost
+token is retransmitted after a quarter of the token timeout, and one or two lost pings mark a link down. Tokens are
+therefore retransmitted sooner and pings sent twice as often; the failure timeouts are unchanged.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ _KEY = "/etc/corosync/authkey"
 _DROP_IN = "/etc/systemd/system/corosync.service.d/fournines.conf"
 _ORDER = "/etc/systemd/system/corosync.service.d/order.conf"
 _RETRANSMIT_MS = 75
-"""At least, between two tries with one token. An idle one goes round as often; Corosync refuses under 50."""
+"""Minimum interval between token retransmits. An idle token circulates at this rate; Corosync rejects under 50."""
 
 
 class Corosync(Service):
-    """One knet link a network that all members share, management first: losing one network loses no member.
+    """Uses up to two knet links, on networks that all members share, so that losing one network loses no member.
 
-    Facts: lost (what the next loss would part: list of [member that is reached by another link, link])."""
+    Facts: lost (down links to members that are still reachable by another link: list of [member, link])."""
 
     name = "corosync"
     strategies = (QUORUM,)
@@ -59,15 +59,15 @@ class Corosync(Service):
             secret=True,
         )
         yield Directory(path="/etc/systemd/system/corosync.service.d")
-        # It takes real-time priority by itself; where it gets none, as in some containers, the best of the others.
+        # Corosync requests real-time priority itself. Nice is the fallback where that is denied, as in some containers.
         yield File(path=_DROP_IN, content="[Service]\nNice=-20\nExecReload=/usr/sbin/corosync-cfgtool -R\n")
-        # Pacemaker waits for HAProxy, on busy cores for 4 s, and who is in Corosync for 5 s without it may be fenced.
-        # Not among what it reads: that holds from the next boot on, and is worth no restart.
+        # Pacemaker waits for HAProxy, 4 s on busy CPUs, and a node that is in Corosync for 5 s without Pacemaker may be
+        # fenced. Not in `reads`: the ordering only matters at the next boot, so it needs no restart.
         yield File(path=_ORDER, content="[Unit]\nAfter=haproxy.service\n")
         yield Unit(name="corosync.service", reads=(_KEY, _DROP_IN), reload_reads=(_CONF,))
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        """Before any new member starts: the others must know it. Asked on all of them, for one may not run."""
+        """Reloads before any new member starts, so that the others know it. Runs on every member: some may be down."""
         program = on_host("corosync_takes.py")
         for host in cloud.services[self.name].hosts:
             yield Step(
@@ -75,23 +75,23 @@ class Corosync(Service):
                 host=host.name,
                 when="before",
                 done=Command(
-                    awaits="Corosync to go by its configuration",
+                    awaits="Corosync to load its configuration",
                     argv=("python3", "-ISc", program),
                     stdin=_configuration(cloud, vault),
                 ),
-                # It exits 0 also where Corosync refused.
+                # Exits 0 even if Corosync rejects the file.
                 run=Command(awaits="", argv=("corosync-cfgtool", "-R"), timeout=30),
                 bound=15,
             )
 
     def spread(self, cloud: Cloud) -> Spread:
-        """Of two, one may go on by itself once it has fenced the other: `two_node` in the template."""
+        """With two members, one continues alone after fencing the other (`two_node` in the template)."""
         two = len(cloud.services[self.name].hosts) == 2
         return Spread("host", 1) if two else super().spread(cloud)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         members = len(cloud.services[self.name].hosts)
-        # Quorate is not enough between two rolling restarts: the members restarted before must be back.
+        # Quorum is not enough during a rolling restart: the members restarted earlier must be back.
         return Command(
             awaits=f"Corosync to be quorate with all {members} members",
             argv=(
@@ -105,17 +105,21 @@ class Corosync(Service):
     def facts(self, cloud: Cloud, host: Host) -> Command:
         links = len(knet_networks(cloud, cloud.services[self.name].hosts))
         argv = ("python3", "-IS", "-", host.name, str(links))
-        return Command(awaits="its links", argv=argv, stdin=on_host("corosync_links.py"), timeout=8)
+        return Command(awaits="Corosync's link status", argv=argv, stdin=on_host("corosync_links.py"), timeout=8)
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
         networks = knet_networks(cloud, cloud.services[self.name].hosts)
-        parted: dict[int, set[str]] = {}
-        for host, told in facts[self.name].items():
-            for other, link in told.get("lost", ()):
-                parted.setdefault(link, set()).add(" and ".join(sorted((host, other))))
-        for link, pairs in sorted(parted.items()):
-            text = f"{'; '.join(sorted(pairs))} do not reach each other by the network {networks[link]}"
-            yield Remark(f"corosync: {text}: when another one fails too, one of them is fenced", trouble=True)
+        down: dict[int, set[str]] = {}
+        for host, member in facts[self.name].items():
+            for other, link in member.get("lost", ()):
+                down.setdefault(link, set()).add(" and ".join(sorted((host, other))))
+        for link, pairs in sorted(down.items()):
+            yield Remark(
+                f"corosync: the link on network {networks[link]} is down between {'; '.join(sorted(pairs))}: "
+                "if the other link fails too, a host is fenced",
+                trouble=True,
+                code="COROSYNC-LINK-DOWN",
+            )
 
 
 def _configuration(cloud: Cloud, vault: Vault) -> str:
@@ -128,14 +132,14 @@ def _configuration(cloud: Cloud, vault: Vault) -> str:
         token_ms=token_ms,
         retransmits=min(max(token_ms // _RETRANSMIT_MS, 4), 20),
         hosts=hosts,
-        # Kept for ever, whatever becomes of hosts above it. Clouds have been built with their places in the file.
+        # Node ids never change when hosts are added or removed. Existing clouds use the host's index in the file.
         ids={host.name: vault.number("corosync", host.name, first=host.index) for host in hosts},
         links=knet_networks(cloud, hosts),
     )
 
 
 def knet_networks(cloud: Cloud, hosts: Iterable[Host]) -> tuple[str, ...]:
-    """Networks that every member is on, management first, at most two: a link a failure domain is enough."""
+    """Up to two networks that all members share, management first. One link per failure domain is enough."""
     common = [name for name in cloud.networks if all(name in host.addresses for host in hosts)]
     ordered = sorted(common, key=lambda name: (name != "management", name != "storage", name))
     return tuple(ordered[:2])

@@ -1,8 +1,7 @@
-"""Pacemaker: keeps the VIP next to an HAProxy that answers, fences by each host's BMC, and runs on one host at a time
-what a strategy gives it. Nothing else.
+"""Pacemaker: keeps the VIP on a host with a healthy HAProxy, fences hosts by BMC, and runs active/backup units.
 
-Databases and brokers are not its business: they replicate and recover by themselves, and a second supervisor
-over them has been the cause of outages rather than their cure (field notes, peers).
+It deliberately does not manage the database or the broker. Both replicate and recover by themselves, and a second
+supervisor over them tends to cause outages rather than fix them.
 """
 
 from __future__ import annotations
@@ -29,18 +28,18 @@ _FENCE_AGENT = f"/usr/sbin/{cib.FENCE_AGENT}"
 _FENCE_CHECKED = "/usr/local/lib/fournines/fence_checked.py"
 _DEFAULTS = "/etc/default/pacemaker"
 
-# Who is no member is not in standby, though Pacemaker may be installed: a lab's hosts have one image.
+# Does nothing on a non-member, where Pacemaker may still be installed because all lab hosts share one image.
 _STANDBY = f'[ -e {_DROP_IN} ] || exit 0; crm_attribute --quiet --node "$(crm_node -n)" --name standby'
-# Every controller has it on its loopback.
-_CARRIES = r"""
+# Every controller has the VIP on its loopback.
+_HOLDS_VIP = r"""
 if ip -o -4 address show to "$1" | grep -qv '^[0-9]*: lo '; then
-    echo '{"accepted": true, "seen": "it carries the VIP"}'
+    echo '{"accepted": true, "seen": "holds the VIP"}'
 else
-    echo '{"accepted": false, "seen": "it does not carry the VIP"}'
+    echo '{"accepted": false, "seen": "does not hold the VIP"}'
 fi
 """
-# Nodes that it knows beside those named. One that left while it was to be fenced would be waited for.
-_GONE = """crm_node --list | cut -d' ' -f2 | grep -vxF "$(printf '%s\\n' "$@")" """
+# Lists known nodes that are not among the arguments. A removed node with a pending fence would block the cluster.
+_REMOVED_NODES = """crm_node --list | cut -d' ' -f2 | grep -vxF "$(printf '%s\\n' "$@")" """
 
 
 class PacemakerOptions(Options):
@@ -50,9 +49,8 @@ class PacemakerOptions(Options):
 
 
 class Pacemaker(Service):
-    """Facts: vip (this host carries it), quorate, online, unclean, standby (lists of hosts, the last null where that
-    is not known), dc; unfenced (hosts whose BMCs do not work for it), idle (options that somebody set, with which it
-    mends nothing)."""
+    """Facts: vip (this host holds it), quorate, dc; online, unclean, standby (lists of hosts; standby is null if
+    unknown); unfenced (hosts whose fence device is not running); idle (cluster options that disable recovery)."""
 
     name = "pacemaker"
     strategies = (QUORUM,)
@@ -67,7 +65,7 @@ class Pacemaker(Service):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         hosts = cloud.services[self.name].hosts
         yield Directory(path="/etc/fournines")
-        for other in (*hosts, *_others(cloud)):
+        for other in (*hosts, *_fenced_non_members(cloud)):
             if other.bmc:
                 yield File(
                     path=cib.PASSWORD_SCRIPT.format(host=other.name),
@@ -103,41 +101,43 @@ class Pacemaker(Service):
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
-            awaits="Pacemaker's own view",
+            awaits="Pacemaker's status",
             argv=("python3", "-IS", "-", cloud.vip),
             stdin=on_host("pacemaker_facts.py"),
         )
 
     def trial(self, cloud: Cloud, host: Host) -> Trial:
-        """To carry the VIP. A host without quorum is fenced or gives it up, when fencing has had its time."""
+        """Checks for the VIP. A host without quorum must have released it, or been fenced, by the fence timeout."""
         timers = cloud.timers
-        command = Command(awaits="the VIP to be there", argv=("sh", "-c", _CARRIES, "nines", cloud.vip), timeout=5)
+        command = Command(awaits="the VIP check", argv=("sh", "-c", _HOLDS_VIP, "nines", cloud.vip), timeout=5)
         return Trial(command, after_s=timers.vip_failover() + timers.fence_timeout)
 
     def without(self, lost: Collection[str]) -> Command:
-        """Their BMCs may have died with them: what waits until they are fenced starts then."""
+        """Confirms the fencing manually, as their BMCs may be dead too. Resources that waited for it then start."""
         return Command(
             awaits="", argv=("sh", "-ec", 'for host; do stonith_admin --confirm "$host"; done', "sh", *lost), timeout=60
         )
 
     def quorum(self, said: Said) -> tuple[int, str]:
-        """Members of a quorate partition."""
+        """Counts the members of the quorate partition."""
         quorate = [facts for facts in said.values() if facts.get("quorate") is True]
         online = max([len(facts.get("online") or []) for facts in quorate], default=0)
         return online, f"{online} of {len(said)} online"
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        """What will be missed when the next host dies."""
-        said = facts[self.name].values()
-        if unfenced := sorted({host for told in said for host in told.get("unfenced", ())}):
+        """Conditions that would prevent recovery from the next host failure."""
+        members = facts[self.name].values()
+        if unfenced := sorted({host for member in members for host in member.get("unfenced", ())}):
             yield Remark(
                 f"pacemaker cannot fence {', '.join(unfenced)}: the BMC is unreachable, or its account may not reset "
                 f"the host; if such a host dies, its guests stay down. See nines power status {unfenced[0]}",
                 trouble=True,
+                code="PACEMAKER-CANNOT-FENCE",
             )
-        for option in sorted({option for told in said for option in told.get("idle", ())}):
-            undone = f"crm_attribute --name {option.partition('=')[0]} --delete, on a controller"
-            yield Remark(f"pacemaker has {option}, and does not mend what fails: {undone}", trouble=True)
+        for option in sorted({option for member in members for option in member.get("idle", ())}):
+            remedy = f"run on a controller: crm_attribute --name {option.partition('=')[0]} --delete"
+            text = f"pacemaker has {option} and will not recover from failures; {remedy}"
+            yield Remark(text, trouble=True, code="PACEMAKER-RECOVERY-DISABLED")
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         hosts = cloud.services[self.name].hosts
@@ -155,12 +155,12 @@ class Pacemaker(Service):
             bound=90,
         )
         names = ("nines", *(host.name for host in hosts))
-        removed = f'for name in $({_GONE}); do crm_node --force --remove "$name"; done'
+        remove = f'for name in $({_REMOVED_NODES}); do crm_node --force --remove "$name"; done'
         yield Step(
             name="forget controllers that are no more",
             host=hosts[0].name,
-            done=Command(awaits="Pacemaker to know its members alone", argv=("sh", "-c", f"! {_GONE}", *names)),
-            run=Command(awaits="", argv=("sh", "-c", removed, *names), timeout=60),
+            done=Command(awaits="Pacemaker to drop removed nodes", argv=("sh", "-c", f"! {_REMOVED_NODES}", *names)),
+            run=Command(awaits="", argv=("sh", "-c", remove, *names), timeout=60),
             bound=15,
         )
 
@@ -168,18 +168,18 @@ class Pacemaker(Service):
         options = PacemakerOptions.model_validate(cloud.services[self.name].options)
         action = options.fence_action or cloud.profile.fence_action
         hosts = cloud.services[self.name].hosts
-        return cib.configuration(cloud, hosts, action, _moved(cloud), _others(cloud))
+        return cib.configuration(cloud, hosts, action, _managed_units(cloud), _fenced_non_members(cloud))
 
 
-def _others(cloud: Cloud) -> tuple[Host, ...]:
-    """Hosts that a service asks the members to fence, and that are none themselves."""
+def _fenced_non_members(cloud: Cloud) -> tuple[Host, ...]:
+    """Hosts outside the cluster that some service needs to be able to fence."""
     members = cloud.services["pacemaker"].hosts
     fenced = {host.name: host for name in cloud.services for host in catalogue()[name].fenced(cloud)}
     return tuple(host for host in fenced.values() if host not in members)
 
 
 def started(cloud: Cloud, unit: str) -> Step:
-    """Pacemaker tried to run that one before it was there, and does not try again by itself."""
+    """Clears the start failures that Pacemaker recorded before the unit was installed; it does not retry by itself."""
     name = unit.removesuffix(".service")
     found = f"crm_resource --locate --resource {name} 2>&1 | grep 'is running on'"
     return Step(
@@ -192,39 +192,41 @@ def started(cloud: Cloud, unit: str) -> Step:
 
 
 def standby(on: bool) -> Command:
-    """Run on a host: Pacemaker takes all that it keeps from it, or may use it again. Idempotent; ends when that is
-    done. Nothing is done on a host that is no member."""
+    """A command that puts its host into standby or takes it out, and waits until all resources have moved.
+    Idempotent. Does nothing on a host that is not a cluster member."""
     change = "--update on" if on else "--delete"
     return Command(
-        awaits="Pacemaker to have moved what it keeps",
+        awaits="Pacemaker to finish moving resources",
         argv=("sh", "-ec", f"{_STANDBY} {change}; crm_resource --wait --timeout 60s"),
         timeout=90,
     )
 
 
-def _moved(cloud: Cloud) -> tuple[str, ...]:
-    """Units of services whose strategy gives them to Pacemaker."""
-    kept = [name for name, placement in cloud.services.items() if placement.strategy.supervisor == "pacemaker"]
-    return tuple(unit for name in sorted(kept) for unit in catalogue()[name].moved)
+def _managed_units(cloud: Cloud) -> tuple[str, ...]:
+    """The units of all services whose strategy is supervised by Pacemaker."""
+    supervised = [name for name, placement in cloud.services.items() if placement.strategy.supervisor == "pacemaker"]
+    return tuple(unit for name in sorted(supervised) for unit in catalogue()[name].moved)
 
 
 def _drop_in() -> str:
     return (
-        # At a shutdown the VIP leaves before the HAProxy that serves it ends.
+        # At shutdown, the VIP moves before its HAProxy stops.
         "[Unit]\nAfter=haproxy.service\n\n"
-        # It comes before what it protects: while it waits for a busy processor's answers it sleeps whole seconds.
-        # Debian waits half an hour for a stop.
+        # Higher priority than the services it protects: when CPU contention delays a reply, Pacemaker sleeps for whole
+        # seconds. Debian's stop timeout is half an hour.
         f"[Service]\nNice=-10\nExecStartPre=-{_FENCE_AGENT} remember\nTimeoutStopSec=90\n"
     )
 
 
 def bmc_password(bmc: Bmc, vault: Vault) -> str:
-    """Of the operator's file, else the lab's own. Raises NinesError when the file cannot be read."""
+    """The content of `bmc.password_file`, or else the lab's BMC password. Raises NinesError if it is unreadable."""
     if not bmc.password_file:
         return vault.password("bmc")
     try:
         return Path(bmc.password_file).read_text(encoding="utf-8").strip()
     except (OSError, UnicodeDecodeError) as error:
         raise NinesError(
-            f"cannot read the password of the BMC {bmc.address}: {error}", "check bmc.password_file"
+            f"cannot read the password of the BMC {bmc.address}: {error}",
+            "check bmc.password_file",
+            code="PACEMAKER-BMC-PASSWORD",
         ) from None

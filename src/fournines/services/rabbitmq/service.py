@@ -1,4 +1,4 @@
-"""RabbitMQ 4: a cluster of quorum queues that heals itself. Clients are given every member, never the VIP."""
+"""RabbitMQ 4: a self-healing cluster with quorum queues. Clients connect to the members directly, never to the VIP."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
 from fournines.services import Certificate, Options, Remark, Said, Service, Trial, catalogue
 from fournines.services.galera import service as galera
-from fournines.services.render import FIRST, template, unit
+from fournines.services.render import QUORUM_PRIORITY, template, unit
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -41,8 +41,8 @@ _BROKER = "/usr/local/lib/fournines/rabbitmq_broker.py"
 _CHECK = "/etc/fournines/rabbitmq-check.json"
 _CHECK_PROGRAM = "/usr/local/lib/fournines/rabbitmq_check.py"
 _UNIT = "/etc/systemd/system/rabbitmq-server.service"
-# Brokers that this one knows beside those named; none where it does not run.
-_GONE = (
+# Lists known brokers that are not among the arguments; nothing if the local broker is not running.
+_REMOVED_NODES = (
     "systemctl is-active --quiet rabbitmq-server.service && "
     "grep -o 'rabbit@[A-Za-z0-9_.-]*' /var/lib/rabbitmq/mnesia/rabbit@*/cluster_nodes.config | "
     """sort -u | grep -vxF "$(printf 'rabbit@%s\\n' "$@")" """
@@ -50,31 +50,31 @@ _GONE = (
 _PACKAGES_MB = 3000
 """Allowance for a controller's packages and their downloads. Those of all roles together install 2.2 GB."""
 REGROWN_S = 60
-"""How often each broker looks for queues that lack a member, and gives them one."""
+"""How often each broker adds missing replicas to quorum queues (continuous membership reconciliation)."""
 
 
 class RabbitmqOptions(Options):
     memory_megabytes: PositiveInt | None = None
-    """Above it on one broker, all of them block publishers. Default: an eighth of the controllers' memory, 1024 to
-    8192; 512 in a lab."""
+    """The memory high watermark: above it on any broker, all brokers block publishers. Default: an eighth of the
+    controllers' memory, 1024 to 8192; 512 in a lab."""
     disk_free_megabytes: PositiveInt | None = None
-    """With less free disk space on one broker, all of them block publishers. Default: `memory_megabytes`; 200 in a
-    lab."""
+    """The free disk space limit: below it on any broker, all brokers block publishers. Default: `memory_megabytes`;
+    200 in a lab."""
     disk: Literal["drbd", "shared"] = "drbd"
-    """Of the strategy active-backup: a disk that the hosts copy to each other, or one that both reach."""
+    """For the strategy active-backup: a disk replicated by DRBD, or shared storage."""
     schedulers: PositiveInt | None = None
-    """Erlang schedulers: about one a core that the broker may use. Default: half the cores, 16 at most; 1 in a lab."""
+    """Erlang schedulers: about one per core that the broker may use. Default: half the cores, up to 16; 1 in a lab."""
 
 
 class Rabbitmq(Service):
-    """Facts: running (list of hosts), partitions (list), alarms (of any broker: list of [host, `memory` or `disk`])."""
+    """Facts: running, partitions (lists of hosts); alarms (of all brokers: list of [host, `memory` or `disk`])."""
 
     name = "rabbitmq"
     strategies = (QUORUM,)
     designs = (SHARED_DISK, EXTERNAL)
     failover = Failover("bus_failover", of="each")
     packages = ("rabbitmq-server", "python3-pika")
-    # Clients, epmd, members among themselves; and rabbitmqctl, to which all members connect to answer it.
+    # Clients, epmd, inter-node traffic; and rabbitmqctl, to which every member connects back with its reply.
     ports = (Port(PORT, reach="cluster"), Port(4369), Port(25672), Port(35672, last=35682))
     options = RabbitmqOptions
     log_units = ("rabbitmq-server.service",)
@@ -83,7 +83,7 @@ class Rabbitmq(Service):
         return "E"
 
     def spread(self, cloud: Cloud) -> Spread:
-        """Each queue is led by one of them, and a change passes some three: its call, the answer, who is told next."""
+        """Each queue has its leader on one broker. An operation passes about three queues: call, reply, next cast."""
         return replace(super().spread(cloud), copies=3)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
@@ -99,7 +99,7 @@ class Rabbitmq(Service):
                 options=options,
                 definitions=_DEFINITIONS,
                 port=PORT,
-                regrown_ms=REGROWN_S * 1000,
+                reconciliation_ms=REGROWN_S * 1000,
                 authority=authority_file(cloud),
                 pem=_PEM,
             ),
@@ -144,24 +144,26 @@ class Rabbitmq(Service):
         yield Directory(path="/etc/systemd/system/epmd.socket.d")
         yield File(path=_EPMD, content=_epmd(host))
         yield Unit(name="epmd.socket", reads=(_EPMD,))
-        # It reads its certificate again for each connection: see `_environment`.
+        # The broker reloads its certificate for each connection; see `_environment`.
         yield Unit(
             name="rabbitmq-server.service",
             reads=(_CONF, _DEFINITIONS, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT),
         )
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        """Queues have a member on a broker that is gone, and get none on the one that replaces it, until it is
-        forgotten. Whoever knows it does that: one after the other, for the first may be new itself."""
+        """Forgets removed brokers: until then queues keep their replicas there, and get none on the replacement. Runs
+        on each broker in turn, because the first may itself be new and not know the removed one."""
         hosts = cloud.services[self.name].hosts
         names = ("nines", *(host.name for host in hosts))
-        forget = f'for name in $({_GONE}); do rabbitmqctl forget_cluster_node "$name"; done'
+        forget = f'for name in $({_REMOVED_NODES}); do rabbitmqctl forget_cluster_node "$name"; done'
         for host in hosts:
             yield Step(
                 name=f"have the broker of {host.name} forget those that are no more",
                 host=host.name,
                 when="before",
-                done=Command(awaits="it to know its members alone", argv=("sh", "-c", f"! {{ {_GONE}; }}", *names)),
+                done=Command(
+                    awaits="RabbitMQ to drop removed nodes", argv=("sh", "-c", f"! {{ {_REMOVED_NODES}; }}", *names)
+                ),
                 run=Command(awaits="", argv=("sh", "-c", forget, *names), timeout=120),
                 bound=15,
             )
@@ -178,7 +180,7 @@ class Rabbitmq(Service):
             yield Obstacle(
                 host=host.name,
                 found=Command(awaits="", argv=argv, stdin=on_host("rabbitmq_disk.py")),
-                remedy=f"free disk space there, or set services.{self.name}.disk_free_megabytes lower",
+                remedy=f"free up disk space there, or lower services.{self.name}.disk_free_megabytes",
             )
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
@@ -186,22 +188,22 @@ class Rabbitmq(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(
-            awaits="RabbitMQ to confirm and return a message",
+            awaits="RabbitMQ to confirm and deliver a message",
             argv=("python3", _CHECK_PROGRAM, _CHECK),
             timeout=10,
         )
 
     def spared(self, cloud: Cloud, host: Host) -> Spared:
-        """A queue has its member on a broker that is new, or back, some seconds later. With two of three it would stand
-        still, and all that waits for it, while one of them is restarted."""
+        """Queues get their replica on a new or returning broker some seconds after it starts. With only two of three
+        replicas, restarting another broker would stall the queue and all its clients."""
         brokers = [f"rabbit@{other.name}" for other in cloud.services[self.name].hosts]
         argv = ("python3", _BROKER, "whole", f"rabbit@{host.name}", *brokers)
-        check = Command(awaits="each queue to have a member on every broker", argv=argv, timeout=30)
+        check = Command(awaits="each queue to have a replica on every broker", argv=argv, timeout=30)
         return Spared(host=host.name, check=check)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
-            awaits="RabbitMQ's own view",
+            awaits="RabbitMQ's status",
             argv=("python3", _BROKER, "facts", f"rabbit@{host.name}"),
             timeout=15,
         )
@@ -217,9 +219,9 @@ class Rabbitmq(Service):
         return Command(awaits="", argv=("python3", "-IS", "-", _CHECK), stdin=program, timeout=510)
 
     def quorum(self, said: Said) -> tuple[int, str]:
-        """Brokers that the best-placed member sees running."""
+        """Counts the most running brokers that any member sees, or none after a partition or split-brain."""
         if any(facts.get("partitions") for facts in said.values()):
-            return 0, "a partition"
+            return 0, "network partition"
         clusters = {tuple(facts["running"]) for facts in said.values() if facts.get("running")}
         if any(set(one).isdisjoint(other) for one in clusters for other in clusters):
             return 0, f"{len(clusters)} clusters: {' and '.join(', '.join(each) for each in sorted(clusters))}"
@@ -227,12 +229,12 @@ class Rabbitmq(Service):
         return running, f"{running} of {len(said)} running"
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        """Who stops all. Each broker's own health says no more than that it takes no message."""
-        alarms = {(host, what) for told in facts[self.name].values() for host, what in told.get("alarms", ())}
-        for host, what in sorted(alarms):
-            more = "make room there" if what == "disk" else f"more for it: services.{self.name}.memory_megabytes"
-            text = f"rabbitmq: {host} is short of {what}, and no broker takes messages until it is not: {more}"
-            yield Remark(text, trouble=True)
+        """Names the broker whose alarm blocks the cluster; the health checks only show that publishing fails."""
+        alarms = {(host, kind) for member in facts[self.name].values() for host, kind in member.get("alarms", ())}
+        for host, kind in sorted(alarms):
+            remedy = "free up disk space there" if kind == "disk" else f"raise services.{self.name}.memory_megabytes"
+            text = f"rabbitmq: {kind} alarm on {host}; all brokers block publishers until it clears: {remedy}"
+            yield Remark(text, trouble=True, code="RABBITMQ-DISK-ALARM" if kind == "disk" else "RABBITMQ-MEMORY-ALARM")
 
 
 def settings(cloud: Cloud) -> RabbitmqOptions:
@@ -247,19 +249,19 @@ def settings(cloud: Cloud) -> RabbitmqOptions:
 
 
 def disk_free_limit(cloud: Cloud) -> int:
-    """Bytes. Below it on one broker, all of them block publishers."""
+    """Bytes of free disk space below which any one broker blocks the publishers of all."""
     return (settings(cloud).disk_free_megabytes or 0) * 1_000_000
 
 
 def disk_reserve(cloud: Cloud) -> int:
-    """Bytes. With less free, a controller takes itself out of service before its broker reaches `disk_free_limit`."""
+    """Bytes of free disk space below which a controller ejects itself, before its broker reaches `disk_free_limit`."""
     limit = disk_free_limit(cloud)
     return limit + min(limit, 1_000_000_000)
 
 
 def queues(host: str) -> Command:
-    """All quorum queues and all alarms, as the broker on that host sees them; `QUEUES` in `onhost/rabbitmq_broker.py`
-    says how. Sent whole: a cloud that was built by an earlier version answers too."""
+    """A command that prints all quorum queues and alarms as that host's broker sees them; see `QUEUES` in
+    `onhost/rabbitmq_broker.py`. It carries its program, so it also works on a cloud built by an earlier version."""
     return Command(
         awaits="all queues",
         argv=("python3", "-IS", "-", "queues", f"rabbit@{host}"),
@@ -269,15 +271,15 @@ def queues(host: str) -> Command:
 
 
 def account(service: str) -> str:
-    """Name of a service's password in the vault; user and virtual host have the service's name."""
+    """The name of a service's password in the vault. Its user and virtual host are named after the service."""
     return f"rabbitmq {service}"
 
 
 def _definitions(cloud: Cloud, vault: Vault) -> str:
-    """Users and virtual hosts, as each broker takes them in when it starts: one a service, and `/` for our check."""
+    """The definitions that each broker imports at start: a user and vhost per service, and `/` for the health check."""
     needing = [name for name, each in cloud.services.items() if any(need.target == "rabbitmq" for need in each.needs)]
     clients = {catalogue()[name].part_of or name for name in needing}
-    places = {_PROBE: "/", **{name: name for name in sorted(clients)}}
+    vhosts = {_PROBE: "/", **{name: name for name in sorted(clients)}}
     everything = dict.fromkeys(("configure", "write", "read"), ".*")
     return (
         json.dumps(
@@ -290,10 +292,10 @@ def _definitions(cloud: Cloud, vault: Vault) -> str:
                         "tags": [],
                         "limits": {},
                     }
-                    for user in places
+                    for user in vhosts
                 ],
-                "vhosts": [{"name": place, "default_queue_type": "quorum"} for place in places.values()],
-                "permissions": [{"user": user, "vhost": place, **everything} for user, place in places.items()],
+                "vhosts": [{"name": vhost, "default_queue_type": "quorum"} for vhost in vhosts.values()],
+                "permissions": [{"user": user, "vhost": vhost, **everything} for user, vhost in vhosts.items()],
             },
             indent=1,
         )
@@ -302,24 +304,24 @@ def _definitions(cloud: Cloud, vault: Vault) -> str:
 
 
 def _hash(password: str) -> str:
-    """RabbitMQ's: four bytes of salt, then SHA-256 of salt and password. The salt follows from the password, so that
-    the file is the same each time."""
+    """RabbitMQ's format: four bytes of salt, then the SHA-256 of salt and password. The salt is derived from the
+    password, so that the file is reproducible."""
     salt = hashlib.sha256(b"salt " + password.encode()).digest()[:4]
     return base64.b64encode(salt + hashlib.sha256(salt + password.encode()).digest()).decode()
 
 
 def _advanced(cloud: Cloud) -> str:
-    """What rabbitmq.conf has no words for. At each of its ticks a queue's leader asks all its members how they are, and
-    brokers say ten times a second that they live, though whether they do is looked at each 5 s: in a lab, whose
-    OpenStack has 225 queues, idle brokers take 0.6 as much with these."""
-    said = [f"{{kernel, [{{net_ticktime, {round(cloud.timers.rabbit_ticktime)}}}]}}"]
+    """Settings that rabbitmq.conf cannot express. A queue leader polls all its replicas at every tick, and brokers send
+    ten heartbeats a second although these are evaluated only every 5 s. With slower ticks, the idle brokers of a lab
+    (225 queues) use 0.6 times the CPU."""
+    terms = [f"{{kernel, [{{net_ticktime, {round(cloud.timers.rabbit_ticktime)}}}]}}"]
     if cloud.profile.slow_rabbitmq_ticks:
-        said += ["{rabbit, [{quorum_tick_interval, 20000}]}", "{aten, [{heartbeat_interval, 500}]}"]
-    return f"[{', '.join(said)}].\n"
+        terms += ["{rabbit, [{quorum_tick_interval, 20000}]}", "{aten, [{heartbeat_interval, 500}]}"]
+    return f"[{', '.join(terms)}].\n"
 
 
 def _distribution(authority: str) -> str:
-    """TLS between brokers: each shows a certificate of the cloud's authority and asks the other for one."""
+    """Mutual TLS between brokers, with certificates of the cloud's CA."""
     both = f'{{cacertfile, "{authority}"}}, {{certfile, "{_PEM}"}}, {{keyfile, "{_PEM}"}}, {{verify, verify_peer}}'
     return f"[{{server, [{both}, {{fail_if_no_peer_cert, true}}]}},\n {{client, [{both}]}}].\n"
 
@@ -328,7 +330,7 @@ def _environment(host: Host, options: RabbitmqOptions) -> str:
     distribution = f"-proto_dist inet_tls -ssl_dist_optfile {_DISTRIBUTION}"
     interface = host.management.replace(".", ",")
     busy_wait = "+sbwt none +sbwtdcpu none +sbwtdio none"
-    # Who would tell it to empty its cache must pass the very certificate that is to go, which may have expired.
+    # Clearing the PEM cache would need a connection that verifies the old certificate, which may have expired.
     uncached = "-ssl bypass_pem_cache true"
     return (
         f"NODENAME=rabbit@{host.name}\n"
@@ -339,7 +341,7 @@ def _environment(host: Host, options: RabbitmqOptions) -> str:
 
 
 def _epmd(host: Host) -> str:
-    # Brokers ask it on the management network, its own broker on the loopback.
+    # Peers connect on the management network, the local broker on the loopback.
     return f"[Socket]\nListenStream=\nListenStream=127.0.0.1:4369\nListenStream={host.management}:4369\nFreeBind=true\n"
 
 
@@ -357,12 +359,12 @@ def _unit(host: Host, hosts: Iterable[Host]) -> str:
             ("WorkingDirectory", "/var/lib/rabbitmq"),
             ("ExecStartPre", f"/usr/bin/python3 {_BROKER} enter rabbit@{host.name} {others}".rstrip()),
             ("ExecStart", "/usr/lib/rabbitmq/bin/rabbitmq-server"),
-            # A member waits for its peers' tables after a blackout; those who wait for it bound the wait.
+            # After a blackout a broker waits for its peers' Mnesia tables. Callers apply their own timeout.
             ("TimeoutStartSec", "infinity"),
             ("TimeoutStopSec", "60"),
-            # The Erlang VM ends by itself on SIGTERM in good order, without the price of a second VM for rabbitmqctl.
+            # The Erlang VM shuts down gracefully on SIGTERM, which saves starting a second VM for rabbitmqctl.
             ("SuccessExitStatus", "143 69"),
-            FIRST,
+            QUORUM_PRIORITY,
             ("Restart", "always"),
             ("RestartSec", "2"),
             ("LimitNOFILE", "65536"),

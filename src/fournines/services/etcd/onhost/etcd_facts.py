@@ -1,4 +1,4 @@
-"""Prints what this etcd member knows, as one JSON object; keys in `fournines.services.etcd.service.Etcd`.
+"""Prints this etcd member's state as one JSON object; see `fournines.services.etcd.service.Etcd` for the keys.
 
 etcd_facts.py URL AUTHORITY CERTIFICATE
 """
@@ -15,16 +15,16 @@ context.load_cert_chain(certificate)
 client = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
 
 
-def ask(what: str) -> dict[str, Any]:
-    """What the member at hand answers by itself, without its peers."""
-    with client.open(f"{url}/v3/{what}", b"{}", timeout=2) as answer:
-        return json.load(answer)
+def call(endpoint: str) -> dict[str, Any]:
+    """Calls an endpoint that the member answers locally, without quorum."""
+    with client.open(f"{url}/v3/{endpoint}", b"{}", timeout=2) as response:
+        return json.load(response)
 
 
 facts: dict[str, object] = {"members": [], "leader": None, "term": None, "megabytes": None, "errors": []}
 try:
-    names = {each["ID"]: each.get("name", "") for each in ask("cluster/member/list")["members"]}
-    status = ask("maintenance/status")
+    names = {each["ID"]: each.get("name", "") for each in call("cluster/member/list")["members"]}
+    status = call("maintenance/status")
     facts["members"] = sorted(names.values())
     facts["leader"] = names.get(status.get("leader", "0"))
     facts["term"] = int(status.get("raftTerm", 0))

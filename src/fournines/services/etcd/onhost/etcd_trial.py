@@ -1,9 +1,8 @@
-"""Writes into this etcd member, and prints what came of it, as `fournines.services.Trial` says.
+"""Attempts a write on this etcd member and prints the result; see `fournines.services.Trial`.
 
     etcd_trial.py URL AUTHORITY CERTIFICATE
 
-What it writes is that a key which nobody has is deleted: members must agree on that as on any write, and it leaves
-nothing behind.
+The write deletes a key that does not exist. That needs consensus like any other write, and leaves no data.
 """
 
 import base64
@@ -25,13 +24,13 @@ def main() -> int:
     body = json.dumps({"key": base64.b64encode(KEY).decode()}).encode()
     accepted: bool | None = False
     try:
-        with client.open(f"{url}/v3/kv/deleterange", body, timeout=LIMIT_S) as answer:
-            accepted, seen = True, f"revision {json.load(answer)['header']['revision']}"
+        with client.open(f"{url}/v3/kv/deleterange", body, timeout=LIMIT_S) as response:
+            accepted, seen = True, f"revision {json.load(response)['header']['revision']}"
     except urllib.error.HTTPError as error:
-        # 5xx: it has no leader, or got no consent in time. Others: it did not understand.
+        # 5xx: no leader, or consensus timed out. Any other status means a bad request, which is inconclusive.
         accepted, seen = (False if error.code >= 500 else None), f"{error.code} {error.read()[:150]!r}"
     except OSError as error:
-        # It was not asked: it shows what we do not trust.
+        # The write was never sent: the member's certificate failed verification.
         if isinstance(getattr(error, "reason", error), ssl.SSLCertVerificationError):
             accepted = None
         seen = str(error) or type(error).__name__

@@ -1,4 +1,4 @@
-"""What a Galera member's own data says: the position of its history, and the last primary component that it was in."""
+"""Reads a Galera member's on-disk state: its replication position and its last primary component."""
 
 import contextlib
 import os
@@ -9,11 +9,11 @@ from fournines.services.galera.onhost.galera_rule import NO_HISTORY
 
 GRASTATE = "/var/lib/mysql/grastate.dat"
 VIEW = "/var/lib/mysql/gvwstate.dat"
-"""Galera's own: the last primary component that this member was in."""
+"""Written by Galera: the last primary component that this member belonged to."""
 
 
 def read_grastate(text: str) -> tuple[str, int | None]:
-    """(uuid, seqno) of a grastate.dat; seqno None after a crash, when only InnoDB knows it."""
+    """(uuid, seqno) from a grastate.dat. seqno is None after a crash, when only InnoDB recovery can find it."""
     uuid = re.search(r"^uuid:\s*(\S+)", text, re.M)
     seqno = re.search(r"^seqno:\s*(-?\d+)", text, re.M)
     history = uuid.group(1) if uuid else NO_HISTORY
@@ -30,7 +30,7 @@ def read_view(text: str) -> tuple[str, int]:
 
 
 def last_view() -> tuple[str, int]:
-    """As `read_view`, of this member."""
+    """`read_view` of this member's file."""
     try:
         with open(VIEW, encoding="utf-8") as file:
             return read_view(file.read())
@@ -38,14 +38,14 @@ def last_view() -> tuple[str, int]:
         return "", 0
 
 
-def keep_view() -> None:
-    """Put the last view on disk: after a loss of power, an older one would have this member wait for others."""
+def sync_view() -> None:
+    """Flushes gvwstate.dat: after a power loss, a stale view would make this member wait for former peers."""
     with contextlib.suppress(OSError), open(VIEW, encoding="utf-8") as file:
         os.fsync(file.fileno())
 
 
-def saved() -> tuple[str, int | None]:
-    """As `read_grastate`, of this member. While mariadbd runs its seqno is None too."""
+def saved_position() -> tuple[str, int | None]:
+    """`read_grastate` of this member's file. seqno is also None while mariadbd runs."""
     try:
         with open(GRASTATE, encoding="utf-8") as file:
             return read_grastate(file.read())
@@ -54,12 +54,11 @@ def saved() -> tuple[str, int | None]:
 
 
 def recover() -> tuple[str, int]:
-    """The position that this member's data holds. Raises RuntimeError when mariadbd cannot tell."""
-    uuid, seqno = saved()
+    """This member's position, by InnoDB recovery if necessary. Raises RuntimeError if mariadbd reports none."""
+    uuid, seqno = saved_position()
     if seqno is not None:
         return uuid, seqno
-    # It brings all of its data up to the last commit first, on a slow disk for as long as that takes. Ended in the
-    # middle it would begin anew, for ever.
+    # No timeout: crash recovery may take very long on a slow disk, and an interrupted one starts over.
     done = subprocess.run(
         ["/usr/sbin/mariadbd", "--wsrep-recover", "--log-error=/dev/stderr", "--user=mysql"],
         capture_output=True,
@@ -69,5 +68,5 @@ def recover() -> tuple[str, int]:
     )
     found = re.findall(r"Recovered position:?\s*([0-9a-f-]{36}):(-?\d+)", done.stderr + done.stdout)
     if not found:
-        raise RuntimeError("mariadbd --wsrep-recover told no position: " + (done.stderr + done.stdout)[-500:])
+        raise RuntimeError("mariadbd --wsrep-recover reported no position: " + (done.stderr + done.stdout)[-500:])
     return found[-1][0], int(found[-1][1])

@@ -1,6 +1,6 @@
-"""Prints what this Galera member knows, as one JSON object; keys in `fournines.services.galera.service.Galera`.
+"""Prints this Galera member's state as one JSON object; see `fournines.services.galera.service.Galera` for the keys.
 
-Run as root on the host: MariaDB knows root by its socket.
+Run as root, which MariaDB authenticates by unix_socket.
 """
 
 import json
@@ -16,7 +16,7 @@ NAMES = {
 }
 
 
-def ask(sql: str, *options: str) -> list[list[str]]:
+def query(sql: str, *options: str) -> list[list[str]]:
     """Rows of a query through the mariadb client; raises CalledProcessError or TimeoutExpired."""
     done = subprocess.run(
         ["mariadb", *options, "-N", "-B", "--connect-timeout=2"],
@@ -34,17 +34,17 @@ facts.update(dict.fromkeys(NAMES.values()))
 facts.update(writer=None, refuses=[])
 try:
     wanted = ", ".join(f"'{name}'" for name in NAMES)
-    for key, value in ask(f"SHOW GLOBAL STATUS WHERE variable_name IN ({wanted})"):
+    for key, value in query(f"SHOW GLOBAL STATUS WHERE variable_name IN ({wanted})"):
         facts[NAMES[key.lower()]] = int(value) if value.isdigit() else value
     facts["ready"] = facts["ready"] == "ON"
-    # Left so by somebody: a member is synced all the same.
-    asked = "SHOW GLOBAL VARIABLES WHERE variable_name IN ('read_only', 'wsrep_reject_queries')"
-    facts["refuses"] = [f"{key}={value}" for key, value in ask(asked) if value not in ("OFF", "NONE")]
+    # Options that an operator may have left set. The member still reports Synced.
+    statement = "SHOW GLOBAL VARIABLES WHERE variable_name IN ('read_only', 'wsrep_reject_queries')"
+    facts["refuses"] = [f"{key}={value}" for key, value in query(statement) if value not in ("OFF", "NONE")]
 except (subprocess.SubprocessError, OSError) as error:
     facts["error"] = str(error)[:200]
 try:
     options = ["--defaults-extra-file=/etc/fournines/galera-client.cnf"]
-    facts["writer"] = ask("SELECT @@wsrep_node_name", *options)[0][0]
+    facts["writer"] = query("SELECT @@wsrep_node_name", *options)[0][0]
 except (subprocess.SubprocessError, OSError, IndexError):
     pass
 print(json.dumps(facts))

@@ -1,4 +1,4 @@
-"""What the members of a Galera cluster say to each other, on port 9200 (`galera_member.py`)."""
+"""The client side of the protocol between Galera member agents, on port 9200 (`galera_member.py`)."""
 
 import json
 import threading
@@ -9,7 +9,7 @@ from fournines.services.galera.onhost.galera_rule import State
 CONFIG = "/etc/fournines/galera-member.json"
 PORT = 9200
 LOST = "/run/mysqld/galera-lost"
-"""Names of members that are off and do not come back soon, as an operator has said. Until there is a cluster again."""
+"""Names of the members that an operator gave up with `nines lost`. Removed once a primary component exists again."""
 
 
 def configuration() -> tuple[str, str, dict[str, str]]:
@@ -19,23 +19,23 @@ def configuration() -> tuple[str, str, dict[str, str]]:
     return config["name"], config["members"][config["name"]], config["members"]
 
 
-def ask(address: str, timeout: float = 1.0) -> State | None:
-    """What the member at that address says of itself; None when it does not answer in time."""
+def fetch_state(address: str, timeout: float = 1.0) -> State | None:
+    """The state of the member at that address; None if it does not respond in time."""
     try:
-        with urllib.request.urlopen(f"http://{address}:{PORT}/state", timeout=timeout) as answer:
-            return State.heard(json.load(answer))
+        with urllib.request.urlopen(f"http://{address}:{PORT}/state", timeout=timeout) as response:
+            return State.from_dict(json.load(response))
     except (OSError, ValueError, TypeError, AttributeError):
         return None
 
 
-def ask_all(members: dict[str, str], name: str, mine: State) -> dict[str, State | None]:
-    """Everybody's state, asked at the same time. Who is silent and lost is left out."""
+def fetch_states(members: dict[str, str], name: str, mine: State) -> dict[str, State | None]:
+    """The states of all members, fetched in parallel. A lost member that does not respond is omitted."""
     states: dict[str, State | None] = {name: mine}
 
-    def one(other: str, address: str) -> None:
-        states[other] = ask(address)
+    def fetch(other: str, address: str) -> None:
+        states[other] = fetch_state(address)
 
-    threads = [threading.Thread(target=one, args=item) for item in members.items() if item[0] != name]
+    threads = [threading.Thread(target=fetch, args=item) for item in members.items() if item[0] != name]
     for thread in threads:
         thread.start()
     for thread in threads:

@@ -1,5 +1,5 @@
-"""Members that Corosync here still reaches, but by fewer links than it could, as one JSON object; keys in
-`fournines.services.pacemaker.corosync.Corosync`.
+"""Prints, as one JSON object, the down links to members that are still reachable by another link; see
+`fournines.services.pacemaker.corosync.Corosync` for the keys.
 
 corosync_links.py HOST LINKS
 """
@@ -10,14 +10,14 @@ import subprocess
 import sys
 
 
-def asked(*argv: str) -> "dict[str, str]":
-    """Keys and their values. One that is not there is left out."""
+def cmap(*argv: str) -> "dict[str, str]":
+    """Keys and values from corosync-cmapctl. Missing keys are omitted."""
     done = subprocess.run(["corosync-cmapctl", *argv], capture_output=True, text=True, check=False, timeout=5)
     return dict(re.findall(r"^(\S+) \(\w+\) = (.*)$", done.stdout, re.MULTILINE))
 
 
 def main(own: str, links: int) -> None:
-    nodes = asked("nodelist.node.")
+    nodes = cmap("nodelist.node.")
     names = {nodes.get(key.replace(".name", ".nodeid")): name for key, name in nodes.items() if key.endswith(".name")}
     wanted = {
         f"stats.knet.node{number}.link{link}.connected": (name, link)
@@ -25,10 +25,10 @@ def main(own: str, links: int) -> None:
         for link in range(links)
         if name != own
     }
-    # Each key by name: all of them are hundreds, and Corosync does nothing else while it answers.
-    said = asked("-m", "stats", "-g", *wanted) if wanted else {}
-    reached = {name for key, (name, _) in wanted.items() if said.get(key) == "1"}
-    lost = [[name, link] for key, (name, link) in wanted.items() if said.get(key) == "0" and name in reached]
+    # Request each key by name: there are hundreds, and Corosync blocks while it lists them.
+    stats = cmap("-m", "stats", "-g", *wanted) if wanted else {}
+    reached = {name for key, (name, _) in wanted.items() if stats.get(key) == "1"}
+    lost = [[name, link] for key, (name, link) in wanted.items() if stats.get(key) == "0" and name in reached]
     print(json.dumps({"lost": lost}))
 
 

@@ -1,6 +1,6 @@
-"""Whether this host's Corosync goes by the configuration on standard input, or does not run: then it will.
+"""Checks that this host's Corosync runs with the configuration on standard input.
 
-Exits 1 when it does not, after printing in what they differ.
+Prints the differences and exits 1 if it does not. A stopped Corosync passes, because it reads the file when it starts.
 """
 
 import subprocess
@@ -8,7 +8,7 @@ import sys
 
 
 def declared(text: str) -> dict[str, str]:
-    """A corosync.conf as Corosync keeps it: totem.token -> 1500, nodelist.node.0.name -> c1."""
+    """A corosync.conf as cmap keys: totem.token -> 1500, nodelist.node.0.name -> c1."""
     found: dict[str, str] = {}
     path: list[str] = []
     nodes = 0
@@ -29,24 +29,26 @@ def declared(text: str) -> dict[str, str]:
 
 
 def running(text: str) -> dict[str, str]:
-    """What `corosync-cmapctl` prints, such as `totem.token (u32) = 1500`."""
+    """Parses the output of `corosync-cmapctl`, such as `totem.token (u32) = 1500`."""
     pairs = (line.partition(" = ") for line in text.splitlines() if " = " in line)
     return {key.split(" (")[0]: value.strip() for key, _, value in pairs}
 
 
-def differences(wanted: dict[str, str], has: dict[str, str]) -> list[str]:
-    """Of all that is declared, and of members and options of quorum that no longer are."""
-    keys = {*wanted, "quorum.two_node", *(key for key in has if key.startswith("nodelist.node."))}
-    return [f"{key}: {has.get(key)} -> {wanted.get(key)}" for key in sorted(keys) if has.get(key) != wanted.get(key)]
+def differences(wanted: dict[str, str], actual: dict[str, str]) -> list[str]:
+    """Compares all declared keys, and also finds nodes and a `two_node` option that are no longer declared."""
+    keys = {*wanted, "quorum.two_node", *(key for key in actual if key.startswith("nodelist.node."))}
+    return [
+        f"{key}: {actual.get(key)} -> {wanted.get(key)}" for key in sorted(keys) if actual.get(key) != wanted.get(key)
+    ]
 
 
 def main() -> int:
     if subprocess.run(["systemctl", "is-active", "--quiet", "corosync.service"], check=False).returncode:
         return 0
-    told = subprocess.run(["corosync-cmapctl"], capture_output=True, text=True, timeout=8, check=False)
-    if told.returncode:
-        sys.exit(f"corosync-cmapctl: {(told.stderr or told.stdout).strip()[-300:]}")
-    found = differences(declared(sys.stdin.read()), running(told.stdout))
+    cmap = subprocess.run(["corosync-cmapctl"], capture_output=True, text=True, timeout=8, check=False)
+    if cmap.returncode:
+        sys.exit(f"corosync-cmapctl: {(cmap.stderr or cmap.stdout).strip()[-300:]}")
+    found = differences(declared(sys.stdin.read()), running(cmap.stdout))
     print(", ".join(found))
     return 1 if found else 0
 

@@ -1,6 +1,6 @@
 """Runs Debian's unmodified fence_redfish, and checks the HTTP responses that it ignores.
 
-    redfish_protocol.py + fence_checked.py AGENT < options
+    fence_checked.py AGENT < options
 
 The agent discards the status of its POST and sets no timeouts, so a refused fence would time out with no reason logged.
 Its calls of `requests.get` and `requests.post` are wrapped:
@@ -44,7 +44,7 @@ class Checked:
         self.system_url = ""
 
     def get(self, url: str, **arguments: Any) -> Any:
-        """The agent reads nothing but the system."""
+        """The agent only ever GETs the system resource."""
         self.system_url = url
         response = self._send("GET", url, arguments, lambda: False)
         if self.options.get("action") == "monitor":
@@ -55,7 +55,7 @@ class Checked:
         wanted = {"On": "On", "ForceOff": "Off"}.get(loads(arguments["data"])["ResetType"])
 
         def already() -> bool:
-            """Some BMCs refuse a Reset to the state that somebody else has just brought about."""
+            """Some BMCs reject a Reset to the current state, which another client may have just set."""
             system = self.request("GET", self.system_url, timeout=TIMEOUTS, **{**arguments, "data": None})
             return wanted is not None and member(_decoded(system), "PowerState") == wanted
 
@@ -68,12 +68,12 @@ class Checked:
                 sys.exit(0)
             raise
 
-    def _send(self, method: str, url: str, arguments: dict[str, Any], needless: Callable[[], bool]) -> Any:
+    def _send(self, method: str, url: str, arguments: dict[str, Any], already_done: Callable[[], bool]) -> Any:
         """Raises OSError, as `requests` does."""
         end = time.monotonic() + int(self.options.get("power_timeout", "20"))
         while True:
             response = self.request(method, url, timeout=TIMEOUTS, **arguments)
-            if response.status_code < 400 or needless():
+            if response.status_code < 400 or already_done():
                 return response
             if response.status_code not in BUSY or time.monotonic() >= end:
                 reason = error_text(_decoded(response)) or response.reason
@@ -113,7 +113,7 @@ def _decoded(response: Any) -> object:
 def main(agent: str) -> None:
     given = sys.stdin.read()
     options = {name: value for name, _, value in (line.strip().partition("=") for line in given.splitlines())}
-    # Debian's, on the hosts.
+    # Debian's package; only installed on the hosts.
     requests: Any = importlib.import_module("requests")
     checked = Checked(options, requests.request)
     requests.get, requests.post = checked.get, checked.post

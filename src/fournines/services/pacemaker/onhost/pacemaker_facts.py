@@ -2,8 +2,8 @@
 
     pacemaker_facts.py VIP
 
-Keys in `fournines.services.pacemaker.service.Pacemaker`. Exits 1, after
-printing, when this node is not an online member of a quorate partition that has a DC.
+See `fournines.services.pacemaker.service.Pacemaker` for the keys. Exits 1, after printing, unless this node is an
+online member of a quorate partition that has a DC.
 """
 
 import json
@@ -13,7 +13,7 @@ import xml.etree.ElementTree as ElementTree
 
 
 def unfenced(status: ElementTree.Element, usable: "set[str]") -> "list[str]":
-    """Hosts whose fence device runs nowhere. Nobody fences itself, so that of one that is alone has no place."""
+    """Hosts whose fence device is not running. The last usable node is exempt, as its device cannot run on itself."""
     found: set[str] = set()
     for each in status.iterfind("./resources/resource"):
         runs = each.get("role") == "Started" and each.get("failed") == "false"
@@ -23,7 +23,7 @@ def unfenced(status: ElementTree.Element, usable: "set[str]") -> "list[str]":
 
 
 def idle(status: ElementTree.Element) -> "list[str]":
-    """Options by which it does not do its work. A cluster that has nobody to fence needs no fencing."""
+    """Cluster options that disable recovery. A cluster without fence devices does not need STONITH."""
     options = status.find("./summary/cluster_options")
     fences = any(each.get("resource_agent", "").startswith("stonith:") for each in status.iter("resource"))
     idle = {"maintenance-mode": "true"} | ({"stonith-enabled": "false"} if fences else {})
@@ -50,7 +50,7 @@ if done.returncode == 0:
     facts.update(online=sorted(online), standby=sorted(standby), idle=idle(status))
     facts["unclean"] = sorted(n.get("name") or "" for n in nodes if n.get("unclean") == "true")
     if facts["quorate"]:
-        # Else it runs nothing.
+        # Without quorum, no resource runs.
         facts["unfenced"] = unfenced(status, online - standby)
     myself = subprocess.run(["crm_node", "-n"], capture_output=True, text=True, check=False).stdout.strip()
     good = bool(facts["quorate"]) and myself in online

@@ -1,8 +1,8 @@
-"""One message through a quorum queue of this host's broker: published with confirmation, fetched, acknowledged.
+"""Health check: publishes a message to a quorum queue on this host's broker, with confirms, and consumes it.
 
     rabbitmq_check.py /etc/fournines/rabbitmq-check.json
 
-And it must be one cluster: a broker that could not join when it first started goes on alone, and serves.
+Also checks the cluster membership, because a broker that failed to join at its first start serves standalone.
 """
 
 import json
@@ -21,10 +21,10 @@ try:
     with open(f"{folder}/cluster_nodes.config", encoding="utf-8") as file:
         joined = set(re.findall(r"rabbit@([\w.-]+)", file.read()))
 except OSError as error:
-    sys.exit(f"it does not know its cluster: {error}")
-if lacking := sorted(set(config["members"]) - joined):
+    sys.exit(f"cannot read the broker's cluster membership: {error}")
+if missing := sorted(set(config["members"]) - joined):
     sys.exit(
-        f"its cluster is without {', '.join(lacking)}; where it is alone, have it begin anew: systemctl stop "
+        f"the broker is not clustered with {', '.join(missing)}; if it runs standalone, reset it: systemctl stop "
         "rabbitmq-server && rm -r /var/lib/rabbitmq/mnesia/* && systemctl start rabbitmq-server"
     )
 try:
@@ -35,13 +35,13 @@ try:
     channel.queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum", "x-max-length": 10})
     body = uuid.uuid4().bytes
     channel.basic_publish("", queue, body, mandatory=True)
-    for method, _, seen in channel.consume(queue, inactivity_timeout=4):
+    for method, _, received in channel.consume(queue, inactivity_timeout=4):
         if method is None:
-            sys.exit("a confirmed message did not come back within 4 s")
+            sys.exit("a confirmed message was not delivered within 4 s")
         channel.basic_ack(method.delivery_tag)
-        if seen == body:
+        if received == body:
             break
     connection.close()
 except (pika.exceptions.AMQPError, OSError) as error:
     sys.exit(f"{type(error).__name__}: {error}"[:300])
-print("confirmed and returned")
+print("confirmed and delivered")

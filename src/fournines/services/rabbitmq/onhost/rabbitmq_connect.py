@@ -7,7 +7,7 @@ import pika
 
 
 def connect(config: dict[str, Any], limit_s: float) -> pika.BlockingConnection:
-    """One try. `limit_s`: until it stands, and for which the broker may block it. Raises AMQPError, OSError."""
+    """One attempt. `limit_s`: the timeout for connecting, and for a blocked connection. Raises AMQPError, OSError."""
     return pika.BlockingConnection(
         pika.ConnectionParameters(
             config["host"],

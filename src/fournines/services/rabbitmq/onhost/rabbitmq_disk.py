@@ -1,9 +1,9 @@
-"""Exits 0, and says why, if the broker is about to get a free-disk limit that this host cannot meet.
+"""Exits 0, and prints the reason, if the broker is about to get a free-disk limit that this host cannot meet.
 
     rabbitmq_disk.py HOST CONF FOLDER LIMIT NEEDED TO_INSTALL        sizes in MB
 
-TO_INSTALL is needed too while the broker has no configuration. A limit that it already has is not objected to, so a
-disk that fills up later does not prevent other changes; `nines status` reports that.
+TO_INSTALL is added while the broker has no configuration. A limit that is already configured always passes, so a disk
+that fills up later does not block other changes; `nines status` reports that.
 """
 
 import re

@@ -1,9 +1,9 @@
-"""Has this host's broker start without others that are off, if it waits for them.
+"""Forces this host's broker to boot if it is waiting for lost peers.
 
     rabbitmq_lost.py /etc/fournines/rabbitmq-check.json
 
-When all lost power at once, each waits for the one that was the last to run, and nobody knows which one that was. What
-may be missing then is a queue or a user of the last moments, which clients and the next start make anew.
+After a blackout each broker waits for the one that stopped last, and none knows which that was. A forced boot may lose
+a queue or user created in the last moments; clients and the next start recreate them.
 """
 
 import json
@@ -12,12 +12,12 @@ import subprocess
 import sys
 import time
 
-PATIENCE = 240.0
-"""Seconds for a broker to start; and for its tool, which took more than a minute on a host that was booting."""
+TIMEOUT_S = 240.0
+"""Seconds for the broker to start, and for rabbitmqctl, which can take over a minute on a booting host."""
 
 
-def serves(member: str, port: int) -> bool:
-    """Whether its broker has started: those that wait for others listen to nobody."""
+def is_listening(member: str, port: int) -> bool:
+    """Whether that member's broker has started. One that waits for its peers does not listen."""
     try:
         with socket.create_connection((member, port), timeout=2):
             return True
@@ -28,22 +28,22 @@ def serves(member: str, port: int) -> bool:
 def main(path: str) -> int:
     with open(path, encoding="utf-8") as file:
         config = json.load(file)
-    if any(serves(member, config["port"]) for member in config["members"]):
-        print("there is one to join")
+    if any(is_listening(member, config["port"]) for member in config["members"]):
+        print("another broker is running: no forced boot is needed")
         return 0
-    # Refused where the broker has started by itself meanwhile: whether it serves is seen below.
+    # Fails if the broker has started by itself meanwhile; the loop below covers both cases.
     force = ["rabbitmqctl", "--quiet", "force_boot"]
-    asked = subprocess.run(force, capture_output=True, text=True, timeout=PATIENCE, check=False)
-    forced = asked.returncode == 0
+    result = subprocess.run(force, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+    forced = result.returncode == 0
     if forced:
-        # It waits, and serves nobody; systemd starts it again.
+        # The waiting broker has no clients. systemd restarts it.
         subprocess.run(["systemctl", "kill", "--signal=KILL", "rabbitmq-server.service"], check=True)
-    end = time.monotonic() + PATIENCE
-    while not serves(config["name"], config["port"]):
+    end = time.monotonic() + TIMEOUT_S
+    while not is_listening(config["name"], config["port"]):
         if time.monotonic() > end:
-            said = " ".join((asked.stderr or asked.stdout).split())[:300]
-            refused = "" if forced else f", and could not be told to do without the others: {said}"
-            sys.exit(f"the broker did not start within {PATIENCE:.0f} s{refused}")
+            output = " ".join((result.stderr or result.stdout).split())[:300]
+            detail = "" if forced else f", and force_boot failed: {output}"
+            sys.exit(f"the broker did not start within {TIMEOUT_S:.0f} s{detail}")
         time.sleep(1)
     print("started without the others" if forced else "started by itself")
     return 0

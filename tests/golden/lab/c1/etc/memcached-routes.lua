@@ -1,5 +1,5 @@
--- A question goes to this host's own cache; what is stored or forgotten, also to the others, and nobody waits for them.
--- Clients must not say `noreply`: they are answered all the same.
+-- Reads go to the local cache. Sets and deletes also go to the other controllers' caches, asynchronously.
+-- Clients must not use `noreply`: the proxy replies anyway.
 pools{
     ["to-c2"] = { backends = { "127.0.0.1:11222" } },
     ["to-c3"] = { backends = { "127.0.0.1:11223" } },
@@ -15,7 +15,7 @@ routes{
     default = route_direct{ child = "internal" },
 }
 
--- What the others tell.
+-- Writes replicated from the other controllers.
 routes{
     tag = "peer",
     default = route_direct{ child = "internal" },
