@@ -1,4 +1,4 @@
-"""The lab's cloud, and a vault whose secrets are their own names: rendered files are then the same each time."""
+"""The lab cloud, and a vault with predictable secrets, so that rendered files are reproducible."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ REPOSITORY = Path(__file__).parents[3]
 
 
 class NamedVault(Vault):
-    """Secrets that say what they are."""
+    """Derives each secret from its name."""
 
     def password(self, name: str) -> str:
         return f"PASSWORD({name})"
@@ -38,7 +38,7 @@ class NamedVault(Vault):
 
 @pytest.fixture(scope="session")
 def cloud(tmp_path_factory: pytest.TempPathFactory) -> Cloud:
-    """The lab with every service there is."""
+    """The lab cloud with every service enabled."""
     more = [name for name, service in catalogue().items() if not service.by_default]
     path = tmp_path_factory.mktemp("cloud") / "lab.yaml"
     named = "".join(f"  {name}: {{}}\n" for name in more)

@@ -17,7 +17,7 @@ EXAMPLE = Path(__file__).parents[3] / "clouds/metal-example.yaml"
 
 
 def metal_cloud(folder: Path, cores: int | None = None, memory: int | None = None, **options: dict) -> Cloud:
-    """`options`: by service. The example's own size for the database is left out."""
+    """`options`: by service name. The example's explicit database size is dropped."""
     yaml = YAML(typ="safe")
     yaml.sort_base_mapping_type_on_output = False
     spec = yaml.load(EXAMPLE)

@@ -1,4 +1,4 @@
-"""What rollouts and `nines status` ask of each."""
+"""What rolling restarts and `nines status` require of every service."""
 
 from __future__ import annotations
 
@@ -6,6 +6,6 @@ from fournines.model import Cloud
 from fournines.services import catalogue
 
 
-def test_each_says_whether_it_is_healthy(cloud: Cloud) -> None:
+def test_every_service_has_a_health_check(cloud: Cloud) -> None:
     placed = {name: placement.hosts for name, placement in cloud.services.items() if placement.hosts}
     assert not [name for name, hosts in placed.items() if catalogue()[name].health(cloud, hosts[0]) is None]

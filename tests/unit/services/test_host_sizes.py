@@ -103,7 +103,7 @@ def test_a_stated_connection_limit_bounds_the_default_workers(metal, limit):
     assert 3 * sum(opened(catalogue()[name], cloud).kept for name in cloud.services) <= limit
 
 
-def test_a_controller_leaves_before_its_broker_blocks(metal, vault):
+def test_a_controller_ejects_itself_before_its_broker_blocks(metal, vault):
     config = next(text for path, text in files(metal(64, 256), vault).items() if path.endswith("outlier.json"))
     assert json.loads(config)["room"] == 9192 * 10**6
 

@@ -1,4 +1,4 @@
-"""What a timer starts is no daemon: nothing of it runs that a drill could strike."""
+"""A unit started by a timer is a job, not a daemon: it has no long-running process for a drill to target."""
 
 from __future__ import annotations
 

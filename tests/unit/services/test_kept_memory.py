@@ -1,4 +1,4 @@
-"""What a compute host keeps of its memory."""
+"""The memory that a compute host reserves for itself."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fournines.model import Cloud
 from fournines.services.openstack.nova.compute import kept_memory
 
 
-def test_guests_are_not_given_what_the_host_itself_needs(cloud: Cloud) -> None:
+def test_reserved_memory_covers_the_host_and_its_osds(cloud: Cloud) -> None:
     compute, storage = cloud.host("g1"), cloud.host("s1")
     assert kept_memory(cloud, compute) == 1024
     metal = replace(cloud, provider="ssh")
@@ -20,8 +20,8 @@ def test_guests_are_not_given_what_the_host_itself_needs(cloud: Cloud) -> None:
     assert kept_memory(metal, replace(compute, disks=storage.disks)) == 4096 + osds * 5120
 
 
-def test_nor_what_a_controller_needs(cloud: Cloud) -> None:
-    """Else guests would have the kernel end the database."""
+def test_reserved_memory_covers_a_colocated_control_plane(cloud: Cloud) -> None:
+    """Otherwise guests could make the OOM killer end the database."""
     both = replace(cloud.host("g1"), roles=frozenset({"control", "compute"}))
     galera = cloud.services["galera"]
     large = replace(galera, options={**galera.options, "buffer_pool_megabytes": 16384})

@@ -1,4 +1,4 @@
-"""Controllers that left the cloud are forgotten by those that stay."""
+"""Controllers removed from the cloud file are removed from the Pacemaker and RabbitMQ clusters."""
 
 from __future__ import annotations
 
@@ -25,39 +25,39 @@ def double(folder: Path, name: str, text: str) -> None:
     (folder / name).chmod(0o755)
 
 
-def exits(command: Check, folder: Path, own: tuple[str, str] = ("", "")) -> int:
-    """Of a step's command with the doubles first in PATH; `own`: a path of the host's, and where it is here."""
+def exit_status(command: Check, folder: Path, own: tuple[str, str] = ("", "")) -> int:
+    """The command's exit status, with the fakes first in PATH. `own`: a path on the host, and its replacement here."""
     assert isinstance(command, Command)
     argv = [word.replace(*own) if own[0] else word for word in command.argv]
     path = f"{folder}:{os.environ['PATH']}"
     return subprocess.run(argv, env={"PATH": path}, capture_output=True, timeout=20, check=False).returncode
 
 
-def test_pacemaker_forgets_them(cloud: Cloud, vault: Vault, tmp_path: Path) -> None:
+def test_pacemaker_drops_removed_nodes(cloud: Cloud, vault: Vault, tmp_path: Path) -> None:
     step: Step = [*catalogue()["pacemaker"].steps(cloud, vault)][-1]
     double(tmp_path, "crm_node", CRM_NODE)
     (tmp_path / "nodes").write_text("1 c1 member\n2 c2 member\n3 c3 member\n")
-    assert exits(step.done, tmp_path) == 0
+    assert exit_status(step.done, tmp_path) == 0
     (tmp_path / "nodes").write_text("1 c1 member\n2 c2 member\n7 c30 lost\n3 c3 member\n")
-    assert exits(step.done, tmp_path) != 0
-    assert exits(step.run, tmp_path) == 0
+    assert exit_status(step.done, tmp_path) != 0
+    assert exit_status(step.run, tmp_path) == 0
     assert (tmp_path / "nodes").read_text() == "1 c1 member\n2 c2 member\n3 c3 member\n"
-    assert exits(step.done, tmp_path) == 0
+    assert exit_status(step.done, tmp_path) == 0
 
 
-def test_brokers_forget_them(cloud: Cloud, vault: Vault, tmp_path: Path) -> None:
+def test_rabbitmq_forgets_removed_nodes(cloud: Cloud, vault: Vault, tmp_path: Path) -> None:
     step = next(iter(catalogue()["rabbitmq"].steps(cloud, vault)))
     own = ("/var/lib/rabbitmq/mnesia", str(tmp_path))
     double(tmp_path, "systemctl", "#!/bin/sh\n")
     double(tmp_path, "rabbitmqctl", RABBITMQCTL)
-    assert exits(step.done, tmp_path, own) == 0, "a new one knows nobody"
+    assert exit_status(step.done, tmp_path, own) == 0, "a new broker knows no nodes"
     (tmp_path / "rabbit@c1").mkdir()
     known = tmp_path / "rabbit@c1/cluster_nodes.config"
     known.write_text("{[rabbit@c1,rabbit@c2,rabbit@c3],[rabbit@c1]}.\n")
-    assert exits(step.done, tmp_path, own) == 0
+    assert exit_status(step.done, tmp_path, own) == 0
     known.write_text("{['rabbit@ctl-4',rabbit@c1,rabbit@c2],[rabbit@c1,rabbit@c2]}.\n")
-    assert exits(step.done, tmp_path, own) != 0
-    assert exits(step.run, tmp_path, own) == 0
+    assert exit_status(step.done, tmp_path, own) != 0
+    assert exit_status(step.run, tmp_path, own) == 0
     assert (tmp_path / "forgotten").read_text() == "rabbit@ctl-4\n"
     double(tmp_path, "systemctl", "#!/bin/sh\nexit 3\n")
-    assert exits(step.done, tmp_path, own) == 0, "one that does not run cannot forget anybody"
+    assert exit_status(step.done, tmp_path, own) == 0, "a stopped broker is skipped"

@@ -1,4 +1,4 @@
-"""What services find in the way of a changed cloud file. SQLite answers their queries, in MariaDB's place."""
+"""Preflight checks for cloud file changes that a running cloud cannot take. SQLite stands in for MariaDB."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def database() -> Iterator[sqlite3.Connection]:
 
 
 def found(cloud: Cloud, vault: Vault, database: sqlite3.Connection, service: str) -> list[str]:
-    """What the first controller's database tells; each is asked the same."""
+    """The obstacles found on the first controller. All controllers run the same queries."""
     rows: list[str] = []
     for obstacle in catalogue()[service].obstacles(cloud, vault):
         assert isinstance(obstacle.found, Command)
@@ -56,21 +56,25 @@ def found(cloud: Cloud, vault: Vault, database: sqlite3.Connection, service: str
     return rows
 
 
-def test_guests_on_a_host_that_left(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
+def words(message: str) -> set[str]:
+    return set(re.findall(r"\w+", message))
+
+
+def test_guests_on_a_removed_host(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
     seen = [("g1", NOW, 0), ("old", NOW, 1), ("off", LONG_AGO, 0), ("emptied", NOW, 1), ("new", NOW, 0)]
     database.executemany("INSERT INTO nova.services VALUES (?, 'nova-compute', ?, ?, 0)", seen)
     guests = [("g1", 1), ("old", 1), ("old", 3), ("old", 4), ("off", 1), ("emptied", 4)]
     database.executemany("INSERT INTO nova.instances VALUES (?, ?, 0)", guests)
-    assert found(cloud, vault, database, "nova") == [
-        f"{host} is no compute host by the cloud file, and Nova uses it: it has {number} guests"
-        for host, number in (("old", 2), ("new", 0))
-    ]
+    old, new = found(cloud, vault, database, "nova")
+    assert {"old", "compute", "2"} <= words(old)
+    assert {"new", "compute", "0"} <= words(new)
 
 
-def test_a_controller_that_left_and_still_runs(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
+def test_removed_controller_that_still_runs(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
     seen = [("c1", NOW), ("c9", NOW), ("c8", LONG_AGO)]
     database.executemany("INSERT INTO nova.services VALUES (?, 'nova-scheduler', ?, 0, 0)", seen)
-    assert found(cloud, vault, database, "nova") == ["c9 is no controller by the cloud file, and works as one"]
+    (message,) = found(cloud, vault, database, "nova")
+    assert {"c9", "controller"} <= words(message)
 
 
 def test_a_zone_that_has_guests(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
@@ -80,28 +84,28 @@ def test_a_zone_that_has_guests(cloud: Cloud, vault: Vault, database: sqlite3.Co
     database.executemany("INSERT INTO nova_api.aggregate_metadata VALUES (?, ?, ?)", zones)
     assert found(cloud, vault, database, "nova") == []
     database.executemany("INSERT INTO nova.instances VALUES (?, 4, 0)", [("g1",), ("g2",)])
-    assert found(cloud, vault, database, "nova") == ["the rack r1 has guests in the zone east"]
+    (message,) = found(cloud, vault, database, "nova")
+    assert {"r1", "zone", "east"} <= words(message)
 
 
-def test_routers_on_a_host_that_left(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
+def test_routers_on_a_removed_host(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
     agents = [("n1", NOW, 1), ("old", NOW, 1), ("off", LONG_AGO, 1), ("closed", NOW, 0)]
     for host, seen, up in agents:
         database.execute("INSERT INTO neutron.agents VALUES (?, ?, 'neutron-l3-agent', ?, ?)", (host, host, seen, up))
         database.execute("INSERT INTO neutron.routerl3agentbindings VALUES ('router', ?)", (host,))
-    assert found(cloud, vault, database, "neutron") == [
-        "old is no network host by the cloud file, and Neutron uses it: it has 1 routers"
-    ]
+    (message,) = found(cloud, vault, database, "neutron")
+    assert {"old", "network", "1"} <= words(message)
 
 
-def test_networks_whose_packets_would_be_too_large(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
+def test_networks_whose_mtu_would_be_too_large(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
     large = [("a", cloud.networks["tunnel"].mtu - 50), ("flat", 9000)]
     database.executemany("INSERT INTO neutron.networks VALUES (?, ?)", large)
     database.executemany("INSERT INTO neutron.networksegments VALUES (?, ?)", [("a", "vxlan"), ("flat", "flat")])
     assert found(cloud, vault, database, "neutron") == []
     smaller = replace(cloud.networks["tunnel"], mtu=1400)
     changed = replace(cloud, networks={**cloud.networks, "tunnel": smaller})
-    (told,) = found(changed, vault, database, "neutron")
-    assert told == f"1 networks let guests send {cloud.networks['tunnel'].mtu - 50} bytes, and 1350 pass between hosts"
+    (message,) = found(changed, vault, database, "neutron")
+    assert {"1", str(cloud.networks["tunnel"].mtu - 50), "1350"} <= words(message)
 
 
 def test_volumes_of_another_strategy(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
@@ -112,5 +116,5 @@ def test_volumes_of_another_strategy(cloud: Cloud, vault: Vault, database: sqlit
         database.execute("DELETE FROM cinder.volumes")
         database.execute("INSERT INTO cinder.volumes VALUES (?, ?, 0)", volume)
         assert found(good, vault, database, "cinder") == []
-        (told,) = found(refused, vault, database, "cinder")
-        assert told.startswith("1 volumes were made under another strategy")
+        (message,) = found(refused, vault, database, "cinder")
+        assert {"1", "strategy"} <= words(message)

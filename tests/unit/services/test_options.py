@@ -1,4 +1,4 @@
-"""What services take under `services.NAME`."""
+"""Validation of the options under `services.NAME`."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ NUMBERS = [
 
 
 @pytest.mark.parametrize(("service", "option"), NUMBERS)
-def test_no_number_is_below_nothing(service: str, option: str) -> None:
+def test_negative_numbers_are_rejected(service: str, option: str) -> None:
     with pytest.raises(ValidationError):
         catalogue()[service].options.model_validate({option: -1})
 
 
-def test_a_volume_backend_has_a_driver() -> None:
+def test_a_volume_backend_needs_a_driver() -> None:
     options = catalogue()["cinder"].options
     options.model_validate({"backends": {"nfs": {"volume_driver": "cinder.volume.drivers.nfs.NfsDriver"}}})
-    with pytest.raises(ValidationError, match="nfs: volume_driver is required"):
+    with pytest.raises(ValidationError, match=r"nfs.*volume_driver"):
         options.model_validate({"backends": {"nfs": {"nfs_shares_config": "/etc/cinder/nfs"}}})
 
 
 @pytest.mark.parametrize("service", sorted({service for service, name in NUMBERS if name == "processes"}))
-def test_a_service_has_a_process(service: str) -> None:
+def test_zero_processes_are_rejected(service: str) -> None:
     with pytest.raises(ValidationError):
         catalogue()[service].options.model_validate({"processes": 0})

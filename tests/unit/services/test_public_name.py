@@ -1,4 +1,4 @@
-"""A cloud that clients outside call by a name, with a certificate of the operator's own."""
+"""A cloud with a public DNS name, and the operator's own certificate for it."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ def named(certificate: Path | None = None) -> Cloud:
     return replace(load("lab"), public=Public(NAME, str(certificate) if certificate else None))
 
 
-def made(folder: Path, authority: Vault, *names: str) -> Path:
-    """As an operator would have it from elsewhere."""
+def pem_file(folder: Path, authority: Vault, *names: str) -> Path:
+    """A PEM file as an operator would supply it."""
     path = folder / f"{names[0]}.pem"
     path.write_text("".join(authority.certificate("own", names)))
     return path
@@ -46,14 +46,14 @@ def files(cloud: Cloud, vault: Vault, host: str = "c1") -> dict[str, str]:
     return found
 
 
-def test_only_clients_outside_are_told_the_name(vault: Vault) -> None:
+def test_only_external_clients_use_the_name(vault: Vault) -> None:
     cloud = named()
     texts = files(cloud, vault)
-    assert f"{cloud.vip} {NAME}\n" in texts["/etc/hosts"], "whoever asks for it here needs no DNS"
+    assert f"{cloud.vip} {NAME}\n" in texts["/etc/hosts"], "hosts resolve the name without DNS"
     assert f"https://{NAME}:6080" in texts["/etc/nova/nova.conf"], "a browser opens the console"
-    with_it = {path for path, text in texts.items() if NAME in text and "www_authenticate_uri" not in text}
+    with_name = {path for path, text in texts.items() if NAME in text and "www_authenticate_uri" not in text}
     settings = "/etc/openstack-dashboard/local_settings.d/_9999_fournines.py"
-    assert with_it == {"/etc/hosts", settings}
+    assert with_name == {"/etc/hosts", settings}
     (catalog,) = (
         step
         for stage in stages.stages(cloud, vault)
@@ -63,12 +63,12 @@ def test_only_clients_outside_are_told_the_name(vault: Vault) -> None:
     assert f'"url": "https://{cloud.vip}:8774/v2.1", "public": "https://{NAME}:8774/v2.1"' in catalog.run.stdin
 
 
-def test_its_certificate_is_shown_to_who_asks_for_the_name(vault: Vault, tmp_path: Path) -> None:
-    own = made(tmp_path, vault, NAME)
+def test_the_operators_certificate_is_selected_by_sni(vault: Vault, tmp_path: Path) -> None:
+    own = pem_file(tmp_path, vault, NAME)
     cloud = named(own)
     texts = files(cloud, vault)
     assert texts["/etc/haproxy/tls/public.pem"] == own.read_text()
-    # The first one is for who names nobody: the cloud's own daemons.
+    # The first is the default for clients without SNI: the cloud's own daemons.
     assert "ssl crt /etc/haproxy/tls/api.pem crt /etc/haproxy/tls/public.pem" in texts["/etc/haproxy/haproxy.cfg"]
     (unit,) = (
         each
@@ -79,28 +79,36 @@ def test_its_certificate_is_shown_to_who_asks_for_the_name(vault: Vault, tmp_pat
     assert not list(catalogue()["haproxy"].remarks(cloud, {}))
 
 
-def test_one_for_all_names_of_the_domain_will_do(vault: Vault, tmp_path: Path) -> None:
-    assert public_name.certificate(Public(NAME, str(made(tmp_path, vault, "*.example.net"))))
+def test_wildcard_certificate_is_accepted(vault: Vault, tmp_path: Path) -> None:
+    assert public_name.certificate(Public(NAME, str(pem_file(tmp_path, vault, "*.example.net"))))
 
 
-def test_what_clients_would_refuse_is_refused_before(vault: Vault, tmp_path: Path) -> None:
-    other = made(tmp_path, vault, "other.example.net")
+def test_invalid_certificate_is_rejected_before_deployment(vault: Vault, tmp_path: Path) -> None:
+    other = pem_file(tmp_path, vault, "other.example.net")
     foreign = tmp_path / "foreign.pem"
     chain, _ = vault.certificate("one", [NAME])
     foreign.write_text(chain + vault.certificate("two", [NAME])[1])
-    ended = tmp_path / "ended.pem"
-    ended.write_text("".join(vault.expired("old", [NAME])))
+    expired = tmp_path / "expired.pem"
+    expired.write_text("".join(vault.expired("old", [NAME])))
     half = tmp_path / "half.pem"
     half.write_text(chain)
-    for path, why in {
-        tmp_path / "missing": "No such file",
-        half: "cannot be read",
-        foreign: "has another one's key",
-        other: "made out to other.example.net",
-        ended: "ended on",
-    }.items():
-        with pytest.raises(NinesError, match=why):
+    for path, code, detail in (
+        (tmp_path / "missing", "PUBLIC-CERT-UNREADABLE", "No such file"),
+        (half, "PUBLIC-CERT-UNREADABLE", "half.pem"),
+        (foreign, "PUBLIC-CERT-KEY-MISMATCH", "foreign.pem"),
+        (other, "PUBLIC-CERT-NAME-MISMATCH", " other.example.net"),
+        (expired, "PUBLIC-CERT-EXPIRED", "expired.pem"),
+    ):
+        with pytest.raises(NinesError, match=detail) as caught:
             stages.stages(named(path), vault)
+        assert caught.value.code == code
         (remark,) = catalogue()["haproxy"].remarks(named(path), {})
-        assert remark.trouble
-        assert why in remark.text
+        assert (remark.code, remark.trouble) == (code, True)
+        assert detail in remark.text
+
+
+def test_status_warns_before_the_certificate_expires(vault: Vault, tmp_path: Path) -> None:
+    path = tmp_path / "expiring.pem"
+    path.write_text("".join(vault.certificate("expiring", [NAME], days=10, renew_before=0)))
+    (remark,) = catalogue()["haproxy"].remarks(named(path), {})
+    assert (remark.code, remark.trouble) == ("PUBLIC-CERT-EXPIRING", True)

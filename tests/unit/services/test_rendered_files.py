@@ -1,8 +1,8 @@
-"""Every file that services and firewall put on one host of each role, as last read and approved: tests/golden/lab,
+"""Golden tests of every file that the services and the firewall render for one host of each role: tests/golden/lab,
 and tests/golden/metal for real hosts.
 
-`NINES_UPDATE_GOLDEN=1 scripts/test tests/unit/services` writes them anew; read the diff before committing it. The
-daemons' own checkers look at the same files on a real lab host in tests/lab.
+`NINES_UPDATE_GOLDEN=1 scripts/test tests/unit/services` regenerates them; review the diff before committing it.
+tests/lab validates the same files with the daemons' own checkers.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def declared(cloud: Cloud, vault: Vault, host: str) -> list[tuple[str, Resource]
 
 
 def rendered(cloud: Cloud, vault: Vault, host: str) -> dict[str, str]:
-    """Path without its leading slash -> content, programs (which have their own tests) aside."""
+    """Path without its leading slash -> content. Programs are excluded; they have their own tests."""
     resources = [*firewall.resources(cloud, cloud.host(host)), *(each for _, each in declared(cloud, vault, host))]
     return {
         resource.path.lstrip("/"): resource.content
@@ -66,7 +66,7 @@ def compare(files: dict[str, str], golden: Path) -> None:
         assert content == approved[path], path
 
 
-def test_programs_are_whole(cloud: Cloud, vault: Vault):
+def test_programs_compile_and_bundle_their_imports(cloud: Cloud, vault: Vault):
     files = [each for host in HOSTS for _, each in declared(cloud, vault, host) if isinstance(each, File)]
     programs = {file.path: file.content for file in files if file.path.endswith(".py")}
     assert "/usr/local/lib/fournines/galera_member.py" in programs
@@ -76,13 +76,13 @@ def test_programs_are_whole(cloud: Cloud, vault: Vault):
             assert f"_bundle('{module}" in program, path
 
 
-def test_files_that_hold_a_secret_are_marked_and_closed(cloud: Cloud, vault: Vault):
+def test_files_with_secrets_are_marked_and_not_world_readable(cloud: Cloud, vault: Vault):
     for name, resource in [each for host in HOSTS for each in declared(cloud, vault, host)]:
         if not isinstance(resource, File):
             continue
         holds = any(word in resource.content for word in ("PASSWORD(", "KEY(", "\nkey = "))
         assert not holds or resource.secret, f"{name}: {resource.path} would show a secret in a diff"
-        assert not resource.secret or resource.mode & 0o007 == 0, f"{name}: {resource.path} can be read by all"
+        assert not resource.secret or resource.mode & 0o007 == 0, f"{name}: {resource.path} is world-readable"
 
 
 @pytest.mark.parametrize("name", sorted(catalogue()))

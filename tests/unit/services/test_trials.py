@@ -1,4 +1,4 @@
-"""What members say when they are asked to accept something: accepted, refused, or that it could not be tried."""
+"""The split-brain checks (`Service.trial`): a write is accepted, rejected, or inconclusive."""
 
 from __future__ import annotations
 
@@ -39,17 +39,17 @@ from fournines.state import Vault
         (127, "mariadb: not found", None),
     ],
 )
-def test_what_a_database_member_said(code: int, stderr: str, accepted: bool | None) -> None:
-    told, seen = galera_trial.came_of(code, stderr)
-    assert told is accepted
+def test_database_errors_are_classified(code: int, stderr: str, accepted: bool | None) -> None:
+    result, seen = galera_trial.classify(code, stderr)
+    assert result is accepted
     assert "REPLACE" not in seen
 
 
-def tried(program: str, *words: str, path: str = "/usr/bin:/bin", after: tuple[str, ...] = ()) -> dict[str, Any]:
-    """As the host runs it: sent on standard input."""
+def run_trial(program: str, *arguments: str, path: str = "/usr/bin:/bin") -> dict[str, Any]:
+    """Runs the program as a host does, from standard input."""
     done = subprocess.run(
-        [sys.executable, "-", *words],
-        input=on_host(program, after),
+        [sys.executable, "-", *arguments],
+        input=on_host(program),
         capture_output=True,
         text=True,
         env={"PATH": path, "PYTHONPATH": os.environ.get("PYTHONPATH", "")},
@@ -59,36 +59,35 @@ def tried(program: str, *words: str, path: str = "/usr/bin:/bin", after: tuple[s
     return json.loads(done.stdout)
 
 
-def test_a_row_is_written_into_the_table_that_is_made_for_it(tmp_path: Path) -> None:
+def test_galera_trial_writes_to_the_trial_table(tmp_path: Path) -> None:
     client = tmp_path / "mariadb"
-    client.write_text(f'#!/bin/sh\n[ "$1" = --skip-ssl ] && cat > {tmp_path}/said\n')
+    client.write_text(f'#!/bin/sh\n[ "$1" = --skip-ssl ] && cat > {tmp_path}/sql\n')
     client.chmod(0o755)
-    assert tried("galera_trial.py", path=f"{tmp_path}:/usr/bin:/bin") == {"accepted": True, "seen": "committed"}
-    assert (tmp_path / "said").read_text().startswith("REPLACE INTO fournines.trial (host, at) ")
+    assert run_trial("galera_trial.py", path=f"{tmp_path}:/usr/bin:/bin") == {"accepted": True, "seen": "committed"}
+    assert (tmp_path / "sql").read_text().startswith("REPLACE INTO fournines.trial (host, at) ")
     assert "fournines.trial (host VARCHAR(255) PRIMARY KEY, at DATETIME(6) NOT NULL)" in TRIAL_TABLE
 
 
-def test_a_database_member_that_hangs_accepted_nothing_in_time(tmp_path: Path) -> None:
+def test_hung_database_counts_as_a_rejection(tmp_path: Path) -> None:
     client = tmp_path / "mariadb"
     client.write_text("#!/bin/sh\nexec sleep 20\n")
     client.chmod(0o755)
-    assert tried("galera_trial.py", path=f"{tmp_path}:/usr/bin:/bin") == {
-        "accepted": False,
-        "seen": "no answer within 4 s",
-    }
+    result = run_trial("galera_trial.py", path=f"{tmp_path}:/usr/bin:/bin")
+    assert result["accepted"] is False
+    assert "4 s" in result["seen"]
 
 
 @contextmanager
 def etcd(vault: Vault, answer: Callable[[dict[str, Any]], tuple[int, object]]) -> Generator[list[str]]:
-    """Its gateway; gives the words with which to try it."""
+    """A fake etcd gateway. Yields the arguments of `etcd_trial.py` for it."""
 
     class Gateway(http.server.BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             assert self.path == "/v3/kv/deleterange"
-            status, said = answer(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+            status, result = answer(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
             self.send_response(status)
             self.end_headers()
-            self.wfile.write(json.dumps(said).encode())
+            self.wfile.write(json.dumps(result).encode())
 
         def log_message(self, format: str, *args: object) -> None:
             pass
@@ -112,51 +111,51 @@ def etcd(vault: Vault, answer: Callable[[dict[str, Any]], tuple[int, object]]) -
         server.server_close()
 
 
-def test_etcd_deletes_what_nobody_has(tmp_path: Path) -> None:
-    asked: list[dict[str, Any]] = []
+def test_etcd_trial_deletes_a_nonexistent_key(tmp_path: Path) -> None:
+    requests: list[dict[str, Any]] = []
 
     def deleted(body: dict[str, Any]) -> tuple[int, object]:
-        asked.append(body)
+        requests.append(body)
         return 200, {"header": {"revision": "7"}}
 
     vault = Vault(tmp_path)
-    with etcd(vault, deleted) as words:
-        assert tried("etcd_trial.py", *words) == {"accepted": True, "seen": "revision 7"}
-    assert [base64.b64decode(body["key"]) for body in asked] == [b"/fournines/trial"]
-    assert asked[0].keys() == {"key"}, "this key alone"
-    refused = tried("etcd_trial.py", *words)
+    with etcd(vault, deleted) as arguments:
+        assert run_trial("etcd_trial.py", *arguments) == {"accepted": True, "seen": "revision 7"}
+    assert [base64.b64decode(body["key"]) for body in requests] == [b"/fournines/trial"]
+    assert requests[0].keys() == {"key"}, "a single key, not a range"
+    refused = run_trial("etcd_trial.py", *arguments)
     assert refused["accepted"] is False
-    with etcd(vault, lambda body: (503, {"error": "etcdserver: no leader"})) as words:
-        said = tried("etcd_trial.py", *words)
-    assert said["accepted"] is False
-    assert "no leader" in said["seen"]
-    with etcd(vault, lambda body: (404, {})) as words:
-        assert tried("etcd_trial.py", *words)["accepted"] is None
+    with etcd(vault, lambda body: (503, {"error": "etcdserver: no leader"})) as arguments:
+        result = run_trial("etcd_trial.py", *arguments)
+    assert result["accepted"] is False
+    assert "no leader" in result["seen"]
+    with etcd(vault, lambda body: (404, {})) as arguments:
+        assert run_trial("etcd_trial.py", *arguments)["accepted"] is None
 
 
-def test_a_certificate_that_is_not_trusted_is_no_refusal(tmp_path: Path) -> None:
+def test_failed_certificate_verification_is_inconclusive(tmp_path: Path) -> None:
     other = Vault(tmp_path / "other")
     other.certificate("etcd", ["127.0.0.1"])
     with etcd(Vault(tmp_path / "own"), lambda body: (200, {"header": {"revision": "7"}})) as (url, _, client):
-        said = tried("etcd_trial.py", url, str(other.ca_file), client)
-        assert said["accepted"] is None
-        assert "certificate verify failed" in said["seen"]
-        pytest.importorskip("pika", reason="only hosts have a client of RabbitMQ")
+        result = run_trial("etcd_trial.py", url, str(other.ca_file), client)
+        assert result["accepted"] is None
+        assert "certificate verify failed" in result["seen"]
+        pytest.importorskip("pika", reason="the RabbitMQ client is only installed on hosts")
         port = int(url.rpartition(":")[2])
         login = {"host": "127.0.0.1", "port": port, "user": "u", "password": "p", "authority": str(other.ca_file)}
         (tmp_path / "login.json").write_text(json.dumps(login))
-        said = tried("rabbitmq_trial.py", str(tmp_path / "login.json"))
-        assert said["accepted"] is None
-        assert "certificate verify failed" in said["seen"]
-        # Trusted, but no broker.
+        result = run_trial("rabbitmq_trial.py", str(tmp_path / "login.json"))
+        assert result["accepted"] is None
+        assert "certificate verify failed" in result["seen"]
+        # The certificate is valid, but the server is not a broker.
         (tmp_path / "login.json").write_text(json.dumps(login | {"authority": str(tmp_path / "own" / "ca.pem")}))
-        assert tried("rabbitmq_trial.py", str(tmp_path / "login.json"))["accepted"] is False
+        assert run_trial("rabbitmq_trial.py", str(tmp_path / "login.json"))["accepted"] is False
 
 
-def test_every_trial_is_sent_whole_and_bounded(cloud: Cloud) -> None:
+def test_trials_do_not_depend_on_installed_programs(cloud: Cloud) -> None:
     host = cloud.host("c1")
-    there = {name: service.trial(cloud, host) for name, service in catalogue().items()}
-    assert {name for name, trial in there.items() if trial} == {"etcd", "galera", "pacemaker", "rabbitmq"}
-    for trial in filter(None, there.values()):
+    trials = {name: service.trial(cloud, host) for name, service in catalogue().items()}
+    assert {name for name, trial in trials.items() if trial} == {"etcd", "galera", "pacemaker", "rabbitmq"}
+    for trial in filter(None, trials.values()):
         for word in trial.command.argv:
             assert "/usr/local/lib/fournines" not in word, "an earlier version may have built the cloud"

@@ -1,4 +1,4 @@
-"""How an etcd member without a store begins: in a new cluster, or taken anew by the one that there is."""
+"""An etcd member without a data directory bootstraps a new cluster, or rejoins the existing one."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from fournines.services.etcd.onhost.etcd_member import Cluster, forget, start
+from fournines.services.etcd.onhost.etcd_member import Cluster, reconcile, start
 from fournines.state import Vault
 
 Data = dict[str, Any]
@@ -29,44 +29,44 @@ def member(number: int, name: str, address: str, *, served: bool = True) -> Data
     }
 
 
-class Others:
-    """c2, which answers for the cluster. Both of its ports are one."""
+class FakePeer:
+    """A fake c2 that answers for the cluster, with client and peer API on one port."""
 
     def __init__(self, config: Data) -> None:
         self.config = config
         self.members: list[Data] = []
         self.majority = True
         self.refused = threading.Event()
-        self.asked: list[str] = []
+        self.calls: list[str] = []
 
     def answer(self, path: str, body: Data) -> tuple[int, object]:
         if path == "/members":
             return 200, self.members
-        what = path.rpartition("/")[2]
+        action = path.rpartition("/")[2]
         if not self.majority:
             self.refused.set()
             return 503, {}
-        self.asked.append(what)
-        if what == "remove":
+        self.calls.append(action)
+        if action == "remove":
             self.members = [each for each in self.members if str(each["id"]) != body["ID"]]
-        if what == "update":
+        if action == "update":
             self.members = [
                 {**each, "peerURLs": body["peerURLs"]} if str(each["id"]) == body["ID"] else each
                 for each in self.members
             ]
-        if what == "add":
+        if action == "add":
             self.members = [*self.members, {"id": 99, "name": "", **body, "clientURLs": []}]
         return 200, {"members": [{**each, "ID": str(each["id"])} for each in self.members]}
 
     def serve(self) -> http.server.ThreadingHTTPServer:
-        others = self
+        peer = self
 
         class Member(http.server.BaseHTTPRequestHandler):
             def do_GET(self, body: Data | None = None) -> None:
-                status, said = others.answer(self.path, body or {})
+                status, response = peer.answer(self.path, body or {})
                 self.send_response(status)
                 self.end_headers()
-                self.wfile.write(json.dumps(said).encode())
+                self.wfile.write(json.dumps(response).encode())
 
             def do_POST(self) -> None:
                 self.do_GET(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
@@ -85,7 +85,7 @@ class Others:
 
 @pytest.fixture
 def config(tmp_path: Path) -> Data:
-    """What c1 is told, in a cloud of c1 and c2."""
+    """The configuration of c1, in a cloud of c1 and c2."""
     vault = Vault(tmp_path / "vault")
     (tmp_path / "member.pem").write_text("".join(vault.certificate("etcd", [C1, C2])))
     with socket.create_server((C1, 0)) as free:
@@ -103,45 +103,45 @@ def config(tmp_path: Path) -> Data:
 
 
 @pytest.fixture
-def others(config: Data) -> Generator[Others]:
-    others = Others(config)
-    server = others.serve()
-    yield others
+def peer(config: Data) -> Generator[FakePeer]:
+    peer = FakePeer(config)
+    server = peer.serve()
+    yield peer
     server.shutdown()
     server.server_close()
 
 
-def left(config: Data) -> dict[str, str]:
-    """What etcd is told for its first start."""
+def initial_env(config: Data) -> dict[str, str]:
+    """The `ETCD_INITIAL_*` variables that `start` wrote."""
     lines = Path(config["environment"]).read_text().splitlines()
     return dict(line.removeprefix("ETCD_INITIAL_").split("=", 1) for line in lines)
 
 
-def test_a_new_cloud_begins_when_all_say_that_they_have_no_store(config: Data, others: Others) -> None:
+def test_bootstraps_when_no_member_has_data(config: Data, peer: FakePeer) -> None:
     start(config)
     port = config["port"]
-    assert left(config) == {"CLUSTER": f"c1=https://{C1}:{port},c2=https://{C2}:{port}", "CLUSTER_STATE": "new"}
-    # One of them may have started by then, and waits for the others.
-    others.members = [member(1, "c1", C1, served=False), member(2, "c2", C2, served=False)]
+    assert initial_env(config) == {"CLUSTER": f"c1=https://{C1}:{port},c2=https://{C2}:{port}", "CLUSTER_STATE": "new"}
+    # Another member may have started already, and be waiting for the rest.
+    peer.members = [member(1, "c1", C1, served=False), member(2, "c2", C2, served=False)]
     start(config)
-    assert left(config)["CLUSTER_STATE"] == "new"
-    assert others.asked == []
+    assert initial_env(config)["CLUSTER_STATE"] == "new"
+    assert peer.calls == []
 
 
-def test_a_member_that_lost_its_store_is_forgotten_and_taken_anew(config: Data, others: Others) -> None:
-    others.members = [member(1, "c1", C1), member(2, "c2", C2)]
+def test_member_that_lost_its_data_is_removed_and_added_again(config: Data, peer: FakePeer) -> None:
+    peer.members = [member(1, "c1", C1), member(2, "c2", C2)]
     (Path(config["store"]) / "member/snap").mkdir(parents=True)
     start(config)
-    assert others.asked == ["remove", "add"]
+    assert peer.calls == ["remove", "add"]
     new = f"c1=https://{C1}:{config['port']}"
-    assert left(config) == {"CLUSTER": f"c2=https://{C2}:2380,{new}", "CLUSTER_STATE": "existing"}
-    assert not Path(config["store"]).exists(), "what a refused start had left"
+    assert initial_env(config) == {"CLUSTER": f"c2=https://{C2}:2380,{new}", "CLUSTER_STATE": "existing"}
+    assert not Path(config["store"]).exists(), "the partial data directory is removed"
     start(config)
-    assert others.asked == ["remove", "add"], "killed before its first start, it finds its place"
-    assert left(config)["CLUSTER_STATE"] == "existing"
+    assert peer.calls == ["remove", "add"], "a retry before the first start reuses the registration"
+    assert initial_env(config)["CLUSTER_STATE"] == "existing"
 
 
-def test_a_member_with_a_store_asks_nobody(config: Data) -> None:
+def test_member_with_data_contacts_no_peer(config: Data) -> None:
     wal = Path(config["store"]) / "member/wal"
     wal.mkdir(parents=True)
     (wal / "0-0.wal").touch()
@@ -149,29 +149,29 @@ def test_a_member_with_a_store_asks_nobody(config: Data) -> None:
     assert not Path(config["environment"]).exists()
 
 
-def test_while_nobody_can_tell_or_agree_it_does_not_start(config: Data) -> None:
-    """As after a blackout: the others have stores, and are not there yet, or have no majority."""
-    others = Others(config)
-    others.members, others.majority = [member(1, "c1", C1), member(2, "c2", C2)], False
+def test_waits_while_peers_are_unreachable_or_lack_quorum(config: Data) -> None:
+    """As after a blackout, when the other members have data."""
+    peer = FakePeer(config)
+    peer.members, peer.majority = [member(1, "c1", C1), member(2, "c2", C2)], False
     starting = threading.Thread(target=start, args=(config,), daemon=True)
     starting.start()
     starting.join(0.2)
     assert starting.is_alive()
-    server = others.serve()
+    server = peer.serve()
     try:
-        assert others.refused.wait(20)
+        assert peer.refused.wait(20)
         assert not Path(config["environment"]).exists()
-        others.majority = True
+        peer.majority = True
         starting.join(20)
-        assert left(config)["CLUSTER_STATE"] == "existing"
+        assert initial_env(config)["CLUSTER_STATE"] == "existing"
     finally:
         server.shutdown()
         server.server_close()
 
 
-def test_who_connects_and_says_nothing_holds_nobody_up(config: Data) -> None:
-    """As a host that loses its power in that moment."""
-    others = Others(config)
+def test_silent_client_does_not_block_others(config: Data) -> None:
+    """For example a host that loses power right after connecting."""
+    peer = FakePeer(config)
     starting = threading.Thread(target=start, args=(config,), daemon=True)
     starting.start()
     while True:
@@ -180,32 +180,32 @@ def test_who_connects_and_says_nothing_holds_nobody_up(config: Data) -> None:
             break
         except ConnectionRefusedError:
             starting.join(0.05)
-    assert Cluster(config, {"c1": C1}).known() == []
-    server = others.serve()
+    assert Cluster(config, {"c1": C1}).member_list() == []
+    server = peer.serve()
     try:
         starting.join(20)
-        assert left(config)["CLUSTER_STATE"] == "new"
+        assert initial_env(config)["CLUSTER_STATE"] == "new"
     finally:
         silent.close()
         server.shutdown()
         server.server_close()
 
 
-def test_members_that_are_no_more_are_forgotten(config: Data, others: Others) -> None:
-    others.members = [member(1, "c1", C1), member(2, "", C2, served=False), member(3, "c3", C3)]
-    assert forget(config, really=False) == ["c3"]
-    assert forget(config, really=True) == ["c3"]
-    assert forget(config, really=False) == []
-    assert [each["id"] for each in others.members] == [1, 2]
-    others.majority = False
-    assert forget(config, really=False) == [], "nobody can say, as in a new cloud"
+def test_undeclared_members_are_removed(config: Data, peer: FakePeer) -> None:
+    peer.members = [member(1, "c1", C1), member(2, "", C2, served=False), member(3, "c3", C3)]
+    assert reconcile(config, execute=False) == ["c3"]
+    assert reconcile(config, execute=True) == ["c3"]
+    assert reconcile(config, execute=False) == []
+    assert [each["id"] for each in peer.members] == [1, 2]
+    peer.majority = False
+    assert reconcile(config, execute=False) == [], "unknown without quorum, as in a new cloud"
 
 
-def test_a_member_whose_host_has_another_address_is_looked_for_there(config: Data, others: Others) -> None:
-    """Else it is cut off when the others have theirs changed too."""
-    others.members = [member(1, "c1", C3), member(2, "c2", C2)]
-    assert forget(config, really=False) == ["c1"]
-    assert forget(config, really=True) == ["c1"]
-    assert forget(config, really=False) == []
-    assert others.members[0]["peerURLs"] == [f"https://{C1}:{config['peer_port']}"]
-    assert "remove" not in others.asked
+def test_changed_peer_address_is_updated(config: Data, peer: FakePeer) -> None:
+    """Otherwise the member is isolated once the other members' addresses change too."""
+    peer.members = [member(1, "c1", C3), member(2, "c2", C2)]
+    assert reconcile(config, execute=False) == ["c1"]
+    assert reconcile(config, execute=True) == ["c1"]
+    assert reconcile(config, execute=False) == []
+    assert peer.members[0]["peerURLs"] == [f"https://{C1}:{config['peer_port']}"]
+    assert "remove" not in peer.calls

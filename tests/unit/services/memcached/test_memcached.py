@@ -1,4 +1,4 @@
-"""Caches tell each other what they store and forget; a lone one has nobody to tell."""
+"""memcached replicates sets and deletes to its peers, if it has any."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ MEMCACHED, PROXY = catalogue()["memcached"], catalogue()["haproxy-local"]
 
 
 @pytest.mark.parametrize("members", [1, 2, 3])
-def test_each_leads_to_all_others_through_the_hosts_proxies(cloud: Cloud, vault: Vault, members: int) -> None:
+def test_each_member_reaches_all_peers_through_the_local_proxy(cloud: Cloud, vault: Vault, members: int) -> None:
     placement = cloud.services["memcached"]
     cloud = replace(
         cloud, services={**cloud.services, "memcached": replace(placement, hosts=placement.hosts[:members])}
@@ -38,7 +38,7 @@ def test_each_leads_to_all_others_through_the_hosts_proxies(cloud: Cloud, vault:
             assert "/etc/memcached-routes.lua" not in files
 
 
-def test_it_is_started_again_however_often_that_failed(cloud: Cloud, vault: Vault) -> None:
+def test_restarts_are_not_rate_limited(cloud: Cloud, vault: Vault) -> None:
     resources = MEMCACHED.resources(cloud, cloud.services["memcached"].hosts[0], vault)
     (drop_in,) = (each.content for each in resources if isinstance(each, File) and ".service.d/" in each.path)
     unit, service = drop_in.split("[Service]")

@@ -1,4 +1,4 @@
-"""What leaves Pacemaker's configuration takes its constraints along first, and a fence device that fails says why."""
+"""The program that checks and replaces Pacemaker's configuration (`onhost/cib.py`)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 
 from fournines.programs import on_host
 
-THERE = """<configuration><crm_config/><nodes/><resources><primitive id="vip"/><primitive id="fence-c4"/></resources>
+CURRENT = """<configuration><crm_config/><nodes/><resources><primitive id="vip"/><primitive id="fence-c4"/></resources>
 <constraints><rsc_location id="vip-fit" rsc="vip"/><rsc_location id="fence-c4-elsewhere" rsc="fence-c4"/></constraints>
 </configuration>"""
 WANTED = """<configuration><crm_config/><nodes/><resources><primitive id="vip"/></resources>
@@ -31,12 +31,12 @@ if [ "$1" = --query ]; then cat "$(dirname "$0")/there"; else echo "$*" >>"$(dir
                 "--replace --scope constraints --xml-pipe",
             ],
         ),
-        (THERE, []),
+        (CURRENT, []),
     ],
-    ids=["a controller that is no more", "nothing differs"],
+    ids=["removed controller", "no difference"],
 )
-def test_constraints_of_what_leaves_go_first(tmp_path: Path, wanted: str, done: list[str]) -> None:
-    (tmp_path / "there").write_text(THERE)
+def test_constraints_of_removed_resources_are_deleted_first(tmp_path: Path, wanted: str, done: list[str]) -> None:
+    (tmp_path / "there").write_text(CURRENT)
     (tmp_path / "done").touch()
     (tmp_path / "cibadmin").write_text(CIBADMIN)
     (tmp_path / "cibadmin").chmod(0o755)
@@ -58,12 +58,12 @@ FENCED = """<configuration><crm_config/><resources><primitive id="vip" class="oc
         (("vip",), False),
         (("fence-c1", "fence-g1"), False),
     ],
-    ids=["all", "a BMC is dead", "no BMC answers as it should", "no VIP"],
+    ids=["all running", "one dead BMC", "no working BMC", "no VIP"],
 )
-def test_one_dead_bmc_holds_up_no_change(tmp_path: Path, running: tuple[str, ...], good: bool) -> None:
+def test_one_dead_bmc_does_not_block_changes(tmp_path: Path, running: tuple[str, ...], good: bool) -> None:
     (tmp_path / "there").write_text(FENCED)
-    said = "".join(f'<resource id="{name}" role="Started" failed="false"/>' for name in running)
-    doubles = {"cibadmin": CIBADMIN, "crm_mon": f"#!/bin/sh\necho '<result>{said}</result>'\n"}
+    resources = "".join(f'<resource id="{name}" role="Started" failed="false"/>' for name in running)
+    doubles = {"cibadmin": CIBADMIN, "crm_mon": f"#!/bin/sh\necho '<result>{resources}</result>'\n"}
     for name, text in doubles.items():
         (tmp_path / name).write_text(text)
         (tmp_path / name).chmod(0o755)
@@ -81,15 +81,15 @@ echo '<status><resource id="fence-c1" role="Stopped" failed="false"/>{failure}</
 
 
 @pytest.mark.parametrize(
-    ("failure", "told"),
+    ("failure", "output"),
     [
         ('<failure op_key="fence-c1_start_0"/>', "fence-c1: SSL ip=192.0.2.1 action=monitor; not started: fence-c1\n"),
         ("", "not started: fence-c1\n"),
     ],
-    ids=["it failed", "it is on its way"],
+    ids=["start failed", "still starting"],
 )
-def test_a_fence_device_that_does_not_start(tmp_path: Path, failure: str, told: str) -> None:
-    """Most often its BMC shows a certificate that nobody trusts. It is asked only then, for that takes a while."""
+def test_failed_fence_device_reports_the_agents_error(tmp_path: Path, failure: str, output: str) -> None:
+    """Usually the BMC's certificate fails verification. The agent is slow, so it is run only after a failure."""
     (tmp_path / "there").write_text(REFUSED)
     for name, text in (
         ("cibadmin", CIBADMIN),
@@ -101,4 +101,4 @@ def test_a_fence_device_that_does_not_start(tmp_path: Path, failure: str, told: 
     program = [sys.executable, "-c", on_host("cib.py"), "check"]
     path = {"PATH": f"{tmp_path}:/usr/bin:/bin"}
     done = subprocess.run(program, input=REFUSED, text=True, capture_output=True, check=False, env=path)
-    assert (done.returncode, done.stdout) == (1, told)
+    assert (done.returncode, done.stdout) == (1, output)

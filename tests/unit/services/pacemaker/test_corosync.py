@@ -1,4 +1,4 @@
-"""Corosync's members keep their numbers, and take another list of members without a restart."""
+"""Corosync: stable node ids, reloading the node list without a restart, and link status."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ networks:
   external: {cidr: 10.9.2.0/24}
 hosts:
 """
-RUNS = """\
+CMAP_OUTPUT = """\
 logging.to_logfile (str) = no
 logging.to_stderr (str) = no
 logging.to_syslog (str) = yes
@@ -57,11 +57,11 @@ totem.token_retransmits_before_loss_const (u32) = 20
 totem.transport (str) = knet
 totem.version (u32) = 2
 """
-"""Of `corosync-cmapctl`, Corosync 3.1.9."""
+"""Output of `corosync-cmapctl`, Corosync 3.1.9."""
 
 
 def configuration(vault: Vault, folder: Path, *hosts: str) -> str:
-    """The corosync.conf of a cloud with these hosts, in this order: controllers c1 to c9, and n1 to n9 for networks."""
+    """The corosync.conf of a cloud with these hosts in this order: controllers c1 to c9, network hosts n1 to n9."""
     lines: list[str] = []
     for name in hosts:
         if name[0] == "c":
@@ -77,46 +77,44 @@ def configuration(vault: Vault, folder: Path, *hosts: str) -> str:
     return next(each.content for each in resources if isinstance(each, File) and each.path.endswith("corosync.conf"))
 
 
-def numbers(text: str) -> dict[str, int]:
+def node_ids(text: str) -> dict[str, int]:
     return {name: int(number) for name, number in re.findall(r"name: (c\d)\n\s+nodeid: (\d+)", text)}
 
 
-def test_a_member_keeps_its_number_whatever_hosts_come_and_go(tmp_path: Path) -> None:
+def test_node_ids_are_stable_when_hosts_are_added_or_removed(tmp_path: Path) -> None:
     vault = Vault(tmp_path / "vault")
-    # Clouds were built with their places in the file, and go on with them.
-    assert numbers(configuration(vault, tmp_path, "n1", "c1", "c2", "c3")) == {"c1": 2, "c2": 3, "c3": 4}
-    assert numbers(configuration(vault, tmp_path, "c1", "c2", "c3", "n1")) == {"c1": 2, "c2": 3, "c3": 4}
-    assert numbers(configuration(vault, tmp_path, "n1", "n2", "c1", "c2")) == {"c1": 2, "c2": 3}
-    # One that replaces another is another, and never number 0, which is none.
-    assert numbers(configuration(vault, tmp_path, "n1", "c1", "c2", "c4")) == {"c1": 2, "c2": 3, "c4": 5}
-    assert numbers(configuration(vault, tmp_path, "c5", "c1", "c2", "c3")) == {"c5": 1, "c1": 2, "c2": 3, "c3": 4}
+    # Existing clouds use each host's position in the file.
+    assert node_ids(configuration(vault, tmp_path, "n1", "c1", "c2", "c3")) == {"c1": 2, "c2": 3, "c3": 4}
+    assert node_ids(configuration(vault, tmp_path, "c1", "c2", "c3", "n1")) == {"c1": 2, "c2": 3, "c3": 4}
+    assert node_ids(configuration(vault, tmp_path, "n1", "n2", "c1", "c2")) == {"c1": 2, "c2": 3}
+    # A replacement gets a new id, and never 0, which is invalid.
+    assert node_ids(configuration(vault, tmp_path, "n1", "c1", "c2", "c4")) == {"c1": 2, "c2": 3, "c4": 5}
+    assert node_ids(configuration(vault, tmp_path, "c5", "c1", "c2", "c3")) == {"c5": 1, "c1": 2, "c2": 3, "c3": 4}
 
 
-def test_what_corosync_runs_with_is_compared_with_its_file(tmp_path: Path) -> None:
-    vault, has = Vault(tmp_path / "vault"), running(RUNS)
-    assert differences(declared(configuration(vault, tmp_path, "c1", "c2")), has) == []
-    found = differences(declared(configuration(vault, tmp_path, "c1", "c2", "c3")), has)
+def test_running_configuration_is_compared_with_the_file(tmp_path: Path) -> None:
+    vault, actual = Vault(tmp_path / "vault"), running(CMAP_OUTPUT)
+    assert differences(declared(configuration(vault, tmp_path, "c1", "c2")), actual) == []
+    found = differences(declared(configuration(vault, tmp_path, "c1", "c2", "c3")), actual)
     assert [each for each in found if "node.2" not in each] == ["quorum.two_node: 1 -> None"]
     assert "nodelist.node.2.name: None -> c3" in found
-    found = differences(declared(configuration(vault, tmp_path, "c1")), has)
+    found = differences(declared(configuration(vault, tmp_path, "c1")), actual)
     assert "nodelist.node.1.name: c2 -> None" in found
 
 
 @pytest.mark.parametrize("token", [0.3, 0.5, 1, 1.5, 10])
-def test_whatever_the_token_corosync_may_hold_it_for_as_long_as_it_insists_on(
-    cloud: Cloud, vault: Vault, token: float
-) -> None:
-    """It refuses a file by which that is under 30 ms (totemconfig.c)."""
+def test_token_hold_time_is_valid_for_any_token_timeout(cloud: Cloud, vault: Vault, token: float) -> None:
+    """Corosync rejects a configuration whose hold time is under 30 ms (totemconfig.c)."""
     cloud = replace(cloud, own_timers=cloud.timers.but({"corosync_token": token}))
     first, *_ = catalogue()["corosync"].resources(cloud, cloud.services["corosync"].hosts[0], vault)
     assert isinstance(first, File)
-    said = declared(first.content)
-    retransmit = int(said["totem.token"]) / (int(said["totem.token_retransmits_before_loss_const"]) + 0.2)
+    values = declared(first.content)
+    retransmit = int(values["totem.token"]) / (int(values["totem.token_retransmits_before_loss_const"]) + 0.2)
     assert 0.8 * retransmit - 10 >= 30
-    assert int(said["totem.interface.0.knet_ping_timeout"]) <= token * 1000 / 2, "the other link takes over in time"
+    assert int(values["totem.interface.0.knet_ping_timeout"]) <= token * 1000 / 2, "the other link takes over in time"
 
 
-def test_another_list_of_members_restarts_none(cloud: Cloud, vault: Vault) -> None:
+def test_node_list_change_reloads_instead_of_restarting(cloud: Cloud, vault: Vault) -> None:
     service = catalogue()["corosync"]
     hosts = cloud.services["corosync"].hosts
     (unit,) = (each for each in service.resources(cloud, hosts[0], vault) if isinstance(each, Unit))
@@ -124,10 +122,10 @@ def test_another_list_of_members_restarts_none(cloud: Cloud, vault: Vault) -> No
     assert "/etc/corosync/corosync.conf" in unit.reload_reads
     steps = [*service.steps(cloud, vault)]
     assert [step.host for step in steps] == [host.name for host in hosts]
-    assert {step.when for step in steps} == {"before"}, "a new member is known to the others when it starts"
+    assert {step.when for step in steps} == {"before"}, "the others must know a new member before it starts"
 
 
-MAP = """#!/bin/sh
+CMAPCTL = """#!/bin/sh
 case "$*" in
 nodelist.node.)
     for each in 0:c1:1 1:c2:2 2:c3:7; do
@@ -152,10 +150,10 @@ esac
 @pytest.mark.parametrize(
     ("down", "lost"),
     [("none", []), ("*node7.link1.*", [["c3", 1]]), ("*node7.*", [])],
-    ids=["well", "one link", "that host is dead"],
+    ids=["healthy", "one link down", "host down"],
 )
-def test_a_link_that_nobody_misses_yet_is_told(tmp_path: Path, down: str, lost: list[object]) -> None:
-    (tmp_path / "corosync-cmapctl").write_text(MAP % down)
+def test_down_link_is_reported_while_the_member_is_reachable(tmp_path: Path, down: str, lost: list[object]) -> None:
+    (tmp_path / "corosync-cmapctl").write_text(CMAPCTL % down)
     (tmp_path / "corosync-cmapctl").chmod(0o755)
     argv = [sys.executable, "-c", on_host("corosync_links.py"), "c1", "2"]
     done = subprocess.run(argv, env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, capture_output=True, text=True, check=True)
@@ -163,7 +161,8 @@ def test_a_link_that_nobody_misses_yet_is_told(tmp_path: Path, down: str, lost: 
 
 
 def test_status_names_the_network(cloud: Cloud) -> None:
-    said = {"c1": {"lost": [["c3", 1]]}, "c2": {"lost": [["c3", 1]]}, "c3": {"lost": [["c1", 1], ["c2", 1]]}}
-    ((text, trouble),) = ((each.text, each.trouble) for each in Corosync().remarks(cloud, {"corosync": said}))
-    assert trouble
-    assert text.startswith("corosync: c1 and c3; c2 and c3 do not reach each other by the network storage:")
+    values = {"c1": {"lost": [["c3", 1]]}, "c2": {"lost": [["c3", 1]]}, "c3": {"lost": [["c1", 1], ["c2", 1]]}}
+    (remark,) = Corosync().remarks(cloud, {"corosync": values})
+    assert (remark.code, remark.trouble) == ("COROSYNC-LINK-DOWN", True)
+    assert "storage" in remark.text
+    assert re.findall(r"\bc\d\b", remark.text) == ["c1", "c3", "c2", "c3"], "each pair once"

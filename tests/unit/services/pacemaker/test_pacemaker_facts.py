@@ -1,4 +1,4 @@
-"""What Pacemaker could not do when the next host dies, by what crm_mon prints."""
+"""Conditions that would prevent recovery from a host failure, as parsed from crm_mon."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from fournines.model import Cloud
 from fournines.programs import on_host
 from fournines.services import catalogue
 
-# As crm_mon printed it, attributes that nobody asks for aside.
-SAID = """<pacemaker-result>
+# Real crm_mon output, without unused attributes.
+CRM_MON = """<pacemaker-result>
   <summary>
     <current_dc present="true" name="c1" with_quorum="{quorate}"/>
     <cluster_options stonith-enabled="{fencing}" maintenance-mode="{maintenance}"/>
@@ -31,7 +31,7 @@ SAID = """<pacemaker-result>
     <resource id="fence-g1" resource_agent="stonith:fence_bmc" role="Started" failed="{g1_failed}"/>
   </resources>
 </pacemaker-result>"""
-WELL = {
+HEALTHY = {
     "quorate": "true",
     "fencing": "true",
     "maintenance": "false",
@@ -43,7 +43,7 @@ WELL = {
 
 def facts(folder: Path, **changed: str) -> dict[str, Any]:
     doubles = {
-        "crm_mon": f"cat <<'END'\n{SAID.format(**WELL | changed)}\nEND",
+        "crm_mon": f"cat <<'END'\n{CRM_MON.format(**HEALTHY | changed)}\nEND",
         "crm_node": "echo c1",
         "ip": "echo '[]'",
     }
@@ -64,17 +64,20 @@ def facts(folder: Path, **changed: str) -> dict[str, Any]:
         ({"fence_c1": "Stopped", "quorate": "false"}, [], []),
         ({"maintenance": "true", "fencing": "false"}, [], ["maintenance-mode=true", "stonith-enabled=false"]),
     ],
-    ids=["well", "BMCs do not answer", "nobody else is there", "without quorum nothing runs", "left so by somebody"],
+    ids=["healthy", "BMCs unreachable", "only one node online", "no quorum", "recovery disabled"],
 )
-def test_what_it_cannot_do(tmp_path: Path, changed: dict[str, str], unfenced: list[str], idle: list[str]) -> None:
-    said = facts(tmp_path, **changed)
-    assert (said["unfenced"], said["idle"]) == (unfenced, idle)
+def test_unfenced_hosts_and_disabling_options(
+    tmp_path: Path, changed: dict[str, str], unfenced: list[str], idle: list[str]
+) -> None:
+    reported = facts(tmp_path, **changed)
+    assert (reported["unfenced"], reported["idle"]) == (unfenced, idle)
 
 
-def test_status_tells_it(cloud: Cloud) -> None:
-    said = {"c1": {"unfenced": ["g1"], "idle": []}, "c2": {"unfenced": ["g1"], "idle": ["maintenance-mode=true"]}}
-    remarks = list(catalogue()["pacemaker"].remarks(cloud, {"pacemaker": {**said, "c3": {}}}))
+def test_status_reports_them(cloud: Cloud) -> None:
+    reported = {"c1": {"unfenced": ["g1"], "idle": []}, "c2": {"unfenced": ["g1"], "idle": ["maintenance-mode=true"]}}
+    remarks = list(catalogue()["pacemaker"].remarks(cloud, {"pacemaker": {**reported, "c3": {}}}))
     assert all(each.trouble for each in remarks)
-    fence, mode = (each.text for each in remarks)
-    assert fence.startswith("pacemaker cannot fence g1: ")
-    assert mode.endswith("crm_attribute --name maintenance-mode --delete, on a controller")
+    fence, mode = remarks
+    assert (fence.code, mode.code) == ("PACEMAKER-CANNOT-FENCE", "PACEMAKER-RECOVERY-DISABLED")
+    assert "g1" in fence.text
+    assert "crm_attribute --name maintenance-mode --delete" in mode.text

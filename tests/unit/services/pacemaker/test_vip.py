@@ -1,4 +1,4 @@
-"""The agent of the VIP, with the commands of its host replaced by such that note what they were asked."""
+"""The VIP resource agent, run with fake commands that record their arguments."""
 
 from __future__ import annotations
 
@@ -8,23 +8,21 @@ from pathlib import Path
 
 import pytest
 
-from fournines.services.onhost import host_starts
+from fournines.programs import path_of
 
-AGENT = Path(host_starts.__file__).with_name("vip.sh")
+AGENT = path_of("vip.sh")
 
 
-@pytest.mark.parametrize(("unfit", "asked"), [("alone", False), ("loss", True), ("", True)])
-def test_the_next_holder_asks_whom_it_left_unless_nobody_reaches_that_one(
-    tmp_path: Path, unfit: str, asked: bool
-) -> None:
-    """Clients with a connection to a host behind a dead cable waited for it, and were not reset."""
-    does = {
+@pytest.mark.parametrize(("unfit", "forwarded"), [("alone", False), ("loss", True), ("", True)])
+def test_stop_requests_forwarding_unless_the_host_is_isolated(tmp_path: Path, unfit: str, forwarded: bool) -> None:
+    """Packets forwarded to an unreachable host are lost, so its clients would hang instead of being reset."""
+    fakes = {
         "ip": 'case "$*" in *show*) echo "2: eth0    inet 10.0.0.10/24" ;; esac',
         "nft": "cat > /dev/null",
         "attrd_updater": f"""case "$*" in *query*) echo 'name="unfit" host="c1" value="{unfit}"' ;; esac""",
     }
-    for name, script in does.items():
-        (tmp_path / name).write_text(f'#!/bin/sh\necho {name} "$*" >> {tmp_path}/asked\n{script}\n')
+    for name, script in fakes.items():
+        (tmp_path / name).write_text(f'#!/bin/sh\necho {name} "$*" >> {tmp_path}/calls\n{script}\n')
         (tmp_path / name).chmod(0o755)
     environment = {
         "PATH": f"{tmp_path}:{os.environ['PATH']}",
@@ -32,6 +30,6 @@ def test_the_next_holder_asks_whom_it_left_unless_nobody_reaches_that_one(
         "OCF_RESKEY_cidr_netmask": "24",
     }
     subprocess.run(["bash", AGENT, "stop"], env=environment, check=True, capture_output=True)
-    done = (tmp_path / "asked").read_text()
-    assert "ip address delete 10.0.0.10/24 dev eth0" in done
-    assert ("--name vip-left --update" in done) is asked
+    calls = (tmp_path / "calls").read_text()
+    assert "ip address delete 10.0.0.10/24 dev eth0" in calls
+    assert ("--name vip-left --update" in calls) is forwarded

@@ -1,9 +1,10 @@
-"""A broker that has lost its store begins when the others have forgotten it."""
+"""Rejoining a broker that lost its data, removing stale replicas, and reporting alarms."""
 
 from __future__ import annotations
 
 import json
 import os
+import re
 from pathlib import Path
 
 import pytest
@@ -13,21 +14,21 @@ from fournines.services.rabbitmq.onhost import rabbitmq_broker
 from fournines.services.rabbitmq.service import PORT, Rabbitmq
 
 ERL = """#!/bin/sh
-# Whom the broker that is asked knows, and who runs: the next line of what it says, its last for ever.
+# Prints the next line of the file `responses`, one word per line. The last line repeats.
 cd {folder}
-[ -s says ] || exit 1
+[ -s responses ] || exit 1
 echo "$*" | grep -q force_load && echo force_load >> log && echo ok && exit
-echo asked >> log
-head -n 1 says | tr ' ' '\\n'
-[ "$(wc -l < says)" = 1 ] || sed -i 1d says
+echo queried >> log
+head -n 1 responses | tr ' ' '\\n'
+[ "$(wc -l < responses)" = 1 ] || sed -i 1d responses
 """
 CTL = """#!/bin/sh
 printf '%s\\n' "$*" >> {folder}/log
 """
 
 
-class Others:
-    """Brokers that answer for a cluster, by doubles of `erl` and `rabbitmqctl`."""
+class FakePeers:
+    """The other brokers, simulated by a fake `erl` and `rabbitmqctl`."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -35,8 +36,8 @@ class Others:
             (folder / name).write_text(text.format(folder=folder))
             (folder / name).chmod(0o755)
 
-    def say(self, *views: str) -> None:
-        (self.folder / "says").write_text("".join(f"{view}\n" for view in views))
+    def respond(self, *views: str) -> None:
+        (self.folder / "responses").write_text("".join(f"{view}\n" for view in views))
 
     def log(self) -> list[str]:
         log = self.folder / "log"
@@ -44,40 +45,40 @@ class Others:
 
 
 @pytest.fixture
-def others(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Others:
+def peers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakePeers:
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setattr(rabbitmq_broker, "STORES", str(tmp_path))
-    return Others(tmp_path)
+    monkeypatch.setattr(rabbitmq_broker, "DATA_DIR", str(tmp_path))
+    return FakePeers(tmp_path)
 
 
-def enter() -> int:
-    return rabbitmq_broker.enter("rabbit@c3", "rabbit@c1", "rabbit@c2")
+def prepare_start() -> int:
+    return rabbitmq_broker.prepare_start("rabbit@c3", "rabbit@c1", "rabbit@c2")
 
 
 FORGET = "-n rabbit@c1 forget_cluster_node rabbit@c3"
 
 
-def test_the_others_forget_a_broker_that_lost_its_store(others: Others) -> None:
-    others.say("[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]")
-    assert enter() == 0
-    assert others.log()[-1] == FORGET
+def test_broker_that_lost_its_data_is_forgotten(peers: FakePeers) -> None:
+    peers.respond("[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]")
+    assert prepare_start() == 0
+    assert peers.log()[-1] == FORGET
 
 
-def test_they_do_so_once_a_majority_of_them_runs(others: Others, capfd: pytest.CaptureFixture[str]) -> None:
+def test_forgetting_waits_for_a_majority(peers: FakePeers, capfd: pytest.CaptureFixture[str]) -> None:
     alone = "[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1]"
-    others.say(alone, alone, "[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]")
-    assert enter() == 0
-    assert others.log().count(FORGET) == 1
-    assert "waiting for a majority of rabbit@c1, rabbit@c2, rabbit@c3: rabbit@c1 sees 1" in capfd.readouterr().out
+    peers.respond(alone, alone, "[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]")
+    assert prepare_start() == 0
+    assert peers.log().count(FORGET) == 1
+    assert re.search(r"majority .*rabbit@c1, rabbit@c2, rabbit@c3: rabbit@c1 \D*1\b", capfd.readouterr().out)
 
 
-def test_those_that_wait_for_it_after_a_blackout_go_on(others: Others, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each may have been the last to run, for all that the others know: they wait for it, and it waited for them."""
-    monkeypatch.setattr(rabbitmq_broker, "PATIENCE", 0)
+def test_blackout_deadlock_is_broken_by_a_forced_boot(peers: FakePeers, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The others wait for this broker, which may have stopped last, while it waits for them."""
+    monkeypatch.setattr(rabbitmq_broker, "FORCE_BOOT_AFTER_S", 0)
     waits, runs = "[rabbit@c1,rabbit@c2,rabbit@c3] []", "[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]"
-    others.say(waits, waits, runs)
-    assert enter() == 0
-    log = others.log()
+    peers.respond(waits, waits, runs)
+    assert prepare_start() == 0
+    log = peers.log()
     assert log.count("force_load") == 1
     assert log.index("force_load") < log.index(FORGET)
 
@@ -85,103 +86,106 @@ def test_those_that_wait_for_it_after_a_blackout_go_on(others: Others, monkeypat
 @pytest.mark.parametrize(
     "view", ["[rabbit@c1,rabbit@c2,rabbit@c3,rabbit@c4] []", "[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1]"]
 )
-def test_nobody_goes_on_while_one_is_away_or_another_runs(
-    others: Others, monkeypatch: pytest.MonkeyPatch, view: str
+def test_no_forced_boot_while_a_broker_is_unreachable_or_running(
+    peers: FakePeers, monkeypatch: pytest.MonkeyPatch, view: str
 ) -> None:
-    monkeypatch.setattr(rabbitmq_broker, "PATIENCE", 0)
-    others.say(view, view, "[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]")
-    assert enter() == 0
-    assert "force_load" not in others.log()
+    monkeypatch.setattr(rabbitmq_broker, "FORCE_BOOT_AFTER_S", 0)
+    peers.respond(view, view, "[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]")
+    assert prepare_start() == 0
+    assert "force_load" not in peers.log()
 
 
-def test_of_two_the_other_one_is_enough(others: Others) -> None:
-    others.say("[rabbit@c1,rabbit@c3] [rabbit@c1]")
-    assert rabbitmq_broker.enter("rabbit@c3", "rabbit@c1") == 0
-    assert others.log()[-1] == FORGET
+def test_one_peer_suffices_in_a_two_node_cluster(peers: FakePeers) -> None:
+    peers.respond("[rabbit@c1,rabbit@c3] [rabbit@c1]")
+    assert rabbitmq_broker.prepare_start("rabbit@c3", "rabbit@c1") == 0
+    assert peers.log()[-1] == FORGET
 
 
-def test_one_with_a_store_asks_nobody(others: Others) -> None:
-    others.say("[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]")
-    (others.folder / "rabbit@c3").mkdir()
-    assert enter() == 0
-    assert others.log() == []
+def test_broker_with_data_queries_no_peer(peers: FakePeers) -> None:
+    peers.respond("[rabbit@c1,rabbit@c2,rabbit@c3] [rabbit@c1,rabbit@c2]")
+    (peers.folder / "rabbit@c3").mkdir()
+    assert prepare_start() == 0
+    assert peers.log() == []
 
 
 def serving(monkeypatch: pytest.MonkeyPatch, *brokers: str) -> None:
     assert rabbitmq_broker.PORT == PORT
-    monkeypatch.setattr(rabbitmq_broker, "serves", brokers.__contains__)
+    monkeypatch.setattr(rabbitmq_broker, "is_listening", brokers.__contains__)
 
 
-def test_old_replicas_of_deleted_queues_are_removed(others: Others, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Folders have the names of their queues here."""
-    store = others.folder / "rabbit@c3/quorum/rabbit@c3"
-    own = ["alone", "anew", "gone", "kept"]
+def test_old_replicas_of_deleted_queues_are_removed(peers: FakePeers, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each replica's folder is named after its queue here."""
+    store = peers.folder / "rabbit@c3/quorum/rabbit@c3"
+    own = ["alone", "deleted", "kept", "redeclared"]
     for name in own:
         (store / name).mkdir(parents=True)
     log, before, stopped, after = store / "00000001.wal", 100_000, 200, 300_000
     log.touch()
     os.utime(log, (stopped, stopped))
-    # The member of c2 was replaced while this broker was off.
-    made = {"anew": after, "kept": before}, {"anew": after, "kept": after}
-    views = [{"queues": ["anew", "alone", "kept"], "made": each} for each in made]
-    others.say(json.dumps({"own": {name: name for name in own}, "others": views}, separators=(",", ":")))
+    # c2's replica of `kept` was replaced while this broker was down.
+    made = {"redeclared": after, "kept": before}, {"redeclared": after, "kept": after}
+    views = [{"queues": ["redeclared", "alone", "kept"], "made": each} for each in made]
+    peers.respond(json.dumps({"own": {name: name for name in own}, "others": views}, separators=(",", ":")))
 
-    def left() -> list[str]:
+    def remaining() -> list[str]:
         return sorted(each.name for each in store.iterdir() if each.is_dir())
 
     for too_few in (), ("rabbit@c2",):
         serving(monkeypatch, *too_few)
-        assert enter() == 0
-        assert (left(), others.log()) == (own, [])
+        assert prepare_start() == 0
+        assert (remaining(), peers.log()) == (own, [])
     serving(monkeypatch, "rabbit@c1", "rabbit@c2")
-    assert enter() == 0
-    assert left() == ["alone", "kept"]
+    assert prepare_start() == 0
+    assert remaining() == ["alone", "kept"]
 
 
-@pytest.mark.parametrize("said", ["", "no JSON"])
-def test_a_broker_starts_though_the_others_say_nothing(
-    others: Others, monkeypatch: pytest.MonkeyPatch, said: str
+@pytest.mark.parametrize("response", ["", "no JSON"])
+def test_broker_starts_despite_an_unusable_response(
+    peers: FakePeers, monkeypatch: pytest.MonkeyPatch, response: str
 ) -> None:
-    replica = others.folder / "rabbit@c3/quorum/rabbit@c3/replica"
+    replica = peers.folder / "rabbit@c3/quorum/rabbit@c3/replica"
     replica.mkdir(parents=True)
     (replica.parent / "00000001.wal").touch()
     serving(monkeypatch, "rabbit@c1", "rabbit@c2")
-    others.say(said)
-    assert enter() == 0
+    peers.respond(response)
+    assert prepare_start() == 0
     assert replica.exists()
 
 
-def test_in_a_new_cloud_nobody_is_forgotten(others: Others) -> None:
-    assert enter() == 0, "nobody runs yet"
-    others.say("[rabbit@c1,rabbit@c2] [rabbit@c1,rabbit@c2]")
-    assert enter() == 0, "it was never a member"
-    assert not any("forget" in line for line in others.log())
+def test_nothing_is_forgotten_in_a_new_cloud(peers: FakePeers) -> None:
+    assert prepare_start() == 0, "no broker runs yet"
+    peers.respond("[rabbit@c1,rabbit@c2] [rabbit@c1,rabbit@c2]")
+    assert prepare_start() == 0, "it was never a member"
+    assert not any("forget" in line for line in peers.log())
 
 
-def test_a_broker_that_stops_all_is_told_by_each(
-    others: Others, cloud: Cloud, capsys: pytest.CaptureFixture[str]
+def test_alarms_are_reported_once_with_their_host(
+    peers: FakePeers, cloud: Cloud, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    others.say(
+    peers.respond(
         "[rabbit@c1,rabbit@c2] [] [{{resource_limit,memory,'rabbit@c-2'},[]},{{resource_limit,disk,rabbit@c1},[]}]"
     )
     rabbitmq_broker.facts("rabbit@c1")
-    said = json.loads(capsys.readouterr().out)
-    assert said == {"running": ["c1", "c2"], "partitions": [], "alarms": [["c-2", "memory"], ["c1", "disk"]]}
-    memory, disk = (each.text for each in Rabbitmq().remarks(cloud, {"rabbitmq": {"c1": said, "c2": said}}))
-    assert memory.startswith("rabbitmq: c-2 is short of memory, and no broker takes messages until")
-    assert disk.endswith("make room there")
+    response = json.loads(capsys.readouterr().out)
+    assert response == {"running": ["c1", "c2"], "partitions": [], "alarms": [["c-2", "memory"], ["c1", "disk"]]}
+    memory, disk = Rabbitmq().remarks(cloud, {"rabbitmq": {"c1": response, "c2": response}})
+    assert (memory.code, disk.code) == ("RABBITMQ-MEMORY-ALARM", "RABBITMQ-DISK-ALARM")
+    assert "c-2" in memory.text
+    assert "services.rabbitmq.memory_megabytes" in memory.text
+    assert "c1" in disk.text
+    assert "memory" not in disk.text
 
 
-def test_a_queue_that_lacks_a_member(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    """As after a controller was replaced, when the new broker serves, and queues have two members."""
+def test_queue_that_lacks_a_replica(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    """As after a controller was replaced: the new broker is healthy, but queues still have only two replicas."""
     brokers = ["rabbit@c1", "rabbit@c2", "rabbit@c3"]
     queues = [{"name": "reply", "online": brokers}, {"name": "conductor", "online": brokers[:2]}, {"name": "dead"}]
 
-    def said(*_: object) -> str:
+    def evaluate(*_: object) -> str:
         return json.dumps({"queues": queues})
 
-    monkeypatch.setattr(rabbitmq_broker, "evaluate", said)
-    assert rabbitmq_broker.whole("rabbit@c1", *brokers) == 1
-    assert "2 of 3 queues lack a member such as conductor" in capsys.readouterr().out
+    monkeypatch.setattr(rabbitmq_broker, "evaluate", evaluate)
+    assert rabbitmq_broker.check_replicas("rabbit@c1", *brokers) == 1
+    assert re.search(r"2 of 3 .* conductor", capsys.readouterr().out)
     del queues[1:]
-    assert rabbitmq_broker.whole("rabbit@c1", *brokers) == 0
+    assert rabbitmq_broker.check_replicas("rabbit@c1", *brokers) == 0

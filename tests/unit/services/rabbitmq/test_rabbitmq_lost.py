@@ -1,4 +1,4 @@
-"""A broker that waits for lost ones, through real programs that do as they are told to, and a real socket."""
+"""Forcing a broker to boot without lost peers, tested with fake commands and a real socket."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ HERE, OTHER = "127.0.0.1", "127.0.0.2"
 
 
 class Broker:
-    """It listens from when its tool has been run, if it `starts`."""
+    """A fake broker. After `starts`, it begins to listen as soon as any command has been run."""
 
     def __init__(self, folder: Path, port: socket.socket) -> None:
         self.folder, self.port = folder, port
@@ -51,29 +51,29 @@ def broker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Broker]:
         made.over.set()
 
 
-def test_nothing_is_forced_where_one_serves(broker: Broker) -> None:
+def test_no_forced_boot_while_another_broker_runs(broker: Broker) -> None:
     broker.program("rabbitmqctl", "")
     with socket.create_server((OTHER, broker.port.getsockname()[1])):
         assert rabbitmq_lost.main(str(broker.config)) == 0
     assert broker.ran() == []
 
 
-def test_one_that_waits_is_told_to_go_on_and_started_anew(broker: Broker) -> None:
+def test_waiting_broker_is_forced_and_restarted(broker: Broker) -> None:
     broker.program("rabbitmqctl", "")
     broker.starts()
     assert rabbitmq_lost.main(str(broker.config)) == 0
     assert broker.ran() == ["rabbitmqctl --quiet force_boot", "systemctl kill --signal=KILL rabbitmq-server.service"]
 
 
-def test_one_that_has_started_by_itself_is_not_ended(broker: Broker) -> None:
+def test_broker_that_started_by_itself_is_not_killed(broker: Broker) -> None:
     broker.program("rabbitmqctl", "exit 64")
     broker.starts()
     assert rabbitmq_lost.main(str(broker.config)) == 0
     assert broker.ran() == ["rabbitmqctl --quiet force_boot"]
 
 
-def test_a_refusal_is_told_where_it_does_not_start(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rabbitmq_lost, "PATIENCE", 3.0)
+def test_timeout_includes_the_error_of_force_boot(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rabbitmq_lost, "TIMEOUT_S", 3.0)
     broker.program("rabbitmqctl", "echo Error: >&2; echo no space left >&2; exit 70")
-    with pytest.raises(SystemExit, match=r"did not start .* without the others: Error: no space left$"):
+    with pytest.raises(SystemExit, match=r"within 3 s.*force_boot.*: Error: no space left$"):
         rabbitmq_lost.main(str(broker.config))
