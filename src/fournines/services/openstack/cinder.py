@@ -1,9 +1,11 @@
-"""Cinder: volumes. APIs and schedulers on every controller; volume managers too, where the cloud has Ceph or the spec
-names a backend. All managers are one cluster: any of them serves each volume, under locks in etcd. With the strategy
-active-backup there is one, which Pacemaker keeps on one host: for backends whose driver cannot share. Volumes belong to
-the cluster or to that one manager: a strategy is for a cloud's whole life.
+"""Cinder: block storage.
 
-Backups lie in another pool of the same Ceph: they outlive a volume, not the cluster.
+Every controller runs the API and a scheduler, and cinder-volume if there is Ceph or a backend in the cloud file.
+With active-active, all cinder-volume daemons form one cluster and take their locks in etcd. With active-backup, for
+drivers that do not support clustering, Pacemaker runs a single one. A volume belongs either to the cluster or to that
+single daemon, so the strategy cannot change once there are volumes.
+
+Backups go to another pool of the same Ceph cluster: they survive the loss of a volume, not of the cluster.
 """
 
 from __future__ import annotations
@@ -24,53 +26,51 @@ from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
 from fournines.services.openstack import cinder_backends
-from fournines.services.openstack.common import database as _database
-from fournines.services.openstack.common import oslo as _oslo
-from fournines.services.openstack.common import removed_hosts
+from fournines.services.openstack.common import database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
     BUS,
     NEEDS,
     Api,
     OpenStack,
     Worker,
-    lone_worker,
-    without_lone_worker,
+    single_process_removal,
+    single_process_worker,
 )
-from fournines.services.openstack.common.database import Database
-from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.common.database import RETENTION_DAYS, Database
+from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
 
 _CONF = "/etc/cinder/cinder.conf"
 _CONVERSION = "/var/lib/cinder/conversion"
-"""Where an image that is not raw becomes so on its way into a volume."""
+"""Where Cinder converts an image to raw before it writes the image to a volume."""
 
 
 class CinderOptions(Options):
     processes: PositiveInt | None = None
     """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 16
-    """Some wait for a scheduler that does not answer; the others must go on."""
+    """Threads of each API process. Enough that some stay free while others wait for an unresponsive scheduler."""
     backends: Mapping[str, Mapping[str, str]] = Field(default_factory=dict[str, Mapping[str, str]])
-    """Backend -> its options in cinder.conf, `volume_driver` among them; such as an array of yours. An RBD backend
-    in the cloud's own Ceph gets its `rbd_pool`, `rbd_user` and libvirt secret; see `_cinder_backends.py`."""
+    """Backend name -> its options in cinder.conf, including `volume_driver`. For an RBD backend in the cloud's own
+    Ceph, the pool (`rbd_pool`), the Ceph user (`rbd_user`) and the libvirt secret are created."""
 
     @field_validator("backends")
     @classmethod
-    def _driven(cls, value: Mapping[str, Mapping[str, str]]) -> Mapping[str, Mapping[str, str]]:
-        if lacking := [name for name, options in value.items() if "volume_driver" not in options]:
-            raise ValueError(f"{lacking[0]}: volume_driver is required, such as cinder.volume.drivers.nfs.NfsDriver")
+    def _require_driver(cls, value: Mapping[str, Mapping[str, str]]) -> Mapping[str, Mapping[str, str]]:
+        if missing := [name for name, options in value.items() if "volume_driver" not in options]:
+            raise ValueError(f"{missing[0]}: volume_driver is required, such as cinder.volume.drivers.nfs.NfsDriver")
         return value
 
 
 class Cinder(OpenStack):
-    """Facts: silent (as `_unheard` has it)."""
+    """Facts: `silent` (see `stale_heartbeats.query`)."""
 
     name = user = "cinder"
     needs = (*NEEDS, BUS, *etcd.NEEDS, *ceph.NEEDS)
     endpoints = (Endpoint("cinder", 8776, "/v3", "volumev3"),)
-    oslo = ("cinder", "oslo.privsep", *_oslo.DAEMONS)
+    oslo = ("cinder", "oslo.privsep", *DAEMONS)
     strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     moved = ("cinder-volume.service",)
     packages = (
@@ -86,7 +86,7 @@ class Cinder(OpenStack):
         package="cinder-common",
         conf=_CONF,
         migrate="cinder-manage db sync",
-        purge=f"cinder-manage db purge {_database.KEPT_DAYS}",
+        purge=f"cinder-manage db purge {RETENTION_DAYS}",
     )
     log_units = tuple(f"cinder-{each}.service" for each in ("api", "scheduler", "volume", "backup", "purge"))
     jobs = ("cinder-purge.service",)
@@ -96,12 +96,12 @@ class Cinder(OpenStack):
         return cinder_backends.packages(cloud)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        taken = {pool.name for pool in ceph_pools.STANDARD} - {*_ALWAYS}
+        taken = {pool.name for pool in ceph_pools.STANDARD} - {*_DEFAULT_POOLS}
         return cinder_backends.complaints(cloud, taken)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        silent = stale_heartbeats.query(*self.heartbeat, cloud.timers.service_down)
-        return _database.facts("its daemons", cloud, host, silent=f"{silent} AND NOT deleted")
+        stale = stale_heartbeats.query(*self.heartbeat, cloud.timers.service_down)
+        return database.facts("Cinder's service list", cloud, host, silent=f"{stale} AND NOT deleted")
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
         yield from stale_heartbeats.remarks(self.name, facts, cloud.name)
@@ -114,71 +114,71 @@ class Cinder(OpenStack):
             application="/usr/bin/cinder-wsgi",
             processes=options.processes or sizes(cloud).workers,
             threads=options.threads,
-            first="GET /v3/volumes/detail",
+            warm_up="GET /v3/volumes/detail",
         )
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         for unit in ("cinder-scheduler", *(["cinder-backup"] if ceph.used(cloud) else [])):
             yield Worker(unit=unit, command=f"/usr/bin/{unit} --config-file={_CONF}")
-        # A volume manager ends at once where it has no backend, and has a process for each.
+        # cinder-volume forks one process per backend, and exits at once without any.
         if backends := self._backends(cloud):
             arguments = f"--config-file={_CONF}"
-            # One that Pacemaker moves has its parent start it anew at a reload.
-            moved = self._moved(cloud, "cinder-volume.service")
+            # Under Pacemaker it needs its parent process, which restarts the children on a reload.
+            moved = self._under_pacemaker(cloud, "cinder-volume.service")
             if cloud.profile.resource_patches and len(backends) == 1 and not moved:
-                yield lone_worker("cinder-volume", "cinder_volume.py", arguments, _CONVERSION)
+                yield single_process_worker("cinder-volume", "cinder_volume.py", arguments, _CONVERSION)
             else:
                 command = f"/usr/bin/cinder-volume {arguments}"
                 yield Worker(unit="cinder-volume", command=command, processes=len(backends), scratch=_CONVERSION)
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
-        # The second one has `backend_host`, which the volume manager takes from the backend's own section.
+        # `backend` has `backend_host`, which cinder-volume reads from the backend's own section.
         return ((backend, group) for backend in self._backends(cloud) for group in ("backend_defaults", "backend"))
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield User(name="cinder", groups=(etcd.GROUP,))
         yield from super().resources(cloud, host, vault)
-        yield from without_lone_worker(cloud, "cinder_volume.py")
+        yield from single_process_removal(cloud, "cinder_volume.py")
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
-        # Where Pacemaker keeps the one manager, its host is the cloud's name.
-        gone = removed_hosts.rows(cloud, "s.binary, s.host", "cinder.services", "updated_at", self.name)
+        # Under Pacemaker, cinder-volume registers with the cloud's name as its host.
+        gone = removed_hosts.stale(cloud, "s.binary, s.host", "cinder.services", "updated_at", self.name)
         gone += f" AND SUBSTRING_INDEX(s.host, '@', 1) <> '{cloud.name}'"
         remove = f'su -s /bin/sh {self.user} -c "cinder-manage service remove $daemon $host" </dev/null'
         forget = f'mariadb -N -B -e "$1" | while read -r daemon host; do {remove}; done'
         yield Step(
             name="have Cinder forget hosts that left",
             host=cloud.services["galera"].hosts[0].name,
-            done=_database.sql("Cinder to have no daemons elsewhere", f"SELECT count(*) FROM ({gone}) gone", "0"),
+            done=database.sql("stale Cinder services to be deleted", f"SELECT count(*) FROM ({gone}) gone", "0"),
             run=Command(awaits="", argv=("sh", "-ec", forget, "sh", gone), timeout=300),
         )
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
-        shared = cloud.services[self.name].strategy == ACTIVE_ACTIVE
-        others = f"cluster_name IS NULL AND host LIKE '{cloud.name}@%'" if shared else "cluster_name IS NOT NULL"
-        yield from _database.obstacles(
+        clustered = cloud.services[self.name].strategy == ACTIVE_ACTIVE
+        others = f"cluster_name IS NULL AND host LIKE '{cloud.name}@%'" if clustered else "cluster_name IS NOT NULL"
+        yield from database.obstacles(
             cloud,
-            "SELECT CONCAT(COUNT(*), ' volumes were made under another strategy, and nobody would serve them') FROM"
+            "SELECT CONCAT(COUNT(*), ' volumes were created under another strategy and would become unmanageable') FROM"
             f" cinder.volumes WHERE deleted = 0 AND {others} HAVING COUNT(*) > 0",
-            f"leave services.{self.name}.strategy as it was",
+            f"restore the previous services.{self.name}.strategy",
         )
         yield from _foreign_users(cloud, vault)
         for key, path in cinder_backends.operator_files(cloud):
             for host in cloud.services[self.name].hosts:
-                told = f"{path} ({key}) is missing on {host.name}"
-                missing = ("sh", "-c", 'test ! -e "$1" && printf "%s\\n" "$2"', "sh", path, told)
+                message = f"{path} ({key}) is missing on {host.name}"
+                missing = ("sh", "-c", 'test ! -e "$1" && printf "%s\\n" "$2"', "sh", path, message)
                 remedy = "put the file on every controller, readable by the user cinder"
                 yield Obstacle(host=host.name, found=Command(awaits="", argv=missing), remedy=remedy)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         backends = self._backends(cloud)
-        shared = cloud.services[self.name].strategy == ACTIVE_ACTIVE
-        # Volume managers of one cluster share their volumes. A single one has one name wherever it runs.
-        cluster: _oslo.Options = {"cluster": cloud.name} if shared else {}
-        own: _oslo.Options = {} if shared else {"backend_host": cloud.name}
+        clustered = cloud.services[self.name].strategy == ACTIVE_ACTIVE
+        # Clustered daemons share their volumes. A single daemon keeps one host name wherever it runs.
+        cluster: oslo.Options = {"cluster": cloud.name} if clustered else {}
+        backend_host: oslo.Options = {} if clustered else {"backend_host": cloud.name}
         for name, rbd in cinder_backends.in_own_ceph(cloud).items():
-            # By which compute hosts find the key.
+            # Compute hosts look up the Ceph key by this UUID.
             secret = rbd.secret_uuid or ceph.secret_uuid(vault, rbd.user)
             backends = {**backends, name: {**backends[name], "rbd_secret_uuid": secret}}
         return {
@@ -188,7 +188,7 @@ class Cinder(OpenStack):
                     "my_ip": host.management,
                     "host": host.name,
                     **cluster,
-                    "transport_url": _oslo.transport_url(cloud, vault, self.name),
+                    "transport_url": oslo.transport_url(cloud, vault, self.name),
                     "enabled_backends": list(backends),
                     "rpc_response_timeout": cloud.timers.rpc_response,
                     "report_interval": cloud.timers.service_report,
@@ -196,43 +196,45 @@ class Cinder(OpenStack):
                     "state_path": "/var/lib/cinder",
                     "glance_api_servers": cloud.url("glance"),
                     **(_BACKUP if ceph.used(cloud) else {}),
-                    # A scheduler that starts tells nobody that it is up before a backend has spoken, or for a minute.
+                    # A starting scheduler sends no heartbeat until a backend has reported or a minute has passed.
                     **({} if backends else {"scheduler_driver_init_wait_time": 1}),
                 },
-                "database": _database.oslo_options(cloud, vault, self.name),
-                "keystone_authtoken": _oslo.auth_token(cloud, vault, self.name),
-                "service_user": {"send_service_user_token": True, **_oslo.login(cloud, vault, self.name)},
-                "nova": {"interface": "internal", **_oslo.client(cloud, vault, self.name)},
+                "database": database.oslo_options(cloud, vault, self.name),
+                "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
+                "service_user": {"send_service_user_token": True, **oslo.login(cloud, vault, self.name)},
+                "nova": {"interface": "internal", **oslo.client(cloud, vault, self.name)},
                 "coordination": {"backend_url": etcd.tooz_url(cloud)},
                 "oslo_concurrency": {"lock_path": "/run/lock/cinder"},
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
-                **_oslo.messaging(cloud),
-                **{name: {"volume_backend_name": name, **own, **options} for name, options in backends.items()},
+                **oslo.messaging(cloud),
+                **{
+                    name: {"volume_backend_name": name, **backend_host, **options} for name, options in backends.items()
+                },
             }
         }
 
-    def _backends(self, cloud: Cloud) -> Mapping[str, _oslo.Options]:
-        """The cloud's own Ceph, and those of the spec."""
-        stated = self._options(cloud).backends
-        found: dict[str, _oslo.Options] = {
-            name: {**_RBD, "rbd_pool": rbd.pool, "rbd_user": rbd.user, **stated.get(name, {})}
+    def _backends(self, cloud: Cloud) -> Sections:
+        """The options of each backend: the cloud's own Ceph, and those in the cloud file."""
+        configured = self._options(cloud).backends
+        found: dict[str, oslo.Options] = {
+            name: {**_RBD, "rbd_pool": rbd.pool, "rbd_user": rbd.user, **configured.get(name, {})}
             for name, rbd in cinder_backends.in_own_ceph(cloud).items()
         }
-        for name, each in stated.items():
+        for name, each in configured.items():
             found.setdefault(name, {**(_NFS if each["volume_driver"] == cinder_backends.NFS else {}), **each})
         return found
 
     def _ceph_clients(self, cloud: Cloud) -> tuple[ceph.Client, ...]:
         if not ceph.used(cloud):
             return ()
-        pools = {"cinder": [*_ALWAYS]}
+        pools = {"cinder": [*_DEFAULT_POOLS]}
         for rbd in cinder_backends.in_own_ceph(cloud).values():
             pools.setdefault(rbd.user, []).append(rbd.pool)
-        made = {"cinder": (ceph_pools.VOLUMES, *ceph_pools.of_backends(cloud))}
+        created = {"cinder": (ceph_pools.VOLUMES, *ceph_pools.of_backends(cloud))}
         return (
             *(
-                ceph.Client(user, ceph.rbd_caps(*dict.fromkeys(own), reads=["images"]), made.get(user, ()))
-                for user, own in pools.items()
+                ceph.Client(user, ceph.rbd_caps(*dict.fromkeys(writable), reads=["images"]), created.get(user, ()))
+                for user, writable in pools.items()
             ),
             ceph.Client("cinder-backup", ceph.rbd_caps("backups"), (ceph_pools.BACKUPS,)),
         )
@@ -242,7 +244,7 @@ class Cinder(OpenStack):
 
 
 def _foreign_users(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
-    """A backend's Ceph user that the operator created keeps its key."""
+    """Refuses to replace the key of a backend's Ceph user that the operator created."""
     entities = sorted({f"client.{rbd.user}" for rbd in cinder_backends.in_own_ceph(cloud).values()} - {"client.cinder"})
     if not entities:
         return
@@ -251,30 +253,30 @@ def _foreign_users(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
     yield Obstacle(
         host=cloud.services["ceph"].hosts[0].name,
         found=Command(awaits="", argv=("python3", "-c", source, *digests), timeout=20),
-        remedy="to go on managing this backend's user, pool and libvirt secret yourself, set its rbd_ceph_conf to a "
-        f"link to {ceph.CONF} on the controllers; if nothing uses the user: ceph auth rm USER",
+        remedy="to keep managing this backend's user, pool and libvirt secret yourself, set its rbd_ceph_conf to a "
+        f"symlink to {ceph.CONF} on the controllers; if the user is unused: ceph auth rm USER",
     )
 
 
-_ALWAYS = (ceph_pools.VOLUMES.name, ceph_pools.VMS.name)
+_DEFAULT_POOLS = (ceph_pools.VOLUMES.name, ceph_pools.VMS.name)
 """Pools to which `client.cinder` may write in every cloud."""
-_NFS: _oslo.Options = {
-    # Else only the user cinder may open a volume's file, and QEMU on compute hosts runs as another.
+_NFS: oslo.Options = {
+    # Otherwise only the user cinder may open a volume's file, and QEMU runs as another user.
     "nas_secure_file_operations": "false",
     "nas_secure_file_permissions": "false",
 }
-_RBD: _oslo.Options = {
+_RBD: oslo.Options = {
     "volume_driver": cinder_backends.RBD,
     "rbd_pool": "volumes",
     "rbd_user": "cinder",
     "rbd_ceph_conf": ceph.CONF,
-    # Asked for one by one, the sizes of many volumes take minutes.
+    # Otherwise Cinder queries the size of each volume, which takes minutes with many volumes.
     "rbd_exclusive_cinder_pool": True,
     "rbd_flatten_volume_from_snapshot": False,
     "rbd_max_clone_depth": 5,
     "report_discard_supported": True,
 }
-_BACKUP: _oslo.Options = {
+_BACKUP: oslo.Options = {
     "backup_driver": "cinder.backup.drivers.ceph.CephBackupDriver",
     "backup_ceph_conf": ceph.CONF,
     "backup_ceph_user": "cinder-backup",

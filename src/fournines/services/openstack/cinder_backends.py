@@ -1,7 +1,7 @@
-"""The backends under `services.cinder.backends`: what each needs on the hosts and in Ceph, and what cannot work.
+"""The backends under `services.cinder.backends`: their validation, and what each needs on the hosts and in Ceph.
 
-An RBD backend lies in the cloud's own Ceph unless its `rbd_ceph_conf` or `rbd_cluster_name` names another. For another
-Ceph the operator provides the configuration file, the keyring and the libvirt secret.
+An RBD backend uses the cloud's own Ceph unless its `rbd_ceph_conf` or `rbd_cluster_name` names another cluster. For an
+external cluster the operator provides the configuration file, the keyring and the libvirt secret.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ _ACTIVE_ACTIVE = (
     *(f"dell_emc.{name}" for name in ("powerflex", "powermax", "powerstore", "vmax", "vxflexos")),
 )
 """Modules of Cinder 26 with a driver that sets `SUPPORTS_ACTIVE_ACTIVE`. Other drivers refuse to start in a cluster."""
-_SECTIONS = re.compile(
+_RESERVED_SECTIONS = re.compile(
     r"default|backend|backend_defaults|coordination|database|keystone_authtoken|nova|service_user|oslo_.*", re.I
 )
-_USERS = re.compile(r"(client|rgw)\..*|admin|cinder-backup|glance|instance-ha|nova")
+_RESERVED_USERS = re.compile(r"(client|rgw)\..*|admin|cinder-backup|glance|instance-ha|nova")
 _NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]*")
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
@@ -42,17 +42,17 @@ class Rbd(NamedTuple):
     pool: str
     user: str
     secret_uuid: str | None
-    """As the cloud file states it."""
+    """From the cloud file, if set there."""
 
 
-def stated(cloud: Cloud) -> Mapping[str, Backend]:
-    """By name, as in the cloud file."""
+def configured(cloud: Cloud) -> Mapping[str, Backend]:
+    """The backends in the cloud file, by name."""
     cinder = cloud.services.get("cinder")
     return cast("Mapping[str, Backend]", cinder.options.get("backends", {}) if cinder else {})
 
 
 def in_own_ceph(cloud: Cloud) -> Mapping[str, Rbd]:
-    """By name, the default one among them."""
+    """The backends in the cloud's own Ceph by name, including the default one."""
     if "ceph-osd" not in cloud.services:
         return {}
     return {
@@ -61,7 +61,7 @@ def in_own_ceph(cloud: Cloud) -> Mapping[str, Rbd]:
             each.get("rbd_user", "cinder"),
             each.get("rbd_secret_uuid", "").lower() or None,
         )
-        for name, each in {CEPH: {"volume_driver": RBD}, **stated(cloud)}.items()
+        for name, each in {CEPH: {"volume_driver": RBD}, **configured(cloud)}.items()
         if each["volume_driver"] == RBD
         and each.get("rbd_ceph_conf", _OWN_CONF) == _OWN_CONF
         and each.get("rbd_cluster_name", "ceph") == "ceph"
@@ -69,15 +69,15 @@ def in_own_ceph(cloud: Cloud) -> Mapping[str, Rbd]:
 
 
 def packages(cloud: Cloud) -> tuple[str, ...]:
-    """What volume hosts and compute hosts need to mount volumes."""
-    said = (f"{each['volume_driver']} {each.get('netapp_storage_protocol')}" for each in stated(cloud).values())
-    return ("nfs-common",) if any("nfs" in each.lower() for each in said) else ()
+    """Packages that controllers and compute hosts need to mount volumes."""
+    drivers = (f"{each['volume_driver']} {each.get('netapp_storage_protocol')}" for each in configured(cloud).values())
+    return ("nfs-common",) if any("nfs" in each.lower() for each in drivers) else ()
 
 
 def operator_files(cloud: Cloud) -> Iterable[tuple[str, str]]:
-    """Files that backends read on volume hosts and that nines does not write: (the key that names it, path)."""
+    """Files that backends read and that the operator must provide: (cloud-file key, path)."""
     own = in_own_ceph(cloud)
-    for name, each in stated(cloud).items():
+    for name, each in configured(cloud).items():
         key = {RBD: "rbd_ceph_conf", NFS: "nfs_shares_config"}.get(each["volume_driver"], "")
         # oslo.config expands `$state_path` and the like.
         if name not in own and "nas_host" not in each and (path := each.get(key)) and "$" not in path:
@@ -85,9 +85,9 @@ def operator_files(cloud: Cloud) -> Iterable[tuple[str, str]]:
 
 
 def complaints(cloud: Cloud, taken_pools: Collection[str]) -> Iterable[Complaint]:
-    """`taken_pools`: those of other services."""
+    """Validates the backends. `taken_pools` are the pools of other services."""
     own = in_own_ceph(cloud)
-    for name, each in stated(cloud).items():
+    for name, each in configured(cloud).items():
         found = [*_syntax(name, each), *_driver(cloud, each)]
         if name in own:
             found += _own_rbd(own[name], own.values(), taken_pools)
@@ -103,21 +103,21 @@ def complaints(cloud: Cloud, taken_pools: Collection[str]) -> Iterable[Complaint
 def _syntax(name: str, backend: Backend) -> Iterable[tuple[str, str]]:
     if not _NAME.fullmatch(name):
         yield "", "use only letters, digits and _ . - in a backend's name"
-    elif _SECTIONS.fullmatch(name):
-        yield "", "cinder.conf has a section of that name; give the backend another"
+    elif _RESERVED_SECTIONS.fullmatch(name):
+        yield "", "cinder.conf already has a section of that name; rename the backend"
     for key, value in backend.items():
         if not _NAME.fullmatch(key) or not value.isprintable():
-            yield key, "an option of cinder.conf has a name without spaces and a value of one line"
+            yield key, "a cinder.conf option needs a name without spaces and a single-line value"
 
 
 def _driver(cloud: Cloud, backend: Backend) -> Iterable[tuple[str, str]]:
     driver, cinder = backend["volume_driver"], cloud.services["cinder"]
-    shares = not driver.startswith(_DRIVERS) or driver.startswith(tuple(f"{_DRIVERS}{m}." for m in _ACTIVE_ACTIVE))
+    clusterable = not driver.startswith(_DRIVERS) or driver.startswith(tuple(f"{_DRIVERS}{m}." for m in _ACTIVE_ACTIVE))
     if not re.fullmatch(r"\w+(\.\w+)+", driver):
         yield "volume_driver", f"{driver!r} is not the full name of a driver class, such as {NFS}"
     elif driver == _LVM and len(cinder.hosts) > 1:
-        yield "volume_driver", "LVM volumes lie on one host, and cinder-volume moves between hosts; use RBD or NFS"
-    elif cinder.strategy == ACTIVE_ACTIVE and not shares:
+        yield "volume_driver", "LVM volumes are local to one host, but cinder-volume runs on several; use RBD or NFS"
+    elif cinder.strategy == ACTIVE_ACTIVE and not clusterable:
         remedy = "set services.cinder.strategy: active-backup (only possible while the cloud has no volumes)"
         yield "volume_driver", f"Cinder does not support active-active with this driver; {remedy}"
 
@@ -127,13 +127,13 @@ def _own_rbd(rbd: Rbd, every: Iterable[Rbd], taken_pools: Collection[str]) -> It
         if not _NAME.fullmatch(value):
             yield key, f"{value!r}: use only letters, digits and _ . -, and begin with a letter or digit"
     if rbd.pool in taken_pools:
-        yield "rbd_pool", f"{rbd.pool} is another service's pool; name a new one, and it is created"
-    if _USERS.fullmatch(rbd.user):
-        yield "rbd_user", f"{rbd.user} is reserved; leave rbd_user out, or name a new user without 'client.'"
+        yield "rbd_pool", f"{rbd.pool} is another service's pool; name a new pool, which will be created"
+    if _RESERVED_USERS.fullmatch(rbd.user):
+        yield "rbd_user", f"{rbd.user} is reserved; omit rbd_user, or name a new user without 'client.'"
     if rbd.secret_uuid and not _UUID.fullmatch(rbd.secret_uuid):
-        yield "rbd_secret_uuid", "not a UUID; leave it out, and one is chosen"
+        yield "rbd_secret_uuid", "not a UUID; omit it to have one generated"
     elif rbd.secret_uuid and any(other.secret_uuid == rbd.secret_uuid and other.user != rbd.user for other in every):
-        yield "rbd_secret_uuid", "a backend with another rbd_user has this UUID; leave it out, and one is chosen"
+        yield "rbd_secret_uuid", "a backend with another rbd_user has this UUID; omit it to have one generated"
 
 
 def _nfs(backend: Backend) -> Iterable[tuple[str, str]]:
@@ -141,4 +141,4 @@ def _nfs(backend: Backend) -> Iterable[tuple[str, str]]:
     if host and path and not path.startswith("/"):
         yield "nas_share_path", "must be the export's absolute path, such as /export/volumes"
     elif not (host and path) and not backend.get("nfs_shares_config"):
-        yield "", "name the export by nas_host and nas_share_path, or a file of exports by nfs_shares_config"
+        yield "", "set nas_host and nas_share_path, or set nfs_shares_config to a file that lists the exports"

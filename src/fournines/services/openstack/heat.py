@@ -1,4 +1,4 @@
-"""Heat: orchestration. Runs where the spec names it: `services: {heat: {}}`."""
+"""Heat: orchestration. Deployed only if the cloud file names it: `services: {heat: {}}`."""
 
 from __future__ import annotations
 
@@ -8,11 +8,10 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.services import Options
-from fournines.services.openstack.common import database as _database
-from fournines.services.openstack.common import oslo as _oslo
+from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import Api, OpenStack, Worker
-from fournines.services.openstack.common.database import Database
-from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.common.database import RETENTION_DAYS, Database
+from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -39,7 +38,7 @@ class Heat(OpenStack):
         *("heat.common.cache", "heat.common.config", "heat.common.context", "heat.common.crypt", "heat.common.wsgi"),
         *("heat.engine.clients", "heat.engine.clients.os.keystone.heat_keystoneclient", "heat.engine.notification"),
         *("heat.engine.resources", "oslo.cache"),
-        *_oslo.DAEMONS,
+        *DAEMONS,
     )
     packages = ("heat-api", "heat-api-cfn", "heat-engine")
     options = HeatOptions
@@ -49,7 +48,7 @@ class Heat(OpenStack):
         package="heat-common",
         conf=_CONF,
         migrate="heat-manage db_sync",
-        purge=f"heat-manage purge_deleted {_database.KEPT_DAYS}",
+        purge=f"heat-manage purge_deleted {RETENTION_DAYS}",
     )
     log_units = ("heat-api.service", "heat-api-cfn.service", "heat-engine.service", "heat-purge.service")
     jobs = ("heat-purge.service",)
@@ -74,13 +73,13 @@ class Heat(OpenStack):
         )
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
-        login = _oslo.login(cloud, vault, self.name)
+        login = oslo.login(cloud, vault, self.name)
         return {
             _CONF: {
                 "DEFAULT": {
                     "use_stderr": True,
                     "host": host.name,
-                    "transport_url": _oslo.transport_url(cloud, vault, self.name),
+                    "transport_url": oslo.transport_url(cloud, vault, self.name),
                     "num_engine_workers": self._engines(cloud),
                     "auth_encryption_key": vault.password("heat encryption")[:32],
                     "heat_metadata_server_url": cloud.url("heat-cfn").removesuffix("/v1"),
@@ -88,9 +87,9 @@ class Heat(OpenStack):
                     "region_name_for_services": cloud.region,
                     "rpc_response_timeout": cloud.timers.rpc_response,
                 },
-                "database": _database.oslo_options(cloud, vault, self.name),
-                "keystone_authtoken": _oslo.auth_token(cloud, vault, self.name),
-                # Stacks act by trusts: no domain of their own, and no passwords of users, are kept.
+                "database": database.oslo_options(cloud, vault, self.name),
+                "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
+                # Stacks use Keystone trusts, so Heat needs no stack domain and stores no user passwords.
                 "trustee": {
                     key: login[key] for key in ("auth_type", "auth_url", "username", "password", "user_domain_name")
                 },
@@ -98,7 +97,7 @@ class Heat(OpenStack):
                 "clients_keystone": {"auth_uri": cloud.url("keystone"), "ca_file": authority_file(cloud)},
                 "oslo_concurrency": {"lock_path": "/run/lock/heat"},
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
-                **_oslo.messaging(cloud),
+                **oslo.messaging(cloud),
             }
         }
 

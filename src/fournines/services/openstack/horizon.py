@@ -1,7 +1,7 @@
-"""Horizon: the dashboard, on every controller behind the VIP, on the port that a browser expects.
+"""Horizon: the dashboard, on every controller behind the VIP's port 443.
 
-Sessions are rows on Galera: whichever controller answers next knows them. Never by way of a cache: caches are
-node-local, and another controller's would be stale.
+Sessions are stored in Galera, so any controller can serve the next request. They are not cached, because caches are
+node-local and would go stale.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.services import Options, Service
-from fournines.services.openstack.common import database as _database
+from fournines.services.openstack.common import database
 from fournines.services.openstack.common.base import NEEDS
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import MEMCACHED
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
-from fournines.services.openstack.patches.startup import begin
+from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -30,26 +30,26 @@ from fournines.state import Vault
 PORT = 8088
 _MANAGE = "/usr/share/openstack-dashboard/manage.py"
 _STATIC = "/var/lib/openstack-dashboard/static"
-_DEBIANS = "/etc/openstack-dashboard/local_settings.py"
-# Snippets are read in the order of their names, Debian's first.
+_DEBIAN_SETTINGS = "/etc/openstack-dashboard/local_settings.py"
+# Snippets load in name order, so this one overrides Debian's.
 _SETTINGS = "/etc/openstack-dashboard/local_settings.d/_9999_fournines.py"
 _UWSGI = "/etc/horizon/fournines-uwsgi.ini"
 _UNIT = "/etc/systemd/system/horizon.service"
 
-_MOST_SENT = 1 << 30
-"""Bytes of a request. Django puts files that come with one in /tmp, which is half of the host's memory, before it looks
-who sends them. Larger images are for the client on the command line, which sends them to Glance."""
+_MAX_REQUEST_BYTES = 1 << 30
+"""Django spools an upload to a temporary file before it authenticates the sender. Larger images must go to Glance
+through the command-line client."""
 
-_PATIENCE = """
+_MIGRATION_SETTINGS = """
 import sys
 
-# A migration waits for as long as a table takes.
+# No query timeouts: migrating a large table may take long.
 if "migrate" in sys.argv:
     DATABASES["default"] = {**DATABASES["default"], "OPTIONS": {}}
 """
 
 _RULES = {"SSH": 22, "DNS": 53, "HTTP": 80, "HTTPS": 443, "SMTP": 25, "MySQL": 3306, "RDP": 3389}
-"""Ports that the form for security groups offers by name."""
+"""Ports that the security group form offers by name."""
 
 
 class HorizonOptions(Options):
@@ -57,15 +57,15 @@ class HorizonOptions(Options):
     """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 8
     session_seconds: PositiveInt = 3600
-    """Idle for so long, a session ends; with its token at the latest."""
+    """Idle timeout of a session. A session also ends when its token expires."""
 
 
 class Horizon(Service):
     name = "horizon"
     strategies = (ACTIVE_ACTIVE,)
     needs = NEEDS
-    # The page that sends a newcomer to the login form. By source: a page's style sheets, whose names are digests of
-    # their content, come from the controller that made the page, also while the controllers' packages differ.
+    # The health check gets `/`, which redirects to the login form. Balanced by source address: style sheets have
+    # content-hashed names, so they must come from the controller that rendered the page while package versions differ.
     endpoints = (Endpoint("horizon", PORT, published=443, plain=80, balance="source", keep_alive=True),)
     packages = ("openstack-dashboard", "python3-mysqldb", "uwsgi-core", "uwsgi-plugin-python3")
     options = HorizonOptions
@@ -81,11 +81,11 @@ class Horizon(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         options = HorizonOptions.model_validate(cloud.services[self.name].options)
-        # Debian's makes a secret key on each host, in a folder that only www-data may write to.
-        yield File(path=_DEBIANS, content=f"# See {_SETTINGS}.\n")
+        # Debian's file generates a different secret key on each host, in a folder that only www-data may write to.
+        yield File(path=_DEBIAN_SETTINGS, content=f"# See {_SETTINGS}.\n")
         yield File(
             path=_SETTINGS,
-            content=python(_settings(cloud, host, vault, options)) + _PATIENCE,
+            content=settings_module(_settings(cloud, host, vault, options)) + _MIGRATION_SETTINGS,
             group="horizon",
             mode=0o640,
             secret=True,
@@ -100,18 +100,18 @@ class Horizon(Service):
                 threads=options.threads,
                 options={
                     "static-map": f"/static={_STATIC}",
-                    "limit-post": _MOST_SENT,
-                    # Else it says of every policy that a token for a project is not one for the system.
+                    "limit-post": _MAX_REQUEST_BYTES,
+                    # Otherwise every policy check warns that a project-scoped token is not system-scoped.
                     "env": "PYTHONWARNINGS=ignore::UserWarning:oslo_policy.policy",
                 },
             ),
         )
-        yield from begin(cloud)
+        yield from startup_hook(cloud)
         yield from server_programs(cloud)
         yield File(path=_UNIT, content=uwsgi_unit("Horizon", user="horizon", ini_path=_UWSGI))
         description, command = "Removal of Horizon's expired sessions", f"{_MANAGE} clearsessions"
         yield from daily("horizon-clearsessions", description, user="horizon", command=command)
-        yield Unit(name="horizon.service", reads=(_DEBIANS, _SETTINGS, _UWSGI, _UNIT))
+        yield Unit(name="horizon.service", reads=(_DEBIAN_SETTINGS, _SETTINGS, _UWSGI, _UNIT))
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
         return sum(count * threads for count, threads in self.processes(cloud))
@@ -121,15 +121,15 @@ class Horizon(Service):
         yield options.processes or sizes(cloud).workers, options.threads
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return Http(awaits="Horizon to answer", url=f"http://{host.management}:{PORT}/auth/login/", timeout=5)
+        return Http(awaits="Horizon to respond", url=f"http://{host.management}:{PORT}/auth/login/", timeout=5)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        yield _database.create(cloud, vault, self.database)
-        yield _database.migrate(cloud, self.database)
+        yield database.create(cloud, vault, self.database)
+        yield database.migrate(cloud, self.database)
 
 
-def python(settings: Mapping[str, object]) -> str:
-    """A Python module that binds each name to its value: strings, numbers, tuples, lists and mappings of them."""
+def settings_module(settings: Mapping[str, object]) -> str:
+    """A Python module that assigns each setting. Values are strings, numbers, and containers of them."""
     return "".join(f"{name} = {pformat(value, width=110, sort_dicts=False)}\n" for name, value in settings.items())
 
 
@@ -138,13 +138,13 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, options: HorizonOptions) -
     read = int(timers.database_read)
     return {
         "SECRET_KEY": vault.password("horizon secret key"),
-        # The host's own are for checks: the load balancer's name no host, and uWSGI then says its own name.
+        # The host's address and name are for health checks. HAProxy's send no Host header, so uWSGI uses the host name.
         "ALLOWED_HOSTS": [cloud.vip, host.management, host.name, *([cloud.public.name] if cloud.public else [])],
         "WEBROOT": "/",
         "SECURE_PROXY_SSL_HEADER": ("HTTP_X_FORWARDED_PROTO", "https"),
         "SESSION_COOKIE_SECURE": True,
         "CSRF_COOKIE_SECURE": True,
-        # Images that a browser sends lie there on their way to Glance. /tmp is memory, half of the host's.
+        # Uploaded images are spooled here on their way to Glance. /tmp is a tmpfs of half the host's memory.
         "FILE_UPLOAD_TEMP_DIR": "/var/tmp",  # noqa: S108
         "SESSION_ENGINE": "django.contrib.sessions.backends.db",
         "SESSION_TIMEOUT": options.session_seconds,
@@ -156,7 +156,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, options: HorizonOptions) -
                 "PASSWORD": vault.password("database horizon"),
                 "HOST": "127.0.0.1",
                 "PORT": 3306,
-                # A connection for each request: none outlives a change of the writer.
+                # One connection per request, so that none outlives a failover of the writer.
                 "CONN_MAX_AGE": 0,
                 "OPTIONS": {
                     "connect_timeout": int(timers.database_connect),
@@ -169,7 +169,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, options: HorizonOptions) -
             "default": {
                 "BACKEND": "django.core.cache.backends.memcached.PyMemcacheCache",
                 "LOCATION": MEMCACHED,
-                # Without it Horizon is slower, not down.
+                # Without memcached Horizon is slower, but works.
                 "OPTIONS": {"ignore_exc": True, "connect_timeout": 1, "timeout": 1},
             }
         },

@@ -1,5 +1,6 @@
-"""Keystone: identity, on every controller behind the VIP. Tokens are fernet: nothing to replicate but the keys,
-and those each controller derives by itself (`onhost/fernet_keys.py`).
+"""Keystone: identity, on every controller behind the VIP.
+
+Fernet tokens need no replication except for the keys, which each controller derives itself (`onhost/fernet_keys.py`).
 """
 
 from __future__ import annotations
@@ -18,13 +19,12 @@ from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Service, catalogue
-from fournines.services.openstack.common import admin_steps
-from fournines.services.openstack.common import database as _database
-from fournines.services.openstack.common.database import Database
+from fournines.services.openstack.common import admin_steps, database
+from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED, account
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches import digests
-from fournines.services.openstack.patches.startup import begin
+from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.render import PASSED, ini, timer, unit
 from fournines.services.sizing import sizes
 from fournines.state import Vault
@@ -33,18 +33,18 @@ PORT = 5000
 _CONF = "/etc/keystone/keystone.conf"
 _UWSGI = "/etc/keystone/fournines-uwsgi.ini"
 _APPLICATION = "/usr/local/lib/fournines/keystone_public.py"
-# Keystone loads its policy with the first request that needs one, and a second thread meanwhile finds no rules and
-# refuses: 403 in the first moments of a member.
-_LOADED = """\
+# Keystone loads its policy during the first request that needs it. A concurrent request finds no rules and gets 403,
+# so this script loads the policy at start.
+_APPLICATION_SOURCE = """\
 from keystone.common.rbac_enforcer.enforcer import RBACEnforcer
 from keystone.server.wsgi import initialize_public_application
 
 application = initialize_public_application()
 RBACEnforcer()._enforcer.load_rules()
 """
-_NOBODY = {"user": {"name": "nobody", "domain": {"name": "Default"}, "password": ""}}
-_REFUSED = {"auth": {"identity": {"methods": ["password"], "password": _NOBODY}}}
-"""A login that reads all that others need, and ends with 401."""
+_UNKNOWN_USER = {"user": {"name": "nobody", "domain": {"name": "Default"}, "password": ""}}
+_FAILING_LOGIN = {"auth": {"identity": {"methods": ["password"], "password": _UNKNOWN_USER}}}
+"""The warm-up request: a login that takes the usual code path and ends with 401."""
 _UNIT = "/etc/systemd/system/keystone.service"
 _CREDENTIAL_KEYS = "/etc/keystone/credential-keys"
 _FERNET_KEYS = "/etc/keystone/fernet-keys"
@@ -55,46 +55,46 @@ _TIMER = "/etc/systemd/system/keystone-fernet.timer"
 
 _OSLO = ("keystone", *(f"oslo.{lib}" for lib in ("cache", "db", "log", "messaging", "middleware", "policy")))
 
-# Keystone takes an expired token for this long where a service vouches for it (its own default).
+# Keystone's default `allow_expired_window`: seconds for which it accepts an expired token along with a service token.
 _EXPIRED_WINDOW = 172_800
 
 _ROTATION_S = 43_200
-"""Between two fernet keys. No option: keys are derived from it. With another one nobody could read a token of before,
-and controllers that are changed one by one could not read each other's."""
+"""The Fernet rotation period. Not an option, since the keys are derived from it: a change would invalidate all tokens,
+and controllers would reject each other's during a rolling apply."""
 _CACHE_S = 60
-"""For so long at most a controller that could not be told believes a token that was revoked, or an old catalog."""
+"""The longest that a controller which missed an invalidation accepts a revoked token or serves an old catalogue."""
 _REGION_ID_S = 600
-"""Each key of its caches contains the id of its region, which is made anew to invalidate all of it. Controllers that
-were parted may have different ids, and then invalidate nothing of each other's: for so long at most."""
+"""Every cache key contains the ID of its cache region, and a new ID invalidates the whole region. After a partition,
+controllers may have different IDs and cannot invalidate each other's entries, for at most this long."""
 
 
 class KeystoneOptions(Options):
     processes: PositiveInt | None = None
     """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt | None = None
-    """Of each process. Default: 8 to 16, by the controllers' cores; 4 in a lab."""
+    """Threads of each process. Default: 8 to 16, by the controllers' cores; 4 in a lab."""
     token_expiration_seconds: PositiveInt = 3600
     cache_seconds: int | None = Field(default=None, ge=1, le=_REGION_ID_S)
-    """What Keystone has looked up holds for so long, 600 at most. Controllers tell each other at once what has changed
-    (`memcached.py`); for so long one that could not be told may believe what was, a role that is gone too. Default 60;
-    600 in a lab, where looking all up again each minute takes the cores from other hosts."""
+    """Lifetime of Keystone's cache entries, 600 at most. Controllers invalidate each other's entries immediately; one
+    that misses an invalidation serves stale data, such as a removed role, for this long. Default 60; 600 in a lab,
+    where refilling the cache each minute takes CPU from other hosts."""
     password_hash_rounds: int | None = Field(default=None, ge=4, le=31)
     """bcrypt cost, 4 to 31. Default 12; 4 in a lab, where 12 would measure bcrypt on shared cores, not failover."""
 
 
 class Keystone(Service):
-    """Facts: as `_patches.facts` has them."""
+    """Facts: see `digests.facts`."""
 
     name = "keystone"
     strategies = (ACTIVE_ACTIVE,)
     needs = (
-        *_database.NEEDS,
+        *NEEDS,
         Needs("haproxy", "any"),
         Needs("memcached", "local", soft=True),
     )
-    # Ceph's gateways ask through libcurl 8.14 and reuse its handles. When an HTTP/2 connection breaks under a POST, the
-    # handle fails as long as it is used each five seconds ("data rewind was not possible"), or the gateway dies of
-    # SIGSEGV: seen with 18.2.7.
+    # No HTTP/2: RADOS Gateway 18.2.7 reuses libcurl 8.14 handles. After an HTTP/2 connection breaks during a POST, the
+    # handle keeps failing while it is used at least every 5 s ("data rewind was not possible"), or the gateway
+    # crashes with SIGSEGV.
     endpoints = (Endpoint("keystone", PORT, "/v3", "identity", whole=True, http2=False),)
     packages = ("keystone", "uwsgi-core", "uwsgi-plugin-python3", "python3-memcache")
     options = KeystoneOptions
@@ -110,7 +110,7 @@ class Keystone(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         options = KeystoneOptions.model_validate(cloud.services[self.name].options)
-        keep = fernet_keep(options)
+        keep = fernet_key_count(options)
         yield File(
             path=_CONF,
             content=ini(_config(cloud, vault, options, keep)),
@@ -138,7 +138,7 @@ class Keystone(Service):
             mode=0o400,
             secret=True,
         )
-        yield from begin(cloud)
+        yield from startup_hook(cloud)
         yield from server_programs(cloud)
         yield File(path=_PROGRAM, content=on_host("fernet_keys.py"))
         keys = f"/usr/bin/python3 {_PROGRAM} {_MASTER} {_FERNET_KEYS} {_ROTATION_S} {keep}"
@@ -152,7 +152,7 @@ class Keystone(Service):
         )
         yield File(path=_TIMER, content=_timer())
         yield Directory(path="/usr/local/lib/fournines")
-        yield File(path=_APPLICATION, content=_LOADED)
+        yield File(path=_APPLICATION, content=_APPLICATION_SOURCE)
         yield File(
             path=_UWSGI,
             content=uwsgi_ini(
@@ -161,7 +161,7 @@ class Keystone(Service):
                 port=PORT,
                 processes=options.processes or sizes(cloud).workers,
                 threads=_threads(cloud, options),
-                first=f"POST /v3/auth/tokens {json.dumps(_REFUSED)}",
+                warm_up=f"POST /v3/auth/tokens {json.dumps(_FAILING_LOGIN)}",
             ),
         )
         yield File(
@@ -185,7 +185,7 @@ class Keystone(Service):
         yield options.processes or sizes(cloud).workers, _threads(cloud, options)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return Http(awaits="Keystone to answer", url=f"http://{host.management}:{PORT}/v3", timeout=5)
+        return Http(awaits="Keystone to respond", url=f"http://{host.management}:{PORT}/v3", timeout=5)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         return digests.facts(self.name, cloud, host)
@@ -194,14 +194,14 @@ class Keystone(Service):
         return digests.remarks(facts[self.name])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        yield _database.create(cloud, vault, self.database)
-        yield _database.migrate(cloud, self.database)
+        yield database.create(cloud, vault, self.database)
+        yield database.migrate(cloud, self.database)
         yield _bootstrap(cloud, vault)
         yield _catalog(cloud, vault)
 
 
 def _catalog(cloud: Cloud, vault: Vault) -> Step:
-    """Every other service's user and its endpoints, as the cloud has them."""
+    """The step that registers the users and endpoints of all other services."""
     services: list[dict[str, Any]] = []
     for placement in cloud.services.values():
         listed = [endpoint for endpoint in placement.endpoints if endpoint.kind and endpoint.name != "keystone"]
@@ -221,7 +221,7 @@ def _catalog(cloud: Cloud, vault: Vault) -> Step:
                 *((kind, kind, path) for kind, path in endpoint.also),
             )
         ]
-    # An empty list is no SQL.
+    # `IN ()` is invalid SQL.
     rows = (
         "''"
         if not services
@@ -243,15 +243,15 @@ def _catalog(cloud: Cloud, vault: Vault) -> Step:
         cloud,
         vault,
         name="enter every service and its user in the catalogue",
-        done=_database.sql("every service to be in the catalogue", f"USE keystone; {query}", str(3 * len(services))),
+        done=database.sql("every service to be in the catalogue", f"USE keystone; {query}", str(3 * len(services))),
         program="keystone_catalog.py",
         region=cloud.region,
         services=services,
     )
 
 
-def fernet_keep(options: KeystoneOptions) -> int:
-    """Keys to hold so that every token that may still be shown can be read, plus one."""
+def fernet_key_count(options: KeystoneOptions) -> int:
+    """The number of keys that covers every token that is still acceptable, plus one."""
     return math.ceil((options.token_expiration_seconds + _EXPIRED_WINDOW) / _ROTATION_S) + 1
 
 
@@ -263,17 +263,17 @@ def _config(
     cloud: Cloud, vault: Vault, options: KeystoneOptions, keep: int
 ) -> dict[str, dict[str, str | int | bool | float]]:
     cache_s = options.cache_seconds or cloud.profile.keystone_cache_seconds
-    briefly_s = min(cache_s, _CACHE_S)
+    short_cache_s = min(cache_s, _CACHE_S)
     return {
-        # Where it says how it is reached: as it was asked, if it has two names.
+        # With a public name besides the VIP, Keystone builds its links from the request's Host header.
         "DEFAULT": {"use_stderr": True, **({} if cloud.public else {"public_endpoint": f"https://{cloud.vip}:{PORT}"})},
-        "database": {**_database.oslo_options(cloud, vault, "keystone")},
-        "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": briefly_s},
+        "database": {**database.oslo_options(cloud, vault, "keystone")},
+        "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": short_cache_s},
         "fernet_tokens": {"key_repository": _FERNET_KEYS, "max_active_keys": keep + 1},
         "credential": {"key_repository": _CREDENTIAL_KEYS},
         "identity": {
             "password_hash_rounds": options.password_hash_rounds or cloud.profile.keystone_hash_rounds,
-            # As long as bcrypt takes. Else each login is told in the journal that more would be cut off.
+            # bcrypt's limit. With a higher one, every login logs a truncation warning.
             "max_password_length": 72,
         },
         "cache": {
@@ -286,17 +286,17 @@ def _config(
             "expiration_time": cache_s,
             "backend_expiration_time": _REGION_ID_S,
         },
-        # Its own default is an hour, in which a revoked token would go on being good where nobody was told.
-        "revoke": {"cache_time": briefly_s},
-        "catalog": {"cache_time": briefly_s},
+        # Upstream's default is an hour, during which a controller that missed the invalidation accepts a revoked token.
+        "revoke": {"cache_time": short_cache_s},
+        "catalog": {"cache_time": short_cache_s},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_messaging_notifications": {"driver": "noop"},
     }
 
 
 def _timer() -> str:
-    # Twelve looks a period: a host that was away catches up early in it. And one whenever the clock is set: a host that
-    # boots with a wrong one has keys of another time, and the others refuse its tokens as it does theirs.
+    # Twelve runs per period, so that a host that was down catches up early. Also when the clock is set: a host that
+    # boots with a wrong clock has the wrong keys, so that it and the others reject each other's tokens.
     every = f"OnUnitActiveSec={_ROTATION_S // 12}"
     return timer("Rotation of Keystone's fernet keys", "OnBootSec=10", every, "AccuracySec=10", "OnClockChange=yes")
 
@@ -313,7 +313,7 @@ def _bootstrap(cloud: Cloud, vault: Vault) -> Step:
         host=cloud.services["galera"].hosts[0].name,
         when="before",
         done=Command(
-            awaits="Keystone's own user and endpoints",
+            awaits="the admin user and the identity endpoints",
             argv=("sh", "-c", "mariadb -N -B keystone 2>/dev/null | grep -qx 3"),
             stdin=(
                 "SELECT count(*) FROM endpoint e JOIN local_user u ON u.name = 'admin' "
@@ -322,7 +322,7 @@ def _bootstrap(cloud: Cloud, vault: Vault) -> Step:
         ),
         run=Command(
             awaits="",
-            # The password comes by standard input and goes on by the environment: no argument list shows it.
+            # The password goes through standard input and the environment, so that no command line shows it.
             argv=(
                 "sh",
                 "-ec",

@@ -1,4 +1,4 @@
-"""Placement: which host has room for which guest."""
+"""Placement: the inventory and usage of compute resources."""
 
 from __future__ import annotations
 
@@ -8,11 +8,10 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.services import Options
-from fournines.services.openstack.common import database as _database
-from fournines.services.openstack.common import oslo as _oslo
+from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
 from fournines.services.openstack.common.database import Database
-from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -30,7 +29,7 @@ class Placement(OpenStack):
     administers = False
     needs = NEEDS
     endpoints = (Endpoint("placement", 8778, "", "placement"),)
-    oslo = ("placement.conf", *_oslo.LIBRARIES)
+    oslo = ("placement.conf", *LIBRARIES)
     packages = ("placement-api",)
     options = PlacementOptions
     database = Database(
@@ -57,13 +56,13 @@ class Placement(OpenStack):
             _CONF: {
                 "DEFAULT": {"use_stderr": True},
                 "placement_database": _database_options(cloud, vault),
-                "keystone_authtoken": _oslo.auth_token(cloud, vault, self.name),
+                "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
             }
         }
 
 
 def _database_options(cloud: Cloud, vault: Vault) -> Mapping[str, str | int]:
-    """Placement calls one of oslo.db's options by another name."""
-    options = _database.oslo_options(cloud, vault, "placement")
+    """Placement has `retry_interval` in place of oslo.db's `db_retry_interval`."""
+    options = database.oslo_options(cloud, vault, "placement")
     return {name.replace("db_retry_interval", "retry_interval"): value for name, value in options.items()}

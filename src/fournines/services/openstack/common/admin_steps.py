@@ -1,7 +1,6 @@
-"""Steps in which the administrator asks OpenStack's APIs, by programs that begin with `onhost/openstack_api.py`.
+"""Steps that call OpenStack's APIs as the admin user, through programs that use `onhost/openstack_api.py`.
 
-They are asked on the host that runs the cloud's steps, of their own members there: what is entered may be what leads
-clients to the VIP.
+They run on the first Galera host and call that host's API servers directly: the VIP may not be in the catalogue yet.
 """
 
 from __future__ import annotations
@@ -17,21 +16,21 @@ from fournines.state import Vault
 
 
 def url(cloud: Cloud, name: str) -> str:
-    """Of an API's member on that host."""
+    """The URL of an API's server on the host that runs the steps."""
     endpoint = cloud.endpoints[name]
     return f"http://{cloud.services['galera'].hosts[0].management}:{endpoint.port}{endpoint.path}"
 
 
 def alike(awaits: str, queries: Iterable[str]) -> Command:
-    """Holds when none of the queries gives a row: each gives one for whatever differs from what is wanted."""
+    """Passes when no query returns a row. Each query returns one row per difference from the desired state."""
     return database.sql(awaits, f"SELECT count(*) FROM ({' UNION ALL '.join(queries)}) differences", "0")
 
 
 def step(
-    cloud: Cloud, vault: Vault, *, name: str, done: Check, program: str, timeout: float = 120, **asked: object
+    cloud: Cloud, vault: Vault, *, name: str, done: Check, program: str, timeout: float = 120, **arguments: object
 ) -> Step:
-    """`program` is under `onhost/`; `asked` is what it finds in `request`."""
-    request = {"keystone": url(cloud, "keystone"), "password": vault.password("admin"), **asked}
+    """Runs the on-host `program`, which finds `arguments` in `openstack_api.request`."""
+    request = {"keystone": url(cloud, "keystone"), "password": vault.password("admin"), **arguments}
     return Step(
         name=name,
         host=cloud.services["galera"].hosts[0].name,

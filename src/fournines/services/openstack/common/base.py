@@ -1,5 +1,5 @@
-"""What OpenStack services have in common, so that each is one short file: APIs under uWSGI and other daemons by units
-of our own, a database with its schema, a user and endpoints in Keystone's catalogue.
+"""The base class of OpenStack services: uWSGI APIs and other daemons under our own systemd units, a database with its
+schema, and a Keystone user with endpoints.
 """
 
 from __future__ import annotations
@@ -17,25 +17,24 @@ from fournines.model.steps import Check, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
 from fournines.services import Service
-from fournines.services.ceph import cluster as _ceph
-from fournines.services.openstack.common import database as _database
-from fournines.services.openstack.common import oslo as _oslo
+from fournines.services.ceph import cluster as ceph
+from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.common.uwsgi import ARENAS, server_programs, uwsgi_ini, uwsgi_unit
-from fournines.services.openstack.patches.startup import begin
+from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.render import LOADS, IniValue, ini, unit
 from fournines.state import Vault
 
 NEEDS = (
-    *_database.NEEDS,
+    *database.NEEDS,
     Needs("haproxy", "any"),
     Needs("keystone", "any"),
     Needs("memcached", "local", soft=True),
 )
-"""What each of them stands on."""
+"""The dependencies of every OpenStack API."""
 BUS = Needs("rabbitmq", "majority", changes=True)
 
 _UNITS = "/etc/systemd/system"
@@ -43,60 +42,61 @@ _UNITS = "/etc/systemd/system"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Api:
-    """A WSGI application under uWSGI, behind the endpoint of that name."""
+    """A WSGI application under uWSGI, behind the load balancer's `endpoint`."""
 
     unit: str
-    """Without its suffix."""
+    """Unit name without `.service`."""
     endpoint: str
     application: str
     """Path of its WSGI script."""
     processes: int = 1
     threads: int = 8
-    """Enough that a few slow requests do not keep the load balancer's check waiting; 1 where it is not thread-safe."""
-    first: str = ""
-    """What each worker asks itself before it serves: a request that needs all that others need, METHOD PATH."""
+    """Enough that a few slow requests do not block the load balancer's health check; 1 if it is not thread-safe."""
+    warm_up: str = ""
+    """`METHOD PATH` of a request that each worker sends itself before it serves. It should exercise the usual path."""
     options: Mapping[str, IniValue] = field(default_factory=dict[str, IniValue])
-    """More of uWSGI's own."""
+    """Additional uWSGI options."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Worker:
-    """A daemon without an API of its own, or with its own server. It tells systemd when it is ready."""
+    """A daemon that does not run under uWSGI."""
 
     unit: str
-    """Without its suffix."""
+    """Unit name without `.service`."""
     command: str
     processes: int = 1
-    """Those that do its work, as its configuration asks."""
+    """The number of worker processes that its configuration sets."""
     notifies: bool = True
+    """Whether it signals readiness to systemd (`Type=notify`)."""
     after: tuple[str, ...] = ()
-    """Units of the host that it waits for at boot."""
+    """Units for `After=` and `Wants=`."""
     requires: tuple[str, ...] = ()
-    """Those that must have started, however long that takes."""
+    """Units for `After=` and `Requires=`."""
     program: File | None = None
-    """One of ours that starts it, where that must not be upstream's own."""
+    """Our launcher, if it replaces upstream's."""
     leaves_children: bool = False
-    """What it started serves on without it, and is found again by the next one."""
+    """Child processes survive a restart, and the next instance adopts them (`KillMode=process`)."""
     precondition: str | None = None
     """A command, run as root, that must succeed before each start."""
     scratch: str | None = None
-    """Folder of its temporary files. What is there when it starts was left by one that was killed."""
+    """A folder of temporary files. It is emptied before each start, since a killed daemon leaves its files behind."""
 
 
-def lone_worker(unit: str, program: str, arguments: str, scratch: str | None = None) -> Worker:
-    """A daemon in one process where upstream's has several: started by a program of ours under `onhost/`."""
+def single_process_worker(unit: str, program: str, arguments: str, scratch: str | None = None) -> Worker:
+    """A daemon that the on-host `program` runs in one process, where upstream uses several."""
     file = File(path=f"/usr/local/lib/fournines/{program}", content=on_host(program))
     return Worker(unit=unit, command=f"/usr/bin/python3 {file.path} {arguments}", program=file, scratch=scratch)
 
 
-def without_lone_worker(cloud: Cloud, program: str) -> Iterable[Resource]:
-    """Removes that program of `lone_worker` from real hosts, where earlier releases put it."""
+def single_process_removal(cloud: Cloud, program: str) -> Iterable[Resource]:
+    """Removes the program of a `single_process_worker` from real hosts, where earlier releases installed it."""
     if not cloud.profile.resource_patches:
         yield Absent(path=f"/usr/local/lib/fournines/{program}")
 
 
 class OpenStack(Service):
-    """One OpenStack service on every host of its roles, all of them active."""
+    """An OpenStack service, active on every host of its roles."""
 
     strategies = (ACTIVE_ACTIVE,)
     needs = (*NEEDS, BUS)
@@ -104,39 +104,39 @@ class OpenStack(Service):
     """Unix user of its daemons."""
     database: ClassVar[Database | None] = None
     heartbeat: ClassVar[tuple[str, str]] = ("", "")
-    """The table, and its column, that tell when each of its daemons on controllers was heard last; empty: none does."""
-    ceph: ClassVar[tuple[_ceph.Client, ...]] = ()
-    """As whom it uses Ceph, in a cloud that has it."""
+    """The table and column that hold the last heartbeat of each daemon on the controllers; empty if there are none."""
+    ceph_clients: ClassVar[tuple[ceph.Client, ...]] = ()
+    """Its Ceph users, in a cloud with Ceph."""
     oslo: ClassVar[tuple[str, ...]]
-    """Namespaces of the options in its oslo files, its own first; see `File.oslo`."""
+    """The oslo.config namespaces of its configuration files, its own first; see `File.oslo`."""
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        """Its APIs, as the spec sizes them."""
+        """The service's APIs, sized for this cloud."""
         return ()
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
-        """Its other daemons."""
+        """The service's other daemons."""
         return ()
 
     @abstractmethod
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
-        """Path -> content of every oslo file. All its daemons read them."""
+        """Path -> content of each oslo.config file. A change to one restarts all daemons of the service."""
 
     def namespaces(self, path: str) -> tuple[str, ...]:
-        """Namespaces of the options in that file; by default `oslo`."""
+        """The oslo.config namespaces of that file; by default `oslo`."""
         return self.oslo
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
-        """Of sections that those files name themselves: the section, and a group whose options it takes."""
+        """For sections with custom names, such as backends: (section, the group whose options it takes)."""
         return ()
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        yield from begin(cloud)
+        yield from startup_hook(cloud)
         files = self.files(cloud, host, vault)
         reads = list(files)
         for client in self._ceph_clients(cloud):
-            yield from _ceph.client_files(cloud, host, vault, client.user, self.user)
-            reads += [_ceph.CONF, _ceph.keyring_path(client.user)]
+            yield from ceph.client_files(cloud, host, vault, client.user, self.user)
+            reads += [ceph.CONF, ceph.keyring_path(client.user)]
         reads = list(dict.fromkeys(reads))
         groups = tuple(self.oslo_groups(cloud))
         for path, sections in files.items():
@@ -156,40 +156,40 @@ class OpenStack(Service):
             yield from server_programs(cloud)
         ports = {endpoint.name: endpoint.port for endpoint in self.endpoints}
         for api in self.apis(cloud):
-            own = f"/etc/{self.user}/fournines-{api.unit}-uwsgi.ini"
+            ini_path = f"/etc/{self.user}/fournines-{api.unit}-uwsgi.ini"
             path = f"{_UNITS}/{api.unit}.service"
             yield File(
-                path=own,
+                path=ini_path,
                 content=uwsgi_ini(
                     wsgi_file=api.application,
                     address=host.management,
                     port=ports[api.endpoint],
                     processes=api.processes,
                     threads=api.threads,
-                    first=api.first,
+                    warm_up=api.warm_up,
                     options=api.options,
                 ),
             )
-            yield File(path=path, content=uwsgi_unit(api.unit, user=self.user, ini_path=own))
-            yield Unit(name=f"{api.unit}.service", reads=(*reads, own, path))
+            yield File(path=path, content=uwsgi_unit(api.unit, user=self.user, ini_path=ini_path))
+            yield Unit(name=f"{api.unit}.service", reads=(*reads, ini_path, path))
         for worker in self.workers(cloud):
             path = f"{_UNITS}/{worker.unit}.service"
             name = f"{worker.unit}.service"
-            moved = self._moved(cloud, name)
-            own = (path,)
+            moved = self._under_pacemaker(cloud, name)
+            own_files = (path,)
             if worker.program:
                 yield Directory(path=posixpath.dirname(worker.program.path))
                 yield worker.program
-                own = (path, worker.program.path)
+                own_files = (path, worker.program.path)
             yield File(path=path, content=worker_unit(worker, self.user, reloads=moved))
             if moved:
-                # Where it runs is Pacemaker's business; there it reads its files again.
-                yield Unit(name=name, enabled=False, running=None, reload_reads=(*reads, *own))
+                # Pacemaker starts and stops it; where it runs, a change reloads it.
+                yield Unit(name=name, enabled=False, running=None, reload_reads=(*reads, *own_files))
             else:
-                yield Unit(name=name, reads=(*reads, *own))
+                yield Unit(name=name, reads=(*reads, *own_files))
 
     def fault_class(self, unit: str) -> Letter:
-        """What serves its clients itself has others of its kind; what works behind is given its work by queues."""
+        """Daemons that serve clients are load-balanced (A); the others take their work from queues (E)."""
         return "A" if unit.endswith(("-api.service", "-api-cfn.service", "-metadata.service", "proxy.service")) else "E"
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int | None:
@@ -201,11 +201,11 @@ class OpenStack(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         if not self.endpoints:
-            return _oslo.hears(cloud, [f"{worker.unit}.service" for worker in self.workers(cloud)])
+            return oslo.hears(cloud, [f"{worker.unit}.service" for worker in self.workers(cloud)])
         units = [f"{daemon.unit}.service" for daemon in (*self.apis(cloud), *self.workers(cloud))]
         return Http(
-            awaits=f"{self.name} to answer",
-            units=tuple(unit for unit in units if not self._moved(cloud, unit)),
+            awaits=f"{self.name} to respond",
+            units=tuple(unit for unit in units if not self._under_pacemaker(cloud, unit)),
             url=f"http://{host.management}:{self.endpoints[0].port}/",
             status=(200, 300),
             timeout=5,
@@ -213,24 +213,23 @@ class OpenStack(Service):
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         if self.database:
-            yield _database.create(cloud, vault, self.database)
-            yield _database.migrate(cloud, self.database)
+            yield database.create(cloud, vault, self.database)
+            yield database.migrate(cloud, self.database)
         if clients := self._ceph_clients(cloud):
             pools = [pool for client in clients for pool in client.pools]
             users = {f"client.{client.user}": client.caps for client in clients}
-            yield _ceph.provide(cloud, vault, self.name, pools=pools, users=users)
-        yield from (pacemaker.started(cloud, unit) for unit in self.moved if self._moved(cloud, unit))
+            yield ceph.provide(cloud, vault, self.name, pools=pools, users=users)
+        yield from (pacemaker.started(cloud, unit) for unit in self.moved if self._under_pacemaker(cloud, unit))
 
-    def _moved(self, cloud: Cloud, unit: str) -> bool:
-        """It runs where Pacemaker wants it."""
+    def _under_pacemaker(self, cloud: Cloud, unit: str) -> bool:
         return unit in self.moved and cloud.services[self.name].strategy.supervisor == "pacemaker"
 
-    def _ceph_clients(self, cloud: Cloud) -> tuple[_ceph.Client, ...]:
-        return self.ceph if _ceph.used(cloud) else ()
+    def _ceph_clients(self, cloud: Cloud) -> tuple[ceph.Client, ...]:
+        return self.ceph_clients if ceph.used(cloud) else ()
 
 
 def worker_unit(worker: Worker, user: str, *, reloads: bool = False) -> str:
-    """A unit for a daemon that is not under uWSGI. `reloads`: at a reload its children begin anew by the files."""
+    """The systemd unit of a worker. With `reloads`, SIGHUP restarts its children with the new configuration."""
     return unit(
         worker.unit,
         unit=[
@@ -244,14 +243,14 @@ def worker_unit(worker: Worker, user: str, *, reloads: bool = False) -> str:
             ("User", user),
             ("Group", user),
             ("RuntimeDirectory", f"{user} lock/{user}"),
-            # Its other daemons use them too.
+            # The service's other daemons share these directories.
             ("RuntimeDirectoryPreserve", "yes"),
             ("WorkingDirectory", f"/var/lib/{user}"),
             ("Environment", ARENAS),
-            # Lasting queue names are made of the host's name and this.
+            # Stable queue names consist of the host name and this name.
             ("Environment", f"OS_OSLO_MESSAGING_RABBIT__PROCESSNAME={worker.unit}"),
             *([("ExecStartPre", f"+{worker.precondition}")] if worker.precondition else []),
-            # Copies of whole disks: upstream removes few of them, and the host's own disk would fill over the months.
+            # These are whole disk images, and upstream removes few of them: the system disk would fill over months.
             *([("ExecStartPre", f"-/usr/bin/find {worker.scratch} -mindepth 1 -delete")] if worker.scratch else []),
             ("ExecStart", worker.command),
             *([("ExecReload", "/bin/kill -HUP $MAINPID")] if reloads else []),
@@ -260,7 +259,7 @@ def worker_unit(worker: Worker, user: str, *, reloads: bool = False) -> str:
             ("KillMode", "process" if worker.leaves_children else "mixed"),
             ("Restart", "always"),
             ("RestartSec", "2"),
-            # Some seconds of CPU each: one that can never start must not starve the host.
+            # Each start costs seconds of CPU, so a restart loop must back off.
             ("RestartSteps", "5"),
             ("RestartMaxDelaySec", "30"),
             ("LimitNOFILE", "65536"),

@@ -1,4 +1,4 @@
-"""What must be done once a day on behalf of a service, such as removing rows that nobody needs any more."""
+"""Daily housekeeping jobs, such as purging soft-deleted rows."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ _UNITS = "/etc/systemd/system"
 
 
 def daily(name: str, description: str, *, user: str, command: str) -> Iterable[Resource]:
-    """The timer `name` and what it starts: a shell command without single quotes, run as that Unix user.
+    """A timer `name` and its service, which runs a shell command (without single quotes) as `user`.
 
-    On every controller: removing what another one has removed does no harm, and no leader is needed.
+    It runs on every controller. The jobs are idempotent, so they need no leader.
     """
-    # systemd has its own use for these.
-    written = command.replace("$", "$$").replace("%", "%%")
+    # systemd expands `$` and `%`.
+    escaped = command.replace("$", "$$").replace("%", "%%")
     yield File(
         path=f"{_UNITS}/{name}.service",
         content=unit(
@@ -25,8 +25,7 @@ def daily(name: str, description: str, *, user: str, command: str) -> Iterable[R
             service=[
                 ("Type", "oneshot"),
                 ("User", user),
-                ("ExecStart", f"/bin/sh -c '{written}'"),
-                # Nobody waits for it.
+                ("ExecStart", f"/bin/sh -c '{escaped}'"),
                 ("Nice", "19"),
             ],
             wanted_by=None,

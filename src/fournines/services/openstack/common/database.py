@@ -1,4 +1,4 @@
-"""A service's own databases on Galera: created, granted, their schema made once for each version of its package."""
+"""A service's databases on Galera: their creation and grants, and one schema migration per package version."""
 
 from __future__ import annotations
 
@@ -13,37 +13,37 @@ from fournines.programs import on_host
 from fournines.state import Vault
 
 NEEDS = (Needs("galera", "majority"), Needs("haproxy-local", "local"))
-"""What a service with a database stands on."""
+"""The dependencies of a service with a database."""
 POOL, OVERFLOW = 5, 20
-"""Connections that each pool keeps open, and may open besides."""
+"""SQLAlchemy's pool: connections that stay open, and additional ones under load."""
 
-KEPT_DAYS = 90
-"""For so long it can be seen what there was, and who used how much."""
+RETENTION_DAYS = 90
+"""How long soft-deleted rows stay, for audits and usage reports."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Database:
-    """The databases of one service, which share a user of the service's name."""
+    """The databases of one service. They share a user with the service's name."""
 
     service: str
     schemas: tuple[str, ...]
     package: str
-    """Debian package that brings the schema's migrations."""
+    """The Debian package that contains the migrations."""
     conf: str | None
     """The service's oslo configuration file with the URLs of its databases."""
     migrate: str
-    """Shell command, run as the service's Unix user, that brings the schema up to that package."""
+    """Shell command, run as the service's Unix user, that migrates the schema to the package's version."""
     upgrade: str | None = None
-    """The same for databases that are not empty, where that is another command."""
+    """Replaces `migrate` when the databases are not empty."""
     copies: Mapping[str, str] = field(default_factory=dict[str, str])
-    """Schema -> another one of the same shape, which is made from nothing by copying it."""
+    """Schema -> an identical one that a fresh installation copies from it instead of migrating."""
     purge: str | None = None
-    """Shell command, run each day as the service's Unix user, that removes rows of what was deleted before `KEPT_DAYS`.
-    OpenStack itself marks them as deleted, and keeps them for ever."""
+    """Shell command, run daily as the service's Unix user, that removes rows soft-deleted more than `RETENTION_DAYS`
+    ago. OpenStack itself never removes them."""
 
 
 def url(cloud: Cloud, vault: Vault, service: str, schema: str | None = None) -> str:
-    """SQLAlchemy URL through the host's own proxy. PyMySQL without these timeouts hangs for minutes on a dead peer."""
+    """SQLAlchemy URL through the local HAProxy. Without these timeouts PyMySQL hangs for minutes on a dead peer."""
     timers = cloud.timers
     password = vault.password(f"database {service}")
     return (
@@ -66,11 +66,11 @@ def oslo_options(cloud: Cloud, vault: Vault, service: str, schema: str | None = 
 
 
 def create(cloud: Cloud, vault: Vault, database: Database) -> Step:
-    """The databases and their user, with the vault's password."""
+    """The step that creates the databases and their user."""
     user, schemas = database.service, database.schemas
     password = vault.password(f"database {user}")
     names = ", ".join(f"'{schema}'" for schema in schemas)
-    made = "".join(
+    grants = "".join(
         f"CREATE DATABASE IF NOT EXISTS {schema} CHARACTER SET utf8mb3;GRANT ALL ON {schema}.* TO '{user}'@'%';"
         for schema in schemas
     )
@@ -84,66 +84,64 @@ def create(cloud: Cloud, vault: Vault, database: Database) -> Step:
             f" WHERE s.schema_name IN ({names}) AND d.user = '{user}'",
             str(len(schemas)),
         ),
-        run=write(f"CREATE OR REPLACE USER '{user}'@'%' IDENTIFIED BY '{password}';{made}", secret=True),
+        run=write(f"CREATE OR REPLACE USER '{user}'@'%' IDENTIFIED BY '{password}';{grants}", secret=True),
     )
 
 
 def write(statements: str, *, secret: bool = False) -> Command:
-    """A step's run on the local database. While other services were being built on slow cores, a check's ten seconds
-    were too few to create Nova's."""
+    """Runs SQL on the local database. The default timeout of 10 s is too short to create Nova's on a busy lab."""
     return Command(awaits="", argv=("mariadb",), stdin=statements, timeout=120, secret=secret)
 
 
 def sql(awaits: str, query: str, answer: str) -> Command:
-    """Whether the local database gives that one answer to a query."""
-    return _answers(awaits, query=query, answer=answer)
+    """Passes when the query returns `answer` on the local database."""
+    return _batched_query(awaits, query=query, answer=answer)
 
 
 def obstacles(cloud: Cloud, query: str, remedy: str) -> Iterable[Obstacle]:
-    """Where the query gives rows: one text each. All members are asked, for the first may be new and empty."""
+    """Each row of the query describes one obstacle. All members are queried, since the first may be new and empty."""
     for host in cloud.services["galera"].hosts:
-        yield Obstacle(host=host.name, found=_answers("", query=query), remedy=remedy)
+        yield Obstacle(host=host.name, found=_batched_query("", query=query), remedy=remedy)
 
 
-def _answers(awaits: str, **wanted: str) -> Command:
+def _batched_query(awaits: str, **wanted: str) -> Command:
     return Command(
         awaits=awaits, argv=("python3", "-ISc", on_host("sql_answers.py")), stdin=json.dumps(wanted), batch=True
     )
 
 
 def facts(awaits: str, cloud: Cloud, host: Host, **queries: str) -> Command | None:
-    """{name of a query: {its first column: its second one}}, as this host's own database answers; None where it has
-    none."""
+    """Prints {query name: {first column: second column}} from the host's local database; None on a host without one."""
     if "galera" not in cloud.services or host not in cloud.services["galera"].hosts:
         return None
-    told = ", ', ', ".join(
+    members = ", ', ', ".join(
         f"'\"{name}\": ', (WITH found (name, told) AS ({query})"
         " SELECT COALESCE(JSON_OBJECTAGG(name, told), '{}') FROM found)"
         for name, query in queries.items()
     )
-    # Raw: else backslashes inside JSON come doubled.
-    return Command(awaits=awaits, argv=("mariadb", "-N", "-B", "-r"), stdin=f"SELECT CONCAT('{{', {told}, '}}')")
+    # Without -r, the client doubles the backslashes in JSON.
+    return Command(awaits=awaits, argv=("mariadb", "-N", "-B", "-r"), stdin=f"SELECT CONCAT('{{', {members}, '}}')")
 
 
-def told(said: Mapping[str, Mapping[str, Any]]) -> Mapping[str, Any]:
-    """Of these facts those of the first host that has any: each one's database holds the same."""
-    for facts in said.values():
+def first_facts(by_host: Mapping[str, Mapping[str, Any]]) -> Mapping[str, Any]:
+    """The `facts` of the first host that reported any: all members hold the same data."""
+    for facts in by_host.values():
         if facts:
             return facts
     return {}
 
 
 def migrate(cloud: Cloud, database: Database) -> Step:
-    """Bring the schema up to the package's version; see `onhost/schema.py`.
+    """The step that migrates the schema to the package's version; see `onhost/schema.py`.
 
-    A schema that was made from nothing is kept, and loaded into the next cloud's empty databases: seconds instead of
-    minutes. A service gives a query up soon, and tries another member; a migration waits for as long as a table takes.
+    A freshly created schema is cached and loaded into the next cloud's empty databases, which takes seconds instead of
+    minutes. Migrations run without the service's query timeouts, since altering a large table may take long.
     """
     service, package = database.service, database.package
 
-    def does(*words: str, timeout: float) -> Command:
+    def schema_command(*words: str, timeout: float) -> Command:
         return Command(
-            awaits=f"the {service} schema of this version",
+            awaits=f"the {service} schema to be current",
             argv=("python3", "-c", on_host("schema.py"), *words),
             timeout=timeout,
         )
@@ -152,12 +150,12 @@ def migrate(cloud: Cloud, database: Database) -> Step:
         name=f"migrate the {service} schema",
         host=cloud.services["galera"].hosts[0].name,
         when="before",
-        done=_answers(
-            f"the {service} schema of this version",
+        done=_batched_query(
+            f"the {service} schema to be current",
             query=f"SELECT version FROM fournines.migration WHERE service = '{service}'",
             package=package,
         ),
-        run=does(
+        run=schema_command(
             *(
                 "migrate",
                 service,
@@ -172,8 +170,8 @@ def migrate(cloud: Cloud, database: Database) -> Step:
         ),
         keep=Keep(
             name=f"schema-{service}",
-            key=does("version", package, timeout=60),
-            save=does("save", service, *database.schemas, timeout=60),
-            load=does("load", service, package, *database.schemas, timeout=120),
+            key=schema_command("version", package, timeout=60),
+            save=schema_command("save", service, *database.schemas, timeout=60),
+            load=schema_command("load", service, package, *database.schemas, timeout=120),
         ),
     )

@@ -1,4 +1,4 @@
-"""What every OpenStack daemon is told alike: how it reaches the broker, Keystone and the other services."""
+"""Options common to all OpenStack daemons: how they reach RabbitMQ, Keystone and other services."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ LIBRARIES = (
     "oslo.middleware",
     "oslo.policy",
 )
-"""Namespaces of options that every API takes, its own aside."""
+"""The oslo.config namespaces of the libraries that every API uses."""
 DAEMONS = (
     *LIBRARIES,
     "oslo.db",
@@ -35,13 +35,13 @@ DAEMONS = (
     "oslo.service.wsgi",
     "oslo.versionedobjects",
 )
-"""Those of a service that has daemons besides."""
+"""The namespaces of a service that also has RPC daemons."""
 
 MEMCACHED = "127.0.0.1:11211"
-"""The host's own and no other (`memcached.py` says why)."""
+"""Only the local instance; `services/memcached/` explains why."""
 CACHE_DEAD_S = 1
-"""After a question that failed a process does not ask memcached again for so long. A restart breaks all connections of
-its pool, each of which fails once: with half a minute here Keystone, busy without caches, never caught up again."""
+"""Seconds for which a process avoids memcached after a failure. A restart breaks every pooled connection, and each
+fails once: with 30 s, a busy Keystone stays without its cache and never catches up."""
 
 
 def account(service: str) -> str:
@@ -50,16 +50,16 @@ def account(service: str) -> str:
 
 
 def transport_url(cloud: Cloud, vault: Vault, service: str) -> str:
-    """Every broker, never the VIP: a client that loses one goes on with the next. The service's own virtual host."""
+    """The service's own virtual host on all brokers. Not the VIP: the client fails over by itself."""
     login = f"{service}:{vault.password(rabbitmq.account(service))}"
     members = (f"{login}@{host.management}:{rabbitmq.PORT}" for host in cloud.services["rabbitmq"].hosts)
     return f"rabbit://{','.join(members)}/{service}"
 
 
 def hears(cloud: Cloud, units: Iterable[str]) -> Command:
-    """Holds when each of these units of the host is connected to a broker: what it has of a round trip by itself."""
+    """Passes when each unit is connected to a broker: the closest to an RPC round trip that one host can check."""
     return Command(
-        awaits="its daemons to be connected to a broker",
+        awaits="its daemons to connect to RabbitMQ",
         argv=("python3", "-IS", "-", str(rabbitmq.PORT), *units),
         stdin=on_host("connected.py"),
         timeout=8,
@@ -74,10 +74,10 @@ def messaging(cloud: Cloud) -> Sections:
             "ssl_ca_file": authority_file(cloud),
             "rabbit_quorum_queue": True,
             "rabbit_transient_quorum_queue": True,
-            # Names that last: a restarted daemon takes its old queues up again.
+            # Stable queue names: a restarted daemon reuses its queues.
             "use_queue_manager": True,
             # A replaced broker gets no replica of a stream, and its clients then miss all fanouts: see
-            # docs/upstream-patches.md.
+            # docs/internals/upstream-patches.md.
             "rabbit_stream_fanout": False,
             "heartbeat_timeout_threshold": 10,
             "heartbeat_rate": 3,
@@ -91,7 +91,7 @@ def messaging(cloud: Cloud) -> Sections:
 
 
 def login(cloud: Cloud, vault: Vault, user: str) -> Options:
-    """How a service logs in at Keystone as its own user: the options of keystoneauth's password plugin."""
+    """The options of keystoneauth's password plugin for a service user."""
     return {
         "auth_type": "password",
         "auth_url": cloud.url("keystone"),
@@ -100,18 +100,18 @@ def login(cloud: Cloud, vault: Vault, user: str) -> Options:
         "project_name": "service",
         "username": user,
         "password": vault.password(account(user)),
-        # Each connection reads this anew. All authorities of the world in one bundle took 18 ms of CPU, not 0.4.
+        # Each connection parses this file: 0.4 ms of CPU for our CA alone, 18 ms for the system's bundle.
         "cafile": authority_file(cloud),
     }
 
 
 def client(cloud: Cloud, vault: Vault, user: str) -> Options:
-    """A section by which a service talks to another one."""
+    """The section for calls to another service."""
     return {**login(cloud, vault, user), "region_name": cloud.region}
 
 
 def auth_token(cloud: Cloud, vault: Vault, user: str) -> Options:
-    """`[keystone_authtoken]`: how an API finds out whether a token is good."""
+    """`[keystone_authtoken]`: how an API validates tokens."""
     return {
         **client(cloud, vault, user),
         "www_authenticate_uri": cloud.public_url("keystone"),

@@ -1,7 +1,7 @@
-"""An OpenStack API under uWSGI by a unit of our own.
+"""Runs an OpenStack API under uWSGI, with our own systemd unit.
 
-Debian's own units bind every address (which collides with HAProxy on the VIP) and pull in a local database and
-broker, whose hanging start then blocks the API's.
+Debian's units bind all addresses, which collides with HAProxy on the VIP. They also pull in a local database and
+broker, which block the API when their start hangs.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from fournines.programs import on_host
 from fournines.services.render import LOADS, IniValue, ini, unit
 
 ARENAS = "MALLOC_ARENA_MAX=2"
-"""A heap for each of many threads keeps memory that none of them needs."""
+"""glibc's default of one malloc arena per thread wastes memory with many threads."""
 DRAIN = "/usr/local/lib/fournines/drain.py"
 _LOADER = "/usr/local/lib/fournines/application.py"
-_NOTHING: Mapping[str, IniValue] = {}
+_NO_OPTIONS: Mapping[str, IniValue] = {}
 
 
 def uwsgi_ini(
@@ -28,31 +28,32 @@ def uwsgi_ini(
     port: int,
     processes: int,
     threads: int,
-    first: str = "",
-    options: Mapping[str, IniValue] = _NOTHING,
+    warm_up: str = "",
+    options: Mapping[str, IniValue] = _NO_OPTIONS,
 ) -> str:
-    """`address`:`port` speaks plain HTTP to HAProxy. `wsgi_file`: Python that defines `application`.
-    `first`: what each worker asks itself before it serves, see `onhost/warm_up.py`.
-    `options`: more of uWSGI's own. The host has `server_programs`."""
+    """The INI file of a server that speaks plain HTTP to HAProxy. The host needs `server_programs`.
+
+    `wsgi_file` defines `application`. `warm_up` is the request of `onhost/warm_up.py`. `options` are added as they are.
+    """
     return ini(
         {
             "uwsgi": {
                 "plugins": "python3",
-                # By a thread that is free, but without the application: each controller asks each API all the time.
+                # Needs a free thread but bypasses the application: every controller checks every API constantly.
                 "route": f"^{ALIVE}$ return:200",
-                # It loads the next.
+                # The loader imports `application`.
                 "wsgi-file": _LOADER,
                 "application": wsgi_file,
-                **({"first": first} if first else {}),
+                **({"first": warm_up} if warm_up else {}),
                 "http-socket": f"{address}:{port}",
                 "master": True,
                 "processes": processes,
                 "threads": threads,
                 "enable-threads": True,
-                # Each worker loads the application itself: OpenStack's is not safe to fork after import.
+                # Each worker loads the application itself: OpenStack is not safe to fork after import.
                 "lazy-apps": True,
-                # One that cannot load (its database answers late) would else answer 500 for ever: it ends, and is
-                # started again.
+                # Exit and restart if the application fails to load, as with a slow database. Otherwise uWSGI
+                # returns 500 forever.
                 "need-app": True,
                 "thunder-lock": True,
                 "no-orphans": True,
@@ -66,7 +67,7 @@ def uwsgi_ini(
                 "listen": 100,
                 "disable-logging": True,
                 "log-5xx": True,
-                # A client that went away is no error of the application.
+                # A client disconnect is not an application error.
                 "ignore-sigpipe": True,
                 "ignore-write-errors": True,
                 "disable-write-exception": True,
@@ -77,7 +78,7 @@ def uwsgi_ini(
 
 
 def drain_program() -> Iterable[Resource]:
-    """What the units run so that no request is lost when they stop or start."""
+    """Installs `drain.py`, which the units run so that a stop or start loses no request."""
     yield Directory(path="/usr/local/lib/fournines")
     yield File(path=DRAIN, content=on_host("drain.py"))
 
@@ -92,23 +93,24 @@ def server_programs(cloud: Cloud) -> Iterable[Resource]:
 
 
 def out_of_service(servers: Iterable[str], *, out: bool) -> Command:
-    """Run on a host that has these servers (ADDRESS:PORT): no new connections, and the old ones have ended; or all are
-    taken again. All at once. Prints whose connections are still open in the end."""
-    # As a unit that stops its server, which serves on here.
+    """Drains the host's `servers` (ADDRESS:PORT) in parallel, or reopens them. Prints those that did not drain."""
+    # MAINPID makes drain.py wait as it does in ExecStop. The server keeps running.
     verb = f"MAINPID=1 python3 {DRAIN} drain" if out else f"python3 {DRAIN} open"
     script = "; ".join([*(f"{verb} {server} &" for server in sorted(servers)), "wait"]).replace("&;", "&")
-    return Command(awaits="the last requests to end", argv=("sh", "-c", script), timeout=120)
+    return Command(awaits="connections to drain", argv=("sh", "-c", script), timeout=120)
 
 
 def uwsgi_unit(
     name: str, *, user: str, ini_path: str, before: Iterable[str] = (), more: Iterable[tuple[str, str]] = ()
 ) -> str:
-    """`before`: commands that run as root before the server. `more`: of its [Service]. The host has
-    `server_programs`."""
+    """The systemd unit of a server. The host needs `server_programs`.
+
+    `before` are commands that run as root before the start. `more` are additional [Service] settings.
+    """
     drain = f"+/usr/bin/python3 {DRAIN}"
     return unit(
         name,
-        # At a shutdown it ends before those through which it reaches other APIs and its database.
+        # At shutdown, stop before the proxies that lead to other APIs and to the database.
         unit=[("After", "network.target haproxy.service haproxy-local.service"), ("StartLimitIntervalSec", "0")],
         service=[
             ("Type", "notify"),
@@ -116,12 +118,12 @@ def uwsgi_unit(
             ("User", user),
             ("Group", user),
             ("RuntimeDirectory", f"{user} lock/{user}"),
-            # Its other daemons use them too.
+            # The service's other daemons share these directories.
             ("RuntimeDirectoryPreserve", "yes"),
             ("WorkingDirectory", f"/var/lib/{user}"),
             ("Environment", ARENAS),
-            # Lasting queue names are made of the host's name and this. uWSGI gives green threads no time when nothing
-            # is asked: heartbeats need a thread of their own.
+            # Stable queue names consist of the host name and this name. An idle uWSGI worker does not schedule green
+            # threads, so AMQP heartbeats need a native thread.
             ("Environment", f"OS_OSLO_MESSAGING_RABBIT__PROCESSNAME={name}"),
             ("Environment", "OS_OSLO_MESSAGING_RABBIT__HEARTBEAT_IN_PTHREAD=true"),
             *(("ExecStartPre", f"+{command}") for command in before),
@@ -130,7 +132,7 @@ def uwsgi_unit(
             ("ExecStartPost", f"{drain} open {ini_path}"),
             ("ExecStop", f"{drain} drain {ini_path}"),
             LOADS,
-            # Each for itself: draining, which bounds itself, and then ending.
+            # Applies separately to ExecStop, which has its own timeout, and to the server's exit.
             ("TimeoutStopSec", "40"),
             ("KillMode", "mixed"),
             ("Restart", "always"),

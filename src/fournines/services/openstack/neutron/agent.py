@@ -1,6 +1,6 @@
-"""What Neutron's agents have in common: one file of how they reach the cloud, and what the host was found to have.
+"""The base class of Neutron's agents, and the configuration file that they share.
 
-None of them has a password of the database: they ask Neutron's RPC servers through the broker.
+Agents have no database password: they call Neutron's RPC servers through RabbitMQ.
 """
 
 from __future__ import annotations
@@ -20,42 +20,42 @@ from fournines.services.openstack.neutron import fork_server, openvswitch
 from fournines.state import Vault
 
 NEUTRON = Needs("neutron", "any", soft=True, first=True)
-"""Who goes on without it; nothing new is made then. An agent that starts before it hangs in requests for a minute."""
-_PARENT = Needs("neutron-parent", "local", soft=True, optional=True)
+"""Agents keep forwarding without the server, but apply no changes. One that starts first blocks in RPC for a minute."""
+_FORK_SERVER = Needs("neutron-parent", "local", soft=True, optional=True)
 _CONF = "/etc/neutron/fournines-agent.conf"
 OSLO = (
     *("neutron", "neutron.agent", "neutron.base.agent", "neutron.db", "neutron.extensions", "oslo.privsep"),
     *oslo.DAEMONS,
 )
-"""Namespaces of options that all of them take."""
-GUESTS_QUESTIONS: Sections = {
+"""The oslo.config namespaces of all agents."""
+METADATA_RATE_LIMIT: Sections = {
     "metadata_rate_limiting": {
         "rate_limit_enabled": True,
         **{f"{window}_window_duration": 10 for window in ("base", "burst")},
         **{f"{window}_query_rate_limit": 200 for window in ("base", "burst")},
     }
 }
-"""Of agents that start proxies for metadata: how often one guest may ask in so many seconds. One that boots asks up to
-a hundred times; one that asks on end would keep others from their keys."""
-GUESTS_QUESTIONS_OSLO = "neutron.ovn.metadata.agent"
-"""These agents take those options too, and do not list them."""
+"""Requests per guest and window, for agents that start metadata proxies. A booting guest sends up to 100. Without a
+limit, one guest could keep the others from fetching their SSH keys."""
+METADATA_RATE_LIMIT_OSLO = "neutron.ovn.metadata.agent"
+"""The namespace that lists those options: the L3 and DHCP agents accept them without listing them."""
 
 
 class NeutronAgent(OpenStack):
     """An agent on every host of its roles, under its upstream unit's name."""
 
     part_of = user = "neutron"
-    needs = (Needs("openvswitch", "local"), _PARENT, BUS, NEUTRON)
+    needs = (Needs("openvswitch", "local"), _FORK_SERVER, BUS, NEUTRON)
     binary: ClassVar[str]
-    """Name of its program and of its unit, and as Neutron's API calls it."""
-    started_by: ClassVar[str | None] = None
-    """A program of ours under `onhost/`, where that must not be upstream's own."""
+    """The name of its program, of its unit, and in Neutron's API."""
+    launcher: ClassVar[str | None] = None
+    """The on-host program that replaces upstream's launcher, if any."""
     conf: ClassVar[str]
     """Path of its own configuration file."""
 
     @abstractmethod
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
-        """Content of its own file."""
+        """The content of `conf`."""
 
     def namespaces(self, path: str) -> tuple[str, ...]:
         return OSLO if path == _CONF else self.oslo
@@ -65,27 +65,27 @@ class NeutronAgent(OpenStack):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from super().resources(cloud, host, vault)
-        if _PARENT.target not in cloud.services:
+        if _FORK_SERVER.target not in cloud.services:
             yield from fork_server.removal()
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
-        files = " ".join(f"--config-file={path}" for path in (_CONF, self.conf, openvswitch.FOUND))
+        files = " ".join(f"--config-file={path}" for path in (_CONF, self.conf, openvswitch.DETECTED_CONF))
         program = None
-        if self.started_by:
-            content = f"#!/usr/bin/python3\n{on_host(self.started_by)}"
+        if self.launcher:
+            content = f"#!/usr/bin/python3\n{on_host(self.launcher)}"
             program = File(path=f"/usr/local/lib/fournines/{self.binary}", content=content, mode=0o755)
         yield Worker(
             unit=self.binary,
             command=f"{program.path if program else f'/usr/bin/{self.binary}'} {files}",
             program=program,
             notifies=False,
-            after=(openvswitch.UNIT, *([fork_server.UNIT] if _PARENT.target in cloud.services else [])),
+            after=(openvswitch.UNIT, *([fork_server.UNIT] if _FORK_SERVER.target in cloud.services else [])),
             leaves_children=True,
         )
 
 
 def agents(cloud: Cloud) -> Mapping[str, NeutronAgent]:
-    """Those that the cloud has, by the names of their services."""
+    """The cloud's agents, by service name."""
     known = {name: catalogue().get(name) for name in cloud.services}
     return {name: service for name, service in known.items() if isinstance(service, NeutronAgent)}
 
@@ -99,13 +99,13 @@ def _shared(cloud: Cloud, host: Host, vault: Vault) -> Sections:
             "interface_driver": "openvswitch",
             "transport_url": oslo.transport_url(cloud, vault, "neutron"),
             "rpc_response_timeout": cloud.timers.rpc_response,
-            # Each answer that does not come doubles an agent's patience, until it is started again: up to 10 min by
-            # default. If a server then dies with its question, the host's new ports stay dark as long.
+            # Each RPC timeout doubles the agent's timeout until it restarts, by default up to 10 minutes. If a server
+            # then dies during a call, the host's new ports stay down for that long.
             "rpc_response_max_timeout": 4 * cloud.timers.rpc_response,
         },
         "agent": {
             "report_interval": cloud.timers.agent_report,
-            # A dnsmasq or keepalived that has ended is missed for as long; a minute by default.
+            # How soon a dead dnsmasq or keepalived is noticed; a minute by default.
             "check_child_processes_interval": 5,
             "root_helper": "sudo neutron-rootwrap /etc/neutron/rootwrap.conf",
         },

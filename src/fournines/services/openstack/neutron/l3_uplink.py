@@ -1,7 +1,8 @@
-"""Routers leave a network host whose uplink is dead, and one without tunnels cuts its own off (`onhost/l3_uplink.py`).
+"""The uplink monitor on network hosts (`onhost/l3_uplink.py`).
 
-VRRP goes through the tunnels and knows no better. In the first case floating addresses would be dark until somebody
-moves the routers; in the second they were for 27 s in a lab.
+VRRP runs over the tunnels, which leaves two gaps. A router stays active on a host whose uplink is dead, so its floating
+IPs are unreachable until an operator moves it: the monitor fails it over. A host without tunnels causes a split-brain,
+with 27 s of outage in a lab: the monitor isolates that host's routers from the external network.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Remark, Said, Service
-from fournines.services.openstack.neutron.onhost.l3_uplink_rule import WHOLE
+from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, TUNNEL, TUNNEL_BRIDGE
 from fournines.services.render import unit
 from fournines.state import Vault
@@ -25,11 +26,11 @@ PORT = 9203
 _UNIT = "l3-uplink.service"
 _PROGRAM = "/usr/local/lib/fournines/l3_uplink.py"
 _CONF = "/etc/fournines/l3-uplink.json"
-_ASK = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], timeout=5).read().decode())"
+_GET = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], timeout=5).read().decode())"
 
 
 class L3Uplink(Service):
-    """Facts: as `Uplink.told` in `onhost/l3_uplink.py` has them."""
+    """Facts: see `Uplink.status` in `onhost/l3_uplink.py`."""
 
     name = "l3-uplink"
     roles = ("network",)
@@ -40,24 +41,28 @@ class L3Uplink(Service):
     log_units = (_UNIT,)
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
-        """Nowhere where a router could not move."""
+        """Not deployed on a single network host, where routers cannot fail over."""
         return found if len(found := super().placed(hosts)) > 1 else ()
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return Http(awaits="it to watch the uplink", url=f"http://{host.management}:{PORT}/", timeout=5)
+        return Http(awaits="the uplink monitor to respond", url=f"http://{host.management}:{PORT}/", timeout=5)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="its uplink", argv=("python3", "-ISc", _ASK, f"http://{host.management}:{PORT}/"))
+        return Command(awaits="the uplink's state", argv=("python3", "-ISc", _GET, f"http://{host.management}:{PORT}/"))
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        levels = {host: told["level"] for host, told in facts[self.name].items() if "level" in told}
+        levels = {host: status["level"] for host, status in facts[self.name].items() if "level" in status}
         for host, level in sorted(levels.items()):
-            if level < WHOLE:
-                ill = "its gateway is silent" if level else "it has no link"
-                left = "routers leave for another host"
+            if level < HEALTHY:
+                fault = "the gateway does not respond" if level else "link down"
+                effect = "routers fail over to another host"
                 if level == max(levels.values()):
-                    left = "and no other host has a better one: floating addresses may be dark"
-                yield Remark(f"the uplink of {host} to the network {EXTERNAL}: {ill}, {left}", trouble=True)
+                    effect = "no host has a better uplink, so floating IPs may be unreachable"
+                yield Remark(
+                    f"uplink of {host} to the network {EXTERNAL}: {fault}; {effect}",
+                    trouble=True,
+                    code="L3-GATEWAY-UNREACHABLE" if level else "L3-UPLINK-DOWN",
+                )
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         gateway = cloud.networks[EXTERNAL].gateway

@@ -1,4 +1,4 @@
-"""Neutron's metadata agents: pass on what guests ask at 169.254.169.254, with a proof of who asked."""
+"""Neutron's metadata agents: forward guests' requests for 169.254.169.254 to Nova, signed with the guest's identity."""
 
 from __future__ import annotations
 

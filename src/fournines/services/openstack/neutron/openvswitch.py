@@ -1,7 +1,7 @@
-"""Open vSwitch: the switch of a host whose guests, or whose routers, are on virtual networks.
+"""Open vSwitch on network and compute hosts.
 
-Which datapath it has is found on the host, at each boot: see `onhost/openvswitch.py`. Its database lives in /run: all
-of it is made anew, by that program and by Neutron's agent.
+The datapath is detected on the host at each boot; see `onhost/openvswitch.py`. The database is in /run, so that program
+and Neutron's agent rebuild all of it after a reboot.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ EXTERNAL = "external"
 EXTERNAL_BRIDGE = "br-external"
 TUNNEL = "tunnel"
 TUNNEL_BRIDGE = "br-underlay"
-"""There where the kernel has no datapath."""
-FOUND = "/run/fournines-found/openvswitch.conf"
-"""What the host was found to have, as options of Neutron's agents; there once ovs-vswitchd runs."""
+"""Exists only with the userspace datapath."""
+DETECTED_CONF = "/run/fournines-found/openvswitch.conf"
+"""Options for Neutron's agents that depend on the detected datapath. Exists once ovs-vswitchd runs."""
 UNIT = "ovs-vswitchd.service"
 _VXLAN_PORT = 4789
 _PROGRAM = "/usr/local/lib/fournines/openvswitch.py"
@@ -47,7 +47,7 @@ class OpenVSwitch(Service):
     packages = ("openvswitch-switch", "iproute2", "ethtool")
     masked = ("openvswitch-switch.service",)
     log_units = (UNIT, "ovsdb-server.service")
-    # It forwards without its database.
+    # ovs-vswitchd keeps forwarding without its database.
     helpers = ("ovsdb-server.service",)
     pulse = Pulse("/run/openvswitch/ovs-vswitchd.{pid}.ctl", '{"id":0,"method":"version","params":[]}')
     primary = "router"
@@ -76,7 +76,7 @@ class OpenVSwitch(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(
-            awaits="ovs-vswitchd to answer, and its interfaces to have a link",
+            awaits="ovs-vswitchd to respond and its links to be up",
             argv=("python3", "-IS", "-"),
             stdin=on_host("openvswitch_links.py"),
             timeout=8,
@@ -101,7 +101,7 @@ def _configuration(cloud: Cloud, host: Host) -> str:
     return json.dumps(content, indent=1) + "\n"
 
 
-_ALWAYS = (
+_COMMON_SETTINGS = (
     ("Restart", "always"),
     ("RestartSec", "0.2"),
     ("LimitNOFILE", "65536"),
@@ -126,7 +126,7 @@ def _database_unit() -> str:
             ),
             ("ExecStartPost", f"/bin/sh -c 'until [ -S {_SOCKET} ]; do sleep 0.05; done'"),
             ("TimeoutStartSec", "60"),
-            *_ALWAYS,
+            *_COMMON_SETTINGS,
         ],
     )
 
@@ -135,9 +135,9 @@ def _switch_unit() -> str:
     return unit(
         "Open vSwitch",
         unit=[
-            # It takes an interface as it is then, with its addresses and routes.
+            # The interfaces must be configured first: the bridges take over their addresses and routes.
             ("After", "ovsdb-server.service network-pre.target networking.service"),
-            # Not `Requires`: when a database that died is started again, systemd would start this one again as well.
+            # Not `Requires`, with which a restart of the database would restart the switch too.
             ("Wants", "ovsdb-server.service"),
             ("Before", "network.target"),
             ("StartLimitIntervalSec", "0"),
@@ -149,6 +149,6 @@ def _switch_unit() -> str:
             ("ExecStartPost", f"/usr/bin/python3 {_PROGRAM} bridges"),
             ("TimeoutStartSec", "120"),
             ("LimitMEMLOCK", "infinity"),
-            *_ALWAYS,
+            *_COMMON_SETTINGS,
         ],
     )

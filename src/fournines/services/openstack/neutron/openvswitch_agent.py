@@ -1,6 +1,6 @@
-"""Neutron's agent for Open vSwitch: virtual networks by VXLAN, and security groups, where there are guests or routers.
+"""Neutron's Open vSwitch agent on network and compute hosts: VXLAN networks and security groups.
 
-The switch keeps what the agent gave it: a host forwards on while the agent is away.
+The switch keeps its flows, so a host keeps forwarding while the agent is down.
 """
 
 from __future__ import annotations
@@ -19,15 +19,15 @@ from fournines.state import Vault
 
 
 class NeutronOpenVSwitch(NeutronAgent):
-    """Facts: as `_patches.facts` has them."""
+    """Facts: see `digests.facts`."""
 
     name = "neutron-openvswitch"
     roles = ("network", "compute")
     strategies = (LOCAL,)
     binary = "neutron-openvswitch-agent"
-    started_by = "neutron_openvswitch_agent.py"
+    launcher = "neutron_openvswitch_agent.py"
     conf = "/etc/neutron/plugins/ml2/openvswitch_agent.ini"
-    # Of the second it reads polling_interval, which its own does not list.
+    # The agent reads `polling_interval`, which only the macvtap namespace lists.
     oslo = ("neutron.ml2.ovs.agent", "neutron.ml2.macvtap.agent", *OSLO)
     packages = (binary,)
     log_units = (f"{binary}.service",)
@@ -39,18 +39,18 @@ class NeutronOpenVSwitch(NeutronAgent):
         return digests.remarks(facts[self.name])
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
-        outside = {"bridge_mappings": f"{openvswitch.EXTERNAL}:{openvswitch.EXTERNAL_BRIDGE}"}
+        external = {"bridge_mappings": f"{openvswitch.EXTERNAL}:{openvswitch.EXTERNAL_BRIDGE}"}
         return {
             "agent": {
                 "tunnel_types": "vxlan",
                 "l2_population": True,
                 "arp_responder": True,
-                # A guest that arrives by live migration waits for the next look: seconds, 2 by default.
+                # A live-migrated guest has no network until the next poll. In seconds; the default is 2.
                 "polling_interval": 1,
             },
             "ovs": {
                 "local_ip": str(host.addresses[openvswitch.TUNNEL]),
-                **(outside if "network" in host.roles else {}),
+                **(external if "network" in host.roles else {}),
             },
             "securitygroup": {"firewall_driver": "openvswitch", "enable_security_group": True},
         }

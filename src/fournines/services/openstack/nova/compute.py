@@ -1,4 +1,4 @@
-"""Nova on compute hosts: guests by libvirt, their disks on Ceph where the cloud has it."""
+"""nova-compute: runs guests through libvirt, with their disks in Ceph if the cloud has it."""
 
 from __future__ import annotations
 
@@ -16,10 +16,9 @@ from fournines.services import Options, Remark, Said, memory
 from fournines.services.ceph import cluster as ceph
 from fournines.services.instance_ha import compute_agent
 from fournines.services.openstack import cinder_backends
-from fournines.services.openstack.common import database
-from fournines.services.openstack.common import oslo as _oslo
+from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
-from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.neutron import openvswitch
 from fournines.services.openstack.nova import libvirt
 from fournines.services.openstack.nova import service as nova
@@ -34,16 +33,17 @@ _CPU_MODES = ("host-model", "host-passthrough", "none")
 
 class NovaComputeOptions(Options):
     cpu_allocation_ratio: float = Field(default=4, gt=0, allow_inf_nan=False)
-    """Guests' processors to each of the host's."""
+    """Overcommit ratio of vCPUs to host CPUs."""
     ram_allocation_ratio: float = Field(default=1, gt=0, allow_inf_nan=False)
-    """Guests' memory to the host's."""
+    """Overcommit ratio of guest memory to host memory."""
     reserved_memory_megabytes: NonNegativeInt | None = None
-    """What each host keeps for itself. Default 1024 in a lab; on real hosts 4096 (at most a quarter of its memory), a
-    twentieth of its memory (each guest takes more than its own), and what its OSDs and the control plane take there."""
+    """Memory that each host withholds from guests. Default 1024 in a lab. On real hosts, the sum of 4096 (at most a
+    quarter of its memory), 5% of its memory for the guests' overhead, and what its OSDs and control plane use."""
     cpu_model: str | None = None
-    """The processor that guests see, such as Cascadelake-Server. Where hosts have several generations, that of the
-    oldest one, or guests that began on a newer one cannot migrate there. Or one of Nova's CPU modes: host-model (the
-    default: that of the host they begin on), host-passthrough (live migration needs identical hosts), none."""
+    """The CPU model that guests see, such as Cascadelake-Server. With mixed CPU generations choose the oldest, or
+    guests that started on a newer host cannot migrate to an older one. Or one of Nova's CPU modes: host-model (the
+    default: the model of the host where a guest starts), host-passthrough (live migration needs identical hosts),
+    none."""
     allow_emulation: bool | None = None
     """Whether a host without working KVM runs guests by QEMU's slow emulation. Default true in a lab, else false."""
 
@@ -63,15 +63,15 @@ class NovaComputeOptions(Options):
 
 def may_emulate(cloud: Cloud) -> bool:
     """Whether a host without working KVM may run guests."""
-    said = NovaComputeOptions.model_validate(cloud.services["nova-compute"].options).allow_emulation
-    return cloud.profile.allow_emulation if said is None else said
+    configured = NovaComputeOptions.model_validate(cloud.services["nova-compute"].options).allow_emulation
+    return cloud.profile.allow_emulation if configured is None else configured
 
 
 def kept_memory(cloud: Cloud, host: Host) -> int:
-    """What a compute host gives to no guest, in MiB. When all is used the kernel ends the largest process, a guest."""
-    said = NovaComputeOptions.model_validate(cloud.services["nova-compute"].options).reserved_memory_megabytes
-    if said is not None:
-        return said
+    """MiB that a compute host withholds from guests. If it is too little, the OOM killer ends a guest."""
+    configured = NovaComputeOptions.model_validate(cloud.services["nova-compute"].options).reserved_memory_megabytes
+    if configured is not None:
+        return configured
     if cloud.profile.reserved_memory_megabytes is not None:
         return cloud.profile.reserved_memory_megabytes
     total = (host.memory_gigabytes or 0) * 1024
@@ -79,7 +79,7 @@ def kept_memory(cloud: Cloud, host: Host) -> int:
 
 
 class NovaCompute(OpenStack):
-    """Facts: kvm (whether it works; null: not probed since the boot), why (it does not)."""
+    """Facts: `kvm` (whether KVM works; null if not probed since boot), `why` (the reason if it does not)."""
 
     name = "nova-compute"
     part_of = user = _USER
@@ -91,13 +91,13 @@ class NovaCompute(OpenStack):
         BUS,
         *ceph.NEEDS,
         Needs("nova", "any"),
-        # It lets a host begin; without it guests run on.
+        # It admits a booting host. Running guests do not depend on it.
         Needs("instance-ha", "any", soft=True, first=True, optional=True),
         Needs("neutron-dhcp", "any", soft=True),
         Needs("cinder", "any", soft=True),
         Needs("glance", "any", soft=True),
     )
-    oslo = ("nova.conf", "oslo.privsep", "oslo.limit", "os_vif", *_oslo.DAEMONS)
+    oslo = ("nova.conf", "oslo.privsep", "oslo.limit", "os_vif", *DAEMONS)
     packages = ("nova-compute-kvm", *ceph.CLIENT_PACKAGES)
     options = NovaComputeOptions
     log_units = ("nova-compute.service",)
@@ -109,12 +109,12 @@ class NovaCompute(OpenStack):
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         yield Worker(
             unit=self.name,
-            command=f"{_PROGRAM} --config-file={_CONF} --config-file={libvirt.FOUND}",
+            command=f"{_PROGRAM} --config-file={_CONF} --config-file={libvirt.DETECTED_CONF}",
             program=File(path=_PROGRAM, content=_program(cloud), mode=0o755),
             after=(libvirt.UNIT, openvswitch.UNIT),
             requires=(compute_agent.ADMISSION,) if "instance-ha" in cloud.services else (),
             precondition=None if may_emulate(cloud) else f"/usr/bin/python3 {libvirt.PROBE} require",
-            # Of guests' disks, on their way to Glance.
+            # Copies of guest disks on their way to Glance.
             scratch="/var/lib/nova/instances/snapshots",
         )
 
@@ -126,18 +126,18 @@ class NovaCompute(OpenStack):
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         options = NovaComputeOptions.model_validate(cloud.services[self.name].options)
-        own = nova.daemon(cloud, host, vault)
+        common = nova.common_sections(cloud, host, vault)
         return {
             _CONF: {
                 "DEFAULT": {
-                    **own["DEFAULT"],
+                    **common["DEFAULT"],
                     "compute_driver": "libvirt.LibvirtDriver",
-                    # Guests that ran when their host lost power run again when it returns.
+                    # Restart the guests that were running when the host lost power.
                     "resume_guests_state_on_host_boot": True,
                     "cpu_allocation_ratio": options.cpu_allocation_ratio,
                     "ram_allocation_ratio": options.ram_allocation_ratio,
                     "reserved_host_memory_mb": kept_memory(cloud, host),
-                    # Else disks that are sparse in Ceph count as full.
+                    # Otherwise thin-provisioned disks in Ceph count with their full size.
                     "disk_allocation_ratio": 10,
                     "vif_plugging_timeout": 120,
                 },
@@ -151,17 +151,17 @@ class NovaCompute(OpenStack):
                     **_cpu(options.cpu_model),
                     **(_rbd(vault) if ceph.used(cloud) else {}),
                 },
-                **{name: section for name, section in own.items() if name != "DEFAULT"},
-                **_oslo.messaging(cloud),
+                **{name: section for name, section in common.items() if name != "DEFAULT"},
+                **oslo.messaging(cloud),
             }
         }
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        yield _mapped(cloud)
+        yield _discover_hosts(cloud)
         yield nova.aggregates(cloud, vault)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
-        """Also found on a running host whose guests are emulated: they would be left without nova-compute."""
+        """Also applies to a deployed host with emulated guests: nova-compute would no longer start there."""
         if not may_emulate(cloud):
             for host in cloud.services[self.name].hosts:
                 yield Obstacle(host=host.name, found=_kvm("lacks", host.name), remedy=REMEDY)
@@ -170,20 +170,22 @@ class NovaCompute(OpenStack):
         return _kvm("facts")
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        for host, said in facts[self.name].items():
-            if said.get("kvm") is not False:
+        for host, probe in facts[self.name].items():
+            if probe.get("kvm") is not False:
                 continue
             if may_emulate(cloud):
-                yield Remark(f"{self.name}: {host} runs guests by emulation, without KVM: {said['why']}")
+                text = f"{self.name}: {host} runs guests by emulation, without KVM: {probe['why']}"
+                yield Remark(text, code="KVM-EMULATED")
             else:
-                yield Remark(f"{self.name}: {host} has no usable KVM: {said['why']}. Remedy: {REMEDY}", trouble=True)
+                text = f"{self.name}: {host} has no usable KVM: {probe['why']}. Remedy: {REMEDY}"
+                yield Remark(text, trouble=True, code="KVM-UNAVAILABLE")
 
 
 def _kvm(*words: str) -> Command:
     return Command(awaits="the state of KVM", argv=("python3", "-IS", "-", *words), stdin=on_host("virtualization.py"))
 
 
-def _cpu(model: str | None) -> _oslo.Options:
+def _cpu(model: str | None) -> oslo.Options:
     if not model:
         return {}
     return {"cpu_mode": model} if model in _CPU_MODES else {"cpu_mode": "custom", "cpu_models": [model]}
@@ -196,7 +198,7 @@ def _program(cloud: Cloud) -> str:
     )
 
 
-def _rbd(vault: Vault) -> _oslo.Options:
+def _rbd(vault: Vault) -> oslo.Options:
     return {
         "images_type": "rbd",
         "images_rbd_pool": "vms",
@@ -208,20 +210,20 @@ def _rbd(vault: Vault) -> _oslo.Options:
     }
 
 
-def _mapped(cloud: Cloud) -> Step:
-    """Nova's scheduler finds new hosts by itself once a minute; nobody need wait for that."""
+def _discover_hosts(cloud: Cloud) -> Step:
+    """The step that runs host discovery, instead of waiting up to a minute for the scheduler's periodic one."""
     hosts = [host.name for host in cloud.services["nova-compute"].hosts if host.name not in cloud.away]
     names = ", ".join(f"'{name}'" for name in ("", *hosts))
     mapped = f"SELECT count(*) FROM nova_api.host_mappings WHERE host IN ({names})"
-    # A host registers some time after it is connected to a broker, and is found only then.
+    # A host registers some time after it connects to RabbitMQ, and cannot be discovered before that.
     discover = f"su -s /bin/sh {_USER} -c 'nova-manage cell_v2 discover_hosts --by-service'"
     until = f'until {discover} && mariadb -N -B -e "$1" | grep -qxF "$2"; do sleep 1; done'
     return Step(
         name="map the compute hosts into the cell",
         host=cloud.services["nova"].hosts[0].name,
-        done=database.sql("the compute hosts in the cell", mapped, str(len(hosts))),
+        done=database.sql("the compute hosts to be mapped to the cell", mapped, str(len(hosts))),
         run=Command(
-            awaits="the compute hosts to have told Nova of themselves",
+            awaits="the compute hosts to register with Nova",
             argv=("sh", "-c", until, "nines", mapped, str(len(hosts))),
             timeout=120,
         ),

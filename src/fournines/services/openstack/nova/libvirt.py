@@ -1,6 +1,6 @@
-"""libvirt on compute hosts: runs the guests' qemu processes, and moves them between hosts by TLS.
+"""libvirt on compute hosts: runs the guests' QEMU processes, and live-migrates them over TLS.
 
-Whether KVM works is found on the host by starting a guest: see `onhost/virtualization.py`.
+Each host tests whether KVM works by booting a tiny guest; see `onhost/virtualization.py`.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ from fournines.services.render import unit
 from fournines.services.tls import pem_file
 from fournines.state import Vault
 
-FOUND = "/run/fournines-found/virtualization.conf"
-"""What `PROBE` found the host to have, as options of nova-compute."""
+DETECTED_CONF = "/run/fournines-found/virtualization.conf"
+"""Options for nova-compute that depend on the result of `PROBE`."""
 UNIT = "libvirtd.service"
 _CEPH_USERS = ("nova", "cinder")
-"""As whom guests' disks are opened: those of Nova's own pool, and volumes."""
+"""The Ceph users that open guest disks: one for Nova's pool, one for volumes."""
 _TLS_PORT = 16514
 _MIGRATION_PORTS = (49152, 49215)
 _CONSOLE_PORTS = (6100, 6799)
-"""Between that of Nova's console proxy and those of OSDs: a host may have all roles."""
+"""Between the ports of Nova's console proxy and of the OSDs, since one host may have all roles."""
 _PKI = "/etc/pki"
 _CONF = "/etc/libvirt/libvirtd.conf"
 _QEMU_CONF = "/etc/libvirt/qemu.conf"
@@ -57,7 +57,7 @@ class Libvirt(Service):
     primary = "guests"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        # Debian's own network, with a DHCP server of its own.
+        # Debian's default network, which has its own DHCP server.
         yield Absent(path="/etc/libvirt/qemu/networks/autostart/default.xml")
         yield Directory(path="/usr/local/lib/fournines")
         yield File(path=PROBE, content=on_host("virtualization.py"), mode=0o755)
@@ -66,23 +66,22 @@ class Libvirt(Service):
             "listen_tls": 1,
             "listen_tcp": 0,
             "listen_addr": host.management,
-            # Who may speak to libvirtd is root there. Other daemons have certificates of the cloud's authority too.
-            "tls_allowed_dn_list": [f"CN={_certificate('*')}"],
-            # The hardware's is the same on all machines of some batches, and libvirt then refuses to migrate a guest
-            # "to the same host".
+            # Access to libvirtd equals root, and other daemons have certificates from the same CA.
+            "tls_allowed_dn_list": [f"CN={_certificate_name('*')}"],
+            # Some batches of machines share one SMBIOS UUID, and libvirt then refuses to migrate "to the same host".
             "host_uuid": str(uuid.uuid5(uuid.NAMESPACE_DNS, f"{host.name}.{cloud.name}")),
         }
         yield File(path=_CONF, content=_settings(settings))
         yield File(path=_QEMU_CONF, content=_settings(_qemu(host)))
-        own, guests = self.certificates(cloud, host)
-        yield from _certificate_files(vault, own, guests)
+        libvirtd, qemu = self.certificates(cloud, host)
+        yield from _certificate_files(vault, libvirtd, qemu)
         if ceph.used(cloud):
             yield Directory(path="/etc/libvirt/secrets", mode=0o700)
             secrets = {ceph.secret_uuid(vault, user): user for user in _CEPH_USERS}
             for backend in cinder_backends.in_own_ceph(cloud).values():
                 secrets[backend.secret_uuid or ceph.secret_uuid(vault, backend.user)] = backend.user
-            for number, user in secrets.items():
-                files = list(_secret(vault, user, number))
+            for secret_id, user in secrets.items():
+                files = list(_secret(vault, user, secret_id))
                 yield from files
                 reads += [file.path for file in files]
         yield File(path=_SYSTEM_UNIT, content=_unit(host))
@@ -91,63 +90,65 @@ class Libvirt(Service):
         yield File(
             path=_LOG_DROP_IN, content="[Unit]\nStartLimitIntervalSec=0\n\n[Service]\nRestart=always\nRestartSec=1\n"
         )
-        # Reloaded, it keeps what it has open: a new one would know nothing of running guests.
+        # A reload keeps its open logs. A restart would lose those of running guests.
         yield Unit(name="virtlogd.service", reload_reads=(_LOG_DROP_IN,))
-        # Guests outlive its restart. qemu reads certificates at each migration, libvirtd when it starts.
-        yield Unit(name=UNIT, reads=(*reads, own.path))
+        # Guests survive a restart. QEMU reads its certificates at each migration, libvirtd only at start.
+        yield Unit(name=UNIT, reads=(*reads, libvirtd.path))
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate, Certificate]:
-        """libvirtd's own, and that of guests' processes, for their memory on its way to another host: whoever breaks
-        out of a guest has the second one. AppArmor lets them read what lies in their own folder."""
+        """One for libvirtd, and one for QEMU's migration stream.
+
+        They are separate because a guest escape exposes QEMU's. That one is in the folder that AppArmor lets QEMU read.
+        """
         names = (host.management, host.name, "127.0.0.1", "localhost")
         return (
-            Certificate(_certificate(host.name), names, f"{_PKI}/fournines.pem", _TLS_PORT),
+            Certificate(_certificate_name(host.name), names, f"{_PKI}/fournines.pem", _TLS_PORT),
             Certificate(f"qemu-{host.name}", names, f"{_PKI}/qemu/fournines.pem", None),
         )
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return Command(awaits="libvirtd to answer", argv=("virsh", "-q", "list"))
+        return Command(awaits="libvirtd to respond", argv=("virsh", "-q", "list"))
 
 
-def _certificate(host: str) -> str:
-    """Its name, which is also the subject's."""
+def _certificate_name(host: str) -> str:
+    """The name of libvirtd's certificate, which is also its common name."""
     return f"libvirt-{host}"
 
 
-def _secret(vault: Vault, user: str, number: str) -> Iterable[File]:
-    """A key of Ceph as libvirtd finds it when it starts."""
-    # No two secrets may have one usage.
-    usage = f"client.{user}" if number == ceph.secret_uuid(vault, user) else f"client.{user} {number}"
+def _secret(vault: Vault, user: str, secret_id: str) -> Iterable[File]:
+    """A Ceph key as a libvirt secret, in the files that libvirtd loads at start."""
+    # Each secret needs a unique usage name.
+    usage = f"client.{user}" if secret_id == ceph.secret_uuid(vault, user) else f"client.{user} {secret_id}"
     definition = (
-        f"<secret ephemeral='no' private='yes'><uuid>{number}</uuid>"
+        f"<secret ephemeral='no' private='yes'><uuid>{secret_id}</uuid>"
         f"<usage type='ceph'><name>{usage}</name></usage></secret>\n"
     )
-    base = f"/etc/libvirt/secrets/{number}"
+    base = f"/etc/libvirt/secrets/{secret_id}"
     yield File(path=f"{base}.xml", content=definition, mode=0o600)
     yield File(path=f"{base}.base64", content=ceph.cephx(vault, f"client.{user}"), mode=0o600, secret=True)
 
 
-def _certificate_files(vault: Vault, own: Certificate, guests: Certificate) -> Iterable[Resource]:
-    """By the names that libvirt and qemu look for: each one's lead to one file, for both ends of a connection."""
+def _certificate_files(vault: Vault, libvirtd: Certificate, qemu: Certificate) -> Iterable[Resource]:
+    """The files that libvirt and QEMU expect. For each, the server and client names link to a single PEM file."""
     authority = vault.ca()
     yield Directory(path=f"{_PKI}/CA")
     yield Directory(path=f"{_PKI}/libvirt")
     yield Directory(path=f"{_PKI}/libvirt/private")
     yield Directory(path=f"{_PKI}/qemu")
-    yield pem_file(vault, own)
-    yield pem_file(vault, guests, readers="libvirt-qemu")
+    yield pem_file(vault, libvirtd)
+    yield pem_file(vault, qemu, readers="libvirt-qemu")
     yield File(path=f"{_PKI}/CA/cacert.pem", content=authority)
     yield File(path=f"{_PKI}/qemu/ca-cert.pem", content=authority)
     for end in ("server", "client"):
         for path in (f"libvirt/{end}cert", f"libvirt/private/{end}key"):
-            yield Link(path=f"{_PKI}/{path}.pem", target=own.path)
+            yield Link(path=f"{_PKI}/{path}.pem", target=libvirtd.path)
         for path in (f"qemu/{end}-cert", f"qemu/{end}-key"):
-            yield Link(path=f"{_PKI}/{path}.pem", target=guests.path)
+            yield Link(path=f"{_PKI}/{path}.pem", target=qemu.path)
 
 
 def _qemu(host: Host) -> Mapping[str, str | int | list[str]]:
-    """A container may not make control groups or namespaces for its guests, and has no AppArmor."""
-    contained: Mapping[str, str | int | list[str]] = {
+    """A container cannot create cgroups or namespaces for its guests, and has no AppArmor."""
+    in_container: Mapping[str, str | int | list[str]] = {
         "user": "root",
         "group": "root",
         "dynamic_ownership": 0,
@@ -156,8 +157,8 @@ def _qemu(host: Host) -> Mapping[str, str | int | list[str]]:
         "namespaces": [],
     }
     return {
-        # Many volumes of Ceph are many connections; a container may not raise the limit.
-        **(contained if host.container else {"max_files": 32768}),
+        # Many Ceph volumes need many connections. A container cannot raise the limit.
+        **(in_container if host.container else {"max_files": 32768}),
         "migration_address": host.management,
         "migration_port_min": _MIGRATION_PORTS[0],
         "migration_port_max": _MIGRATION_PORTS[1],
@@ -189,13 +190,13 @@ def _unit(host: Host) -> str:
             ("Type", "notify"),
             ("ExecStartPre", f"/usr/bin/python3 {PROBE}"),
             ("ExecStart", "/usr/sbin/libvirtd --listen"),
-            # Guests are its children, and live on without it.
+            # Guests are child processes, and must survive a restart.
             ("KillMode", "process"),
             ("TimeoutStartSec", "120"),
             ("Restart", "always"),
             ("RestartSec", "1"),
             ("LimitNOFILE", "65536"),
-            # A container may not raise it.
+            # A container cannot raise the limit.
             *([] if host.container else [("LimitMEMLOCK", "infinity")]),
             ("TasksMax", "32768"),
             ("OOMScoreAdjust", "-900"),

@@ -1,11 +1,11 @@
-"""Keeps Keystone's fernet keys: every controller derives the same ones from one secret and the clock.
+"""Rotates Keystone's Fernet keys. Every controller derives the same keys from one secret and the clock.
 
     fernet_keys.py MASTER_FILE REPOSITORY PERIOD KEEP
 
-Time is cut into epochs of PERIOD seconds; an epoch's key is HMAC-SHA256(master, epoch). The repository holds the
-keys of the last KEEP epochs, named by their epoch (the highest is Keystone's primary), and as `0`, staged, the next
-epoch's. So keys rotate on every host without anybody distributing them, also while hosts or `nines` are away; a
-clock that is off by less than a period meets a key that the others hold already.
+Time is divided into epochs of PERIOD seconds, and an epoch's key is HMAC-SHA256(master, epoch). The repository holds
+the keys of the last KEEP epochs, named by epoch (the highest is Keystone's primary), and the next epoch's as the staged
+key `0`. Rotation thus needs no key distribution, and works while other hosts or `nines` are down. It tolerates a clock
+skew of less than one period.
 """
 
 from __future__ import annotations
@@ -19,23 +19,25 @@ import time
 
 
 def key(master: bytes, epoch: int) -> str:
-    """The fernet key of an epoch: 32 bytes, URL-safe base64."""
+    """The Fernet key of an epoch: 32 bytes, URL-safe base64."""
     return base64.urlsafe_b64encode(hmac.new(master, b"fernet %d" % epoch, hashlib.sha256).digest()).decode()
 
 
 def keys(master: bytes, now: float, period: int, keep: int) -> dict[str, str]:
-    """File name -> key, as they must be at the time `now`, seconds since 1970."""
+    """File name -> key at the Unix time `now`."""
     epoch = int(now // period)
-    held = {str(number): key(master, number) for number in range(epoch - keep + 1, epoch + 1)}
-    return {"0": key(master, epoch + 1), **held}
+    by_epoch = {str(number): key(master, number) for number in range(epoch - keep + 1, epoch + 1)}
+    return {"0": key(master, epoch + 1), **by_epoch}
 
 
 def sync(repository: str, wanted: dict[str, str]) -> list[str]:
-    """Make the repository hold exactly these keys; names of what changed. Whoever looks meanwhile finds every key that
-    was there and is still wanted."""
+    """Makes the repository hold exactly these keys, and returns the names of the changed files.
+
+    A concurrent reader always finds every key that was present and is still wanted.
+    """
     changed: list[str] = []
     os.makedirs(repository, mode=0o700, exist_ok=True)
-    # The staged key last: the others may issue tokens by what it was, so that must first be there as an epoch's.
+    # The staged key last: others may already issue tokens with the old one, so it must first exist under its epoch.
     for name in sorted(wanted, key=int, reverse=True):
         path = os.path.join(repository, name)
         try:
@@ -44,7 +46,7 @@ def sync(repository: str, wanted: dict[str, str]) -> list[str]:
                     continue
         except FileNotFoundError:
             pass
-        # Keystone takes every file here for a key: the temporary one lies beside the folder.
+        # Keystone reads every file in the repository as a key, so the temporary file is outside it.
         temporary = f"{repository.rstrip('/')}.new"
         with open(os.open(temporary, os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600), "w", encoding="ascii") as file:
             file.write(wanted[name])

@@ -1,12 +1,11 @@
-"""Enters services, their users and endpoints in Keystone; what is there already and right stays as it is.
+"""Registers services, their users and their endpoints in Keystone. Idempotent.
 
-    openstack_api.py + keystone_catalog.py < {keystone, password, region, services: [SERVICE]}
+    keystone_catalog.py < {keystone, password, region, services: [SERVICE]}
 
-    SERVICE     {user, password, roles: [of the user in the project `service`], name, type, url, public: the same for
-                clients outside}
+    SERVICE     {user, password, roles (in the project `service`), name, type, url, public (URL for external clients)}
 
-A password is set only where it is another one: setting it, even to what it was, takes the tokens that the user holds,
-and not every service asks for a new one before the old one's end (RADOS Gateway 18).
+A password is set only if it differs. Setting it, even to the same value, revokes the user's tokens, and RADOS Gateway
+18 does not request a new token until the old one expires.
 """
 
 import json
@@ -18,11 +17,11 @@ from typing import Any
 from fournines.services.openstack.common.onhost.openstack_api import ask, log_in, request
 
 
-def one(kind: str, wanted: dict[str, Any], **query: str) -> str:
-    """Id of the only object with these attributes, made when there is none; its other attributes become as wanted."""
-    words = "&".join(f"{key}={value}" for key, value in query.items())
+def ensure(kind: str, wanted: dict[str, Any], **query: str) -> str:
+    """Ensures that exactly one object matches `query` and has the `wanted` attributes. Returns its ID."""
+    parameters = "&".join(f"{key}={value}" for key, value in query.items())
     url = f"{request['keystone']}/{kind}s"
-    found = ask("GET", f"{url}?{words}")[f"{kind}s"]
+    found = ask("GET", f"{url}?{parameters}")[f"{kind}s"]
     if not found:
         return ask("POST", url, {kind: {**query, **wanted}})[kind]["id"]
     if wanted:
@@ -32,13 +31,12 @@ def one(kind: str, wanted: dict[str, Any], **query: str) -> str:
     return found[0]["id"]
 
 
-def logs_in(name: str, password: str) -> bool:
-    """Whether there is that user, with that password."""
+def password_works(name: str, password: str) -> bool:
     user = {"name": name, "domain": {"id": "default"}, "password": password}
     body = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
-    url, sent = f"{request['keystone']}/auth/tokens", {"Content-Type": "application/json"}
+    url, headers = f"{request['keystone']}/auth/tokens", {"Content-Type": "application/json"}
     try:
-        urllib.request.urlopen(urllib.request.Request(url, json.dumps(body).encode(), sent), timeout=30).close()  # noqa: S310 - ours
+        urllib.request.urlopen(urllib.request.Request(url, json.dumps(body).encode(), headers), timeout=30).close()  # noqa: S310
     except urllib.error.HTTPError as error:
         if error.code == 401:
             return False
@@ -49,22 +47,22 @@ def logs_in(name: str, password: str) -> bool:
 
 
 log_in()
-project = one("project", {}, name="service", domain_id="default")
-roles = {name: one("role", {}, name=name) for name in ("admin", "service")}
+project = ensure("project", {}, name="service", domain_id="default")
+roles = {name: ensure("role", {}, name=name) for name in ("admin", "service")}
 users: dict[str, str] = {}
 for service in request["services"]:
     name = service["user"]
     if name not in users:
-        wanted = {} if logs_in(name, service["password"]) else {"password": service["password"]}
-        users[name] = one("user", wanted, name=name, domain_id="default")
+        wanted = {} if password_works(name, service["password"]) else {"password": service["password"]}
+        users[name] = ensure("user", wanted, name=name, domain_id="default")
         url = f"{request['keystone']}/projects/{project}/users/{users[name]}/roles"
-        held = {role["id"] for role in ask("GET", url)["roles"]}
-        for role, number in roles.items():
-            if (role in service["roles"]) != (number in held):
-                ask("DELETE" if number in held else "PUT", f"{url}/{number}")
-    entry = one("service", {"name": service["name"]}, type=service["type"])
+        assigned = {role["id"] for role in ask("GET", url)["roles"]}
+        for role, role_id in roles.items():
+            if (role in service["roles"]) != (role_id in assigned):
+                ask("DELETE" if role_id in assigned else "PUT", f"{url}/{role_id}")
+    entry = ensure("service", {"name": service["name"]}, type=service["type"])
     for interface in ("public", "internal", "admin"):
-        one(
+        ensure(
             "endpoint",
             {"url": service["public" if interface == "public" else "url"]},
             service_id=entry,

@@ -1,6 +1,6 @@
-"""The patches of upstream's code that are needed for correctness, with digests of the code that each was written for.
+"""The patches that correctness requires, with digests of the upstream code that each was written for.
 
-`nines status` compares the digests, and unattended-upgrades holds the packages. See docs/upstream-patches.md.
+`nines status` compares the digests, and unattended-upgrades holds the packages. See docs/internals/upstream-patches.md.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from fournines.services import Remark, Said
 
 _MODULES = "/usr/lib/python3/dist-packages"
 _REPORTERS = ("keystone", "neutron-openvswitch", "ceph-mgr")
-"""The first of these that runs on a host has the digests of all its patches as facts."""
+"""On each host, the first of these services that runs there reports the digests of all patches."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,12 +25,12 @@ class Code:
 
     package: str
     path: str
-    """Absolute, or below Debian's folder of Python modules."""
+    """Absolute, or relative to Debian's dist-packages."""
     digests: Mapping[str, str]
     """Function, method or constant -> its digest by `onhost/patch_digests.py`."""
 
-    def piece(self, name: str) -> str:
-        """The argument of `onhost/patch_digests.py` for one of its names."""
+    def symbol(self, name: str) -> str:
+        """The argument of `onhost/patch_digests.py` for one name in `digests`."""
         return f"{posixpath.join(_MODULES, self.path)}:{name}"
 
 
@@ -38,7 +38,7 @@ class Code:
 class Patch:
     name: str
     services: tuple[str, ...]
-    """It is loaded on the hosts of these."""
+    """The patch is loaded on the hosts of these services."""
     code: tuple[Code, ...]
 
 
@@ -163,30 +163,31 @@ def packages(cloud: Cloud, host: Host) -> set[str]:
 
 
 def facts(service: str, cloud: Cloud, host: Host) -> Command | None:
-    """Facts: digests (`Code.piece` -> digest). None where another service reports them for that host."""
+    """Facts: `digests` (`Code.symbol` -> digest). None if another service reports them for that host."""
     if service != next((name for name in _REPORTERS if _runs(cloud, host, name)), None):
         return None
-    pieces = [code.piece(name) for patch in _loaded(cloud, host) for code in patch.code for name in code.digests]
-    argv = ("python3", "-IS", "-", *pieces)
+    symbols = [code.symbol(name) for patch in _loaded(cloud, host) for code in patch.code for name in code.digests]
+    argv = ("python3", "-IS", "-", *symbols)
     return Command(awaits="digests of patched code", argv=argv, stdin=on_host("patch_digests.py"))
 
 
-def remarks(said: Said) -> Iterable[Remark]:
-    """One for each patch and package whose code differs. No trouble by itself: the patch may well work still."""
+def remarks(by_host: Said) -> Iterable[Remark]:
+    """One for each patch and package whose code has changed. Not trouble, since the patch may still work."""
     for patch in PATCHES:
         changed: dict[str, tuple[set[str], set[str]]] = {}
-        for host, told in said.items():
+        for host, reported in by_host.items():
             for code in patch.code:
                 for name, digest in code.digests.items():
-                    if told.get("digests", {}).get(code.piece(name), digest) != digest:
+                    if reported.get("digests", {}).get(code.symbol(name), digest) != digest:
                         hosts, names = changed.setdefault(code.package, (set(), set()))
                         hosts.add(host)
                         names.add(name)
         for package, (hosts, names) in changed.items():
             yield Remark(
                 f"patch {patch.name} may no longer work on {', '.join(sorted(hosts))}: an update of {package} changed "
-                f"{', '.join(sorted(names))}. Upgrade fournines, or review the patch (docs/upstream-patches.md) before "
-                "you update other hosts"
+                f"{', '.join(sorted(names))}. Upgrade fournines, or review the patch "
+                "(docs/internals/upstream-patches.md) before you update other hosts",
+                code="PATCH-CODE-CHANGED",
             )
 
 

@@ -16,15 +16,16 @@ _MODULES = "/usr/lib/python3/dist-packages"
 _ALL, _CORRECTNESS = "fournines_later", "fournines_keep_queues"
 
 
-def module(resource_patches: bool = True) -> str:
-    """Its source."""
+def startup_source(resource_patches: bool = True) -> str:
+    """The source of the module."""
     return on_host("startup_patches.py" if resource_patches else "keep_queues.py")
 
 
-def begin(cloud: Cloud) -> Iterable[Resource]:
+def startup_hook(cloud: Cloud) -> Iterable[Resource]:
+    """Installs the module and its `.pth` file."""
     patched = cloud.profile.resource_patches
     name = _ALL if patched else _CORRECTNESS
-    yield File(path=f"{_MODULES}/{name}.py", content=module(patched))
+    yield File(path=f"{_MODULES}/{name}.py", content=startup_source(patched))
     yield File(path=f"{_MODULES}/{name}.pth", content=f"import {name}\n")
     if not patched:
         # Earlier releases put these on real hosts too.

@@ -1,4 +1,4 @@
-"""Exit 0 when some process of each unit has a TCP connection to that port, established.
+"""Exits 0 when each unit has a process with an established TCP connection to the port.
 
 connected.py PORT UNIT...
 """
@@ -16,8 +16,8 @@ def sockets(port: int, table: str) -> "set[str]":
     return {each[9] for each in fields if each[3] == _ESTABLISHED and int(each[2].rsplit(":", 1)[1], 16) == port}
 
 
-def held(pid: str) -> "set[str]":
-    """Inodes of the sockets that a process holds."""
+def socket_inodes(pid: str) -> "set[str]":
+    """Inodes of a process's open sockets."""
     folder = f"/proc/{pid}/fd"
     found: set[str] = set()
     try:
@@ -31,13 +31,13 @@ def held(pid: str) -> "set[str]":
 
 
 def processes(unit: str) -> "list[str]":
-    """Pids of a unit, its children included."""
-    shown = subprocess.run(
+    """PIDs in a unit's cgroup."""
+    cgroup = subprocess.run(
         ["systemctl", "show", "--property=ControlGroup", "--value", unit], capture_output=True, text=True, check=True
     ).stdout.strip()
     found: list[str] = []
     for root in ("/sys/fs/cgroup/systemd", "/sys/fs/cgroup/unified", "/sys/fs/cgroup"):
-        for folder, _, files in os.walk(f"{root}{shown}") if shown else ():
+        for folder, _, files in os.walk(f"{root}{cgroup}") if cgroup else ():
             if "cgroup.procs" in files:
                 with open(f"{folder}/cgroup.procs") as file:
                     found += file.read().split()
@@ -53,8 +53,8 @@ def main(port: int, units: "list[str]") -> None:
             with open(name) as file:
                 table += file.read()
     wanted = sockets(port, table)
-    if deaf := [unit for unit in units if not any(held(pid) & wanted for pid in processes(unit))]:
-        sys.exit(f"without a connection to port {port}: {', '.join(deaf)}")
+    if disconnected := [unit for unit in units if not any(socket_inodes(pid) & wanted for pid in processes(unit))]:
+        sys.exit(f"not connected to port {port}: {', '.join(disconnected)}")
 
 
 if __name__ == "__main__":

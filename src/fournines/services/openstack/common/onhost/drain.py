@@ -1,24 +1,22 @@
-"""Takes an API's server out of service without losing a request, and back into it when it really answers.
+"""Connection draining: takes an API server out of service without losing a request, and back in once it responds.
 
-    drain.py close WHERE...  no new connections
-    drain.py wait WHERE      until the old ones have ended, for LAST seconds at most
+    drain.py close WHERE...  refuse new connections
+    drain.py wait WHERE      wait up to DRAIN_TIMEOUT for open connections to end
     drain.py drain WHERE     both
-    drain.py open WHERE...   waits until the application answers, for FIRST seconds at most, on a host that boots for
-                             longer and for its other servers, and takes connections; none, once the server has ended
-                             ($MAINPID, where systemd says it)
+    drain.py open WHERE...   wait up to READY_TIMEOUT for the application to respond (longer during boot, see below),
+                             then accept connections, unless the server process ($MAINPID) has exited
 
-WHERE is ADDRESS:PORT, or the path of uWSGI's INI, whose `http-socket` says them. Run as root by the server's unit.
-On the host it is one file with host_starts.py.
+WHERE is ADDRESS:PORT, or the path of a uWSGI INI file with `http-socket`. The server's unit runs this as root.
 
-New connections are refused by a TCP reset before they reach the server, so the load balancer, which has sent
-nothing yet, gives the request to another controller whatever its method. Only then does the server end: nobody waits in
-its listen queue. uWSGI listens before its application is loaded; what came then would wait for the whole load.
-The rule is in an nftables table of its own, which a reboot clears. Connections from 127.0.0.0/8 always pass: our own.
+New connections get a TCP reset before they reach the server. The load balancer has sent nothing by then, so it retries
+the request on another controller whatever its method. The server stops only once its listen queue is empty. At start
+the port stays closed too, because uWSGI listens before the application is loaded and early requests would wait for the
+whole load. The rule is in its own nftables table, which a reboot clears. Connections from 127.0.0.0/8 always pass.
 
-A controller that boots loads a dozen applications at once, for a minute and more. One that took connections as soon as
-it could let each client wait for a share of what cores the rest left it: a token took 8 s. So all wait for the last,
-for BOOT seconds at most, but only while no other controller is missed: where all boot, one Keystone would have to
-answer alone what all their applications ask as they load.
+A booting controller loads a dozen applications at once, for a minute or more. An API that opens early competes with the
+others for CPU: a token took 8 s. So each waits for all of them, up to BOOT_TIMEOUT, but only while the same API is up
+on all other controllers. When all controllers boot together, a single Keystone would otherwise have to serve the
+warm-up requests of all their applications.
 """
 
 import configparser
@@ -35,26 +33,26 @@ from collections.abc import Iterable
 
 from fournines.services.onhost.host_starts import host_starts
 
-LAST = 30.0
-FIRST = 100.0
-BOOT = 540.0
-"""Less than a unit's start may take. On full cores applications took 170 s and more to load."""
-QUIET = 8
-"""Looks on end, 0.05 s apart, that find no connection."""
-NOTICE = 1.5
-"""Seconds within which load balancers notice that a member which was closed before this one is back."""
+DRAIN_TIMEOUT = 30.0
+READY_TIMEOUT = 100.0
+BOOT_TIMEOUT = 540.0
+"""Below the unit's start timeout. With saturated cores, applications took 170 s and more to load."""
+IDLE_POLLS = 8
+"""Consecutive polls, 0.05 s apart, that must find no connection."""
+BALANCER_DELAY = 1.5
+"""Seconds for the load balancers to notice that the previously drained member is back."""
 TABLE = "inet fournines_drain"
-LOADS = "/run/fournines-loads.lock"
-"""Shared by those whose application loads. It ends with them, however they end."""
+LOAD_LOCK = "/run/fournines-loads.lock"
+"""Each server holds a shared lock while its application loads. The kernel releases it when the holder exits."""
 HAPROXY = "/run/haproxy.sock"
 
-# States of /proc/net/tcp in which somebody still waits for an answer, or may yet ask:
+# States in /proc/net/tcp in which a client may still send a request or await a response:
 # ESTABLISHED (also in the listen queue), SYN_RECV, CLOSE_WAIT, NEW_SYN_RECV.
 _OPEN = {"01", "03", "08", "0C"}
 
 
 def rules(address: str, port: int, *, refuse: bool) -> str:
-    """An nftables script by which new connections to that server are refused, or taken again. One transaction."""
+    """An nftables transaction that refuses new connections to the server, or accepts them again."""
     element = f"element {TABLE} closed {{ {address} . {port} }}\n"
     return (
         f"add table {TABLE}\n"
@@ -72,7 +70,7 @@ def nft(script: str) -> None:
 
 
 def still_open(lines: Iterable[str], address: str, port: int) -> int:
-    """How many connections to that local address and port are open, in the lines of /proc/net/tcp."""
+    """Counts the open connections to a local address and port in the lines of /proc/net/tcp."""
     local = f"{int.from_bytes(socket.inet_aton(address), sys.byteorder):08X}:{port:04X}"
     found = 0
     for line in lines:
@@ -82,8 +80,7 @@ def still_open(lines: Iterable[str], address: str, port: int) -> int:
     return found
 
 
-def listens(where: str) -> tuple[str, int]:
-    """Address and port of the server."""
+def listen_address(where: str) -> tuple[str, int]:
     if where.startswith("/"):
         parser = configparser.RawConfigParser(strict=False)
         with open(where, encoding="utf-8") as file:
@@ -93,8 +90,8 @@ def listens(where: str) -> tuple[str, int]:
     return address, int(port)
 
 
-def answers(address: str, port: int) -> bool:
-    """Whether the application answers anything but a failure."""
+def responds(address: str, port: int) -> bool:
+    """Whether the application responds with a status below 500."""
     connection = http.client.HTTPConnection(address, port, timeout=5, source_address=("127.0.0.1", 0))
     try:
         connection.request("GET", "/")
@@ -105,103 +102,107 @@ def answers(address: str, port: int) -> bool:
         connection.close()
 
 
-def wait_for_the_last(address: str, port: int) -> None:
-    end = time.monotonic() + LAST
-    quiet = 0
+def wait_until_drained(address: str, port: int) -> None:
+    end = time.monotonic() + DRAIN_TIMEOUT
+    idle_polls = 0
     while time.monotonic() < end:
         with open("/proc/net/tcp", encoding="ascii") as file:
             left = still_open(file, address, port)
-        # Several times: a connection that came just before the rule is in no table for a while, on a busy host.
-        quiet = 0 if left else quiet + 1
-        if quiet == QUIET:
+        # On a busy host, a connection accepted just before the rule may take a while to appear in the table.
+        idle_polls = 0 if left else idle_polls + 1
+        if idle_polls == IDLE_POLLS:
             return
         time.sleep(0.05)
-    print(f"connections to {address}:{port} are still open after {LAST:g} s", flush=True)
+    print(f"connections to {address}:{port} are still open after {DRAIN_TIMEOUT:g} s", flush=True)
 
 
-def has_ended(server: "str | None") -> bool:
-    """systemd starts it again only when nobody waits for it any more."""
+def has_exited(server: "str | None") -> bool:
+    """Whether that PID is gone. systemd restarts the server only after this program has returned."""
     return server is not None and not os.path.exists(f"/proc/{server}")
 
 
-def wait_for_the_first(address: str, port: int, server: "str | None", spared_until: float = 0.0) -> bool:
-    """False once the process `server` has ended. Longer than FIRST, until `spared_until` (monotonic seconds), while
-    no other server of this API is missed."""
+def wait_until_ready(address: str, port: int, server: "str | None", boot_deadline: float = 0.0) -> bool:
+    """Waits for the first response, or the timeout. Returns False if the process `server` has exited.
+
+    The wait extends past READY_TIMEOUT, until `boot_deadline` (monotonic seconds), while all peers are up.
+    """
     began = time.monotonic()
-    while (now := time.monotonic()) < began + FIRST or (now < spared_until and all_others_serve(address, port)):
-        if answers(address, port):
+    while (now := time.monotonic()) < began + READY_TIMEOUT or (now < boot_deadline and all_peers_up(address, port)):
+        if responds(address, port):
             return True
-        if has_ended(server):
-            print(f"the server of {address}:{port} has ended", flush=True)
+        if has_exited(server):
+            print(f"the server on {address}:{port} has exited", flush=True)
             return False
         time.sleep(0.1)
-    print(f"{address}:{port} gives no answer after {now - began:.0f} s", flush=True)
+    print(f"no response from {address}:{port} after {now - began:.0f} s", flush=True)
     return True
 
 
-def all_others_serve(address: str, port: int) -> bool:
-    """Whether this host's HAProxy finds each other server of the same API up; False where it knows of none."""
+def all_peers_up(address: str, port: int) -> bool:
+    """Whether the local HAProxy has all other servers of the same API up. False if it knows of none."""
     try:
-        with socket.socket(socket.AF_UNIX) as asked:
-            asked.settimeout(5)
-            asked.connect(HAPROXY)
-            asked.sendall(b"show stat\n")
-            said = b"".join(iter(lambda: asked.recv(65536), b"")).decode()
+        with socket.socket(socket.AF_UNIX) as haproxy:
+            haproxy.settimeout(5)
+            haproxy.connect(HAPROXY)
+            haproxy.sendall(b"show stat\n")
+            stats = b"".join(iter(lambda: haproxy.recv(65536), b"")).decode()
     except OSError:
         return False
-    rows = [row for row in csv.DictReader(io.StringIO(said.removeprefix("# "))) if row["addr"]]
+    rows = [row for row in csv.DictReader(io.StringIO(stats.removeprefix("# "))) if row["addr"]]
     own = f"{address}:{port}"
-    # One that is only slow still serves.
+    # The `-prompt` backends mark slow servers down, but those still serve.
     apis = {row["pxname"] for row in rows if row["addr"] == own and not row["pxname"].endswith("-prompt")}
     others = [row["status"] for row in rows if row["pxname"] in apis and row["addr"] != own]
     return bool(others) and all(status.startswith("UP") for status in others)
 
 
-def wait_for_the_rest(loads: io.TextIOBase, address: str, port: int, server: "str | None", spared_until: float) -> None:
-    """Until no application of this host loads, another server of this API is missed, the server has ended, or
-    `spared_until` (monotonic seconds)."""
-    while time.monotonic() < spared_until and not has_ended(server):
+def wait_for_other_applications(
+    load_lock: io.TextIOBase, address: str, port: int, server: "str | None", boot_deadline: float
+) -> None:
+    """Waits until no application on this host is loading, a peer is down, the server has exited, or `boot_deadline`
+    (monotonic seconds) has passed."""
+    while time.monotonic() < boot_deadline and not has_exited(server):
         try:
-            fcntl.flock(loads, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.flock(load_lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            if not all_others_serve(address, port):
+            if not all_peers_up(address, port):
                 return
             time.sleep(1)
         else:
-            fcntl.flock(loads, fcntl.LOCK_UN)
+            fcntl.flock(load_lock, fcntl.LOCK_UN)
             return
 
 
 def open_when_ready(address: str, port: int) -> None:
     server = os.environ.get("MAINPID")
-    with open(LOADS, "w", encoding="ascii") as loads:
-        fcntl.flock(loads, fcntl.LOCK_SH)
-        # Who opens by hand, as after maintenance, waits for no more than the application.
-        spared_until = time.monotonic() + BOOT if server and host_starts() else 0.0
-        answered = wait_for_the_first(address, port, server, spared_until)
-        fcntl.flock(loads, fcntl.LOCK_UN)
-        if answered:
-            wait_for_the_rest(loads, address, port, server, spared_until)
-    if answered and not has_ended(server):
+    with open(LOAD_LOCK, "w", encoding="ascii") as load_lock:
+        fcntl.flock(load_lock, fcntl.LOCK_SH)
+        # Outside the unit (no MAINPID), as after maintenance, wait only for this application.
+        boot_deadline = time.monotonic() + BOOT_TIMEOUT if server and host_starts() else 0.0
+        responded = wait_until_ready(address, port, server, boot_deadline)
+        fcntl.flock(load_lock, fcntl.LOCK_UN)
+        if responded:
+            wait_for_other_applications(load_lock, address, port, server, boot_deadline)
+    if responded and not has_exited(server):
         nft(rules(address, port, refuse=False))
 
 
 def main(verb: str, where: str, *more: str) -> None:
-    address, port = listens(where)
+    address, port = listen_address(where)
     if verb == "wait":
-        wait_for_the_last(address, port)
+        wait_until_drained(address, port)
         return
     if verb == "open":
         for each in (where, *more):
-            open_when_ready(*listens(each))
+            open_when_ready(*listen_address(each))
         return
-    # systemd runs a unit's ExecStop also when the server has died: nobody is being served then.
+    # systemd also runs ExecStop after a crash, without MAINPID: there is nothing to drain then.
     serving = verb == "drain" and "MAINPID" in os.environ
     if serving:
-        time.sleep(NOTICE)
-    nft("".join(rules(*listens(each), refuse=True) for each in (where, *more)))
+        time.sleep(BALANCER_DELAY)
+    nft("".join(rules(*listen_address(each), refuse=True) for each in (where, *more)))
     if serving:
-        wait_for_the_last(address, port)
+        wait_until_drained(address, port)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
-"""The first part of programs that ask OpenStack's APIs on the host: joined before them, so nothing is imported.
+"""A minimal OpenStack API client for on-host programs.
 
-`request` is the JSON object on standard input; it has `keystone`, a URL, and `password`, the administrator's.
+Importing it reads `request`, a JSON object, from standard input. It has at least `keystone` (a URL) and `password` (the
+admin user's).
 """
 
 import json
@@ -15,12 +16,12 @@ headers = {"Content-Type": "application/json"}
 
 def ask(method: str, url: str, body: object = None) -> dict[str, Any]:
     data = None if body is None else json.dumps(body).encode()
-    call = urllib.request.Request(url, data, headers, method=method)  # noqa: S310 - ours
+    http_request = urllib.request.Request(url, data, headers, method=method)  # noqa: S310 - the cloud's own URL
     try:
-        with urllib.request.urlopen(call, timeout=30) as answer:  # noqa: S310
-            if token := answer.headers.get("X-Subject-Token"):
+        with urllib.request.urlopen(http_request, timeout=30) as response:  # noqa: S310
+            if token := response.headers.get("X-Subject-Token"):
                 headers["X-Auth-Token"] = token
-            return json.loads(answer.read() or b"{}")
+            return json.loads(response.read() or b"{}")
     except urllib.error.HTTPError as error:
         sys.exit(f"{method} {url}: status {error.code}: {error.read()[:300]!r}")
     except OSError as error:

@@ -1,16 +1,15 @@
-"""A service's schema on the local database: asked for, made, kept and loaded.
+"""Migrates, dumps and loads a service's schema on the local database.
 
-    schema.py version PACKAGE                                what a kept schema depends on
+    schema.py version PACKAGE                    print the cache key of a dump
     schema.py migrate SERVICE PACKAGE CONF COMMAND UPGRADE [SCHEMA>COPY...] SCHEMA...
-                                                             as the user SERVICE run COMMAND where there is nothing
-                                                             yet, then copy; else UPGRADE; note the version. Both
-                                                             wait for ever where CONF, unless -, sets a limit, and
-                                                             work on this member itself where it names the proxy
-    schema.py save SERVICE SCHEMA...                         print a schema that was just made from nothing
-    schema.py load SERVICE PACKAGE SCHEMA... < saved         exit 3: the databases are not empty
+                                                 as the user SERVICE, run COMMAND and make the copies if the databases
+                                                 are empty, else run UPGRADE; record the version. Unless CONF is `-`,
+                                                 its database URLs lose their query timeouts and bypass the proxy
+    schema.py save SERVICE SCHEMA...             print a dump, if the schema was just created from empty databases
+    schema.py load SERVICE PACKAGE SCHEMA...     load a dump from standard input; exit 3 if the databases are not empty
 
-Versions are kept in the database itself, next to what they describe: fournines.migration. DDL knows no transactions:
-while databases are being filled from nothing the version says so, and whoever finds that word empties them first.
+Versions are recorded in the table fournines.migration. DDL is not transactional, so the version is `filling` while
+empty databases are being populated. A later run that finds that value drops and recreates them.
 """
 
 import base64
@@ -37,14 +36,14 @@ def program(*argv: str, stdin: bytes = b"", env: "dict[str, str] | None" = None)
 
 
 def sql(text: str) -> list[str]:
-    def once() -> "subprocess.CompletedProcess[str]":
+    def attempt() -> "subprocess.CompletedProcess[str]":
         return subprocess.run(["mariadb", "-N", "-B"], input=text, capture_output=True, text=True, check=False)
 
-    done = once()
+    done = attempt()
     for _ in range(9):
-        # A cluster refuses one of two writers at the same time, for it to try again.
+        # Galera reports a write conflict as a deadlock, which the client must retry.
         if "ERROR 1213 " in done.stderr:
-            done = once()
+            done = attempt()
     if done.returncode:
         sys.exit(f"mariadb: {done.stderr.strip()[-1500:]}")
     return done.stdout.split("\n")[:-1]
@@ -54,14 +53,14 @@ def version_of(package: str) -> str:
     return program("dpkg-query", "-W", "-f", "${Version}", package).decode()
 
 
-def noted(service: str) -> str:
+def recorded_version(service: str) -> str:
     if not sql("SELECT 1 FROM information_schema.tables WHERE table_schema = 'fournines' AND table_name = 'migration'"):
         return ""
     return "".join(sql(f"SELECT version FROM fournines.migration WHERE service = '{service}'"))
 
 
-def note(service: str, version: str, fresh: bool) -> None:
-    # Only where it lacks: even when it changes nothing, DDL aborts whatever others write there.
+def record_version(service: str, version: str, fresh: bool) -> None:
+    # Only if the table is missing: even DDL that changes nothing aborts concurrent writes to it.
     if not sql("SELECT 1 FROM information_schema.tables WHERE table_schema = 'fournines' AND table_name = 'migration'"):
         sql(TABLE)
     sql(f"REPLACE INTO fournines.migration VALUES ('{service}', '{version}', {fresh})")
@@ -72,19 +71,19 @@ def tables(schemas: list[str]) -> int:
     return int(sql(f"SELECT count(*) FROM information_schema.tables WHERE table_schema IN ({names})")[0])
 
 
-def empty(service: str, schemas: list[str]) -> bool:
-    """Whether to fill from nothing; then the databases are empty, and the note says that they are being filled."""
-    if noted(service) == FILLING:
+def begin_fresh_install(service: str, schemas: list[str]) -> bool:
+    """Whether this is a fresh installation. If so, the databases are empty and marked as `filling` on return."""
+    if recorded_version(service) == FILLING:
         sql("".join(f"DROP DATABASE {each}; CREATE DATABASE {each} CHARACTER SET utf8mb3;" for each in schemas))
-    elif noted(service) or tables(schemas):
+    elif recorded_version(service) or tables(schemas):
         return False
-    note(service, FILLING, fresh=False)
+    record_version(service, FILLING, fresh=False)
     return True
 
 
-def patient(conf: str, member: str) -> "dict[str, str]":
-    """Environment in which oslo.config finds the file's database URLs without their limits on a query, and at that
-    address in place of the proxy's, which ends the sessions of a member that misses two checks."""
+def migration_environment(conf: str, member: str) -> "dict[str, str]":
+    """Environment variables that override the database URLs in `conf`: no query timeouts, and the address `member` in
+    place of the proxy, which ends all sessions to a member that fails two health checks."""
     if conf == "-":
         return {}
 
@@ -102,19 +101,21 @@ def patient(conf: str, member: str) -> "dict[str, str]":
 
 
 def migrate(service: str, package: str, conf: str, command: str, upgrade: str, *words: str) -> None:
-    fresh = empty(service, [word for word in words if ">" not in word])
+    fresh = begin_fresh_install(service, [word for word in words if ">" not in word])
     member = sql("SELECT @@bind_address")[0]
-    program("su", "-s", "/bin/sh", service, "-c", command if fresh else upgrade, env=patient(conf, member))
+    program(
+        "su", "-s", "/bin/sh", service, "-c", command if fresh else upgrade, env=migration_environment(conf, member)
+    )
     for source, copy in (word.split(">") for word in words if ">" in word):
-        # With its rows: a schema's version is one.
+        # Including the rows, since one of them holds the schema's version.
         if fresh:
             program("mariadb", copy, stdin=program("mariadb-dump", "--single-transaction", source))
-    note(service, version_of(package), fresh)
+    record_version(service, version_of(package), fresh)
 
 
 def save(service: str, *schemas: str) -> None:
     if "".join(sql(f"SELECT fresh FROM fournines.migration WHERE service = '{service}'")) == "1":
-        # Into empty databases. Each statement of DDL stops the whole cluster for a moment, and so would those left out.
+        # The target is empty. Each DDL statement briefly stalls the whole cluster, so omit the unnecessary ones.
         bare = ("--skip-comments", "--skip-add-drop-table", "--skip-add-locks", "--skip-disable-keys")
         dump = program("mariadb-dump", *bare, "--single-transaction", "--databases", *schemas)
         print(base64.b64encode(gzip.compress(dump, 9, mtime=0)).decode())
@@ -122,10 +123,10 @@ def save(service: str, *schemas: str) -> None:
 
 def load(service: str, package: str, *schemas: str) -> None:
     dump = gzip.decompress(base64.b64decode(sys.stdin.read()))
-    if not empty(service, list(schemas)):
+    if not begin_fresh_install(service, list(schemas)):
         sys.exit(NOT_EMPTY)
     program("mariadb", stdin=dump)
-    note(service, version_of(package), fresh=False)
+    record_version(service, version_of(package), fresh=False)
 
 
 def version(package: str) -> None:

@@ -1,8 +1,7 @@
-"""Whether the local database gives the answers that are wanted: all of them asked by one client.
+"""Checks a batch of queries against their expected results, with one client on the local database.
 
-Standard input is a JSON array of {query, answer}, or {query, package}: then the answer is that package's version here;
-or {query} alone: then any row is an answer.
-Prints an array of [a row of the query is the answer, what was seen].
+Standard input is a JSON array. Each item is {query, answer}; or {query, package}, which expects the installed version
+of that package; or {query}, which expects any row. Prints an array of [whether a row matches, the rows or the error].
 """
 
 import json
@@ -20,26 +19,26 @@ def program(*argv: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
 def versions(packages: "set[str]") -> "dict[str, str]":
     if not packages:
         return {}
-    told = program("dpkg-query", "-W", "-f", "${Package} ${Version}\n", *sorted(packages)).stdout
-    return dict(line.split(" ", 1) for line in told.splitlines())
+    output = program("dpkg-query", "-W", "-f", "${Package} ${Version}\n", *sorted(packages)).stdout
+    return dict(line.split(" ", 1) for line in output.splitlines())
 
 
 def main() -> None:
     wanted = json.load(sys.stdin)
-    installed = versions({one["package"] for one in wanted if "package" in one})
-    # On a line each: of an error the client tells the line, and goes on.
-    lines = (f"SELECT '{MARK}'; {one['query'].replace(chr(10), ' ')};\n" for one in wanted)
+    installed = versions({check["package"] for check in wanted if "package" in check})
+    # One line per query: with --force the client reports an error's line number and continues.
+    lines = (f"SELECT '{MARK}'; {check['query'].replace(chr(10), ' ')};\n" for check in wanted)
     ran = program("mariadb", "-N", "-B", "--force", stdin="".join(lines))
     rows = [each.splitlines() for each in ran.stdout.split(f"{MARK}\n")[1:]]
     errors = {int(line): why for why, line in re.findall(r"^(ERROR .*?) at line (\d+)", ran.stderr, re.MULTILINE)}
     answers: list[tuple[bool, str]] = []
-    for number, one in enumerate(wanted):
+    for number, check in enumerate(wanted):
         if number >= len(rows):
             answers.append((False, ran.stderr.strip()[-300:]))
             continue
-        answer = one["answer"] if "answer" in one else installed.get(one.get("package"))
-        holds = answer in rows[number] if len(one) > 1 else bool(rows[number])
-        answers.append((holds, "\n".join(rows[number]) or errors.get(number + 1, "no row")))
+        answer = check["answer"] if "answer" in check else installed.get(check.get("package"))
+        matches = answer in rows[number] if len(check) > 1 else bool(rows[number])
+        answers.append((matches, "\n".join(rows[number]) or errors.get(number + 1, "no row")))
     print(json.dumps(answers))
 
 

@@ -1,9 +1,9 @@
-"""Loads an API's own WSGI script, unchanged, and sends it one request before uWSGI lets clients in.
+"""Loads an API's unmodified WSGI script, and sends it one warm-up request before uWSGI accepts clients.
 
-Neutron and Cinder load their policy during the first request, without a lock: a second thread finds no rules meanwhile,
-and refuses its request. The first request also opens connections and maps tables, which takes seconds on a controller
-that has just booted. `first` in uWSGI's file is the request, as METHOD PATH [BODY]. Without a body it carries a token
-of the service's own user.
+Neutron and Cinder load their policy during the first request without a lock, so a concurrent request finds no rules and
+is refused. The first request also opens connections and maps tables, which takes seconds on a freshly booted
+controller. The uWSGI option `first` holds the request as `METHOD PATH [BODY]`. A request without a body carries a token
+of the service user.
 """
 
 import runpy
@@ -13,22 +13,22 @@ from io import BytesIO
 from typing import Any
 from wsgiref.util import setup_testing_defaults
 
-BOUND_S = 20.0
-"""The answer may need who is not there yet, such as the database of a cloud that was switched on as a whole."""
+TIMEOUT_S = 20.0
+"""The request may need something that is still down, such as the database after a cold start of the whole cloud."""
 
 
 def token() -> str:
     loading, session, config = map(import_module, ("keystoneauth1.loading", "keystoneauth1.session", "oslo_config.cfg"))
     group = "keystone_authtoken"
     user = loading.load_auth_from_conf_options(config.CONF, group)
-    return session.Session(user, verify=config.CONF[group].cafile, timeout=BOUND_S).get_token()
+    return session.Session(user, verify=config.CONF[group].cafile, timeout=TIMEOUT_S).get_token()
 
 
-def ask(application: Any, method: str, path: str, body: str = "") -> None:
-    said: list[str] = []
+def send(application: Any, method: str, path: str, body: str = "") -> None:
+    results: list[str] = []
 
     def start(status: str, *_: Any) -> None:
-        said.append(status)
+        results.append(status)
 
     try:
         environ: dict[str, Any] = {"REQUEST_METHOD": method, "SCRIPT_NAME": "", "PATH_INFO": path}
@@ -41,17 +41,17 @@ def ask(application: Any, method: str, path: str, body: str = "") -> None:
         for _ in application(environ, start):
             pass
     except Exception as error:
-        said.append(f"{type(error).__name__}: {error}")
-    print(f"asked itself {method} {path}: {said[-1]}", flush=True)
+        results.append(f"{type(error).__name__}: {error}")
+    print(f"warm-up request {method} {path}: {results[-1]}", flush=True)
 
 
 def load() -> Any:
-    """The WSGI application of the script that `application` in uWSGI's file names."""
+    """The WSGI application of the script that the uWSGI option `application` names."""
     uwsgi: Any = import_module("uwsgi")
     application: Any = runpy.run_path(uwsgi.opt["application"].decode(), run_name="application")["application"]
     if "first" in uwsgi.opt:
         request = uwsgi.opt["first"].decode().split(" ", 2)
-        asking = threading.Thread(target=ask, args=(application, *request), daemon=True)
-        asking.start()
-        asking.join(BOUND_S)
+        thread = threading.Thread(target=send, args=(application, *request), daemon=True)
+        thread.start()
+        thread.join(TIMEOUT_S)
     return application

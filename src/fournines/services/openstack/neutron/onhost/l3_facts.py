@@ -1,7 +1,7 @@
-"""On which routers this host has addresses, as one JSON object; keys in `fournines.services.openstack.neutron.l3.NeutronL3`.
+"""Prints this host's routers as JSON; the keys are documented in `NeutronL3`.
 
-keepalived gives a router's addresses to the host on which it is active, and takes them away: looked at in the router's
-namespace, for what keepalived wrote to disk outlives a loss of power.
+keepalived assigns a router's addresses only on the active host. They are read from the router's namespace, because the
+state file on disk is stale after a power loss.
 """
 
 import json
@@ -14,7 +14,7 @@ _PREFIX = "qrouter-"
 
 
 def is_active(interfaces: "list[dict[str, Any]]") -> bool:
-    """Whether a router's own interface, inside or outside, has an IPv4 address."""
+    """Whether an internal or gateway interface of the router has an IPv4 address."""
     return any(
         address.get("family") == "inet"
         for each in interfaces
@@ -29,13 +29,13 @@ def main() -> None:
     active: list[str] = []
     for name in sorted(names):
         if name.startswith(_PREFIX):
-            shown = subprocess.run(
+            result = subprocess.run(
                 ["ip", "-n", name, "-json", "address", "show"], capture_output=True, text=True, check=False, timeout=5
             )
-            if shown.returncode == 0:
+            if result.returncode == 0:
                 router = name[len(_PREFIX) :]
                 ready.append(router)
-                if is_active(json.loads(shown.stdout or "[]")):
+                if is_active(json.loads(result.stdout or "[]")):
                     active.append(router)
     print(json.dumps({"ready": ready, "active": active}))
 

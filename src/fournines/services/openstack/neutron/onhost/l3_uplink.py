@@ -1,10 +1,8 @@
-"""Routers leave a network host whose uplink is dead, and one without tunnels cuts its own off. Runs on each.
+"""The uplink monitor: fails routers over when this host's uplink is dead, and isolates them when its tunnels are.
 
-    l3_keepalived.py + host_links.py + l3_uplink_rule.py + l3_uplink.py        run by l3-uplink.service
-
-VRRP looks at the tunnels alone: a router stays active on a host from which no packet gets out, and floating addresses
-are dark for as long. When all is not well here, the others are asked by HTTP on the management network; what follows is
-said in `l3_uplink_rule.py`.
+l3-uplink.service runs it on each network host. VRRP sees only the tunnels, so a router would stay active on a host that
+cannot reach the external network. When a link is down, the monitor queries its peers by HTTP on the management network
+and applies the rules of `l3_uplink_rule.py`.
 """
 
 import contextlib
@@ -20,28 +18,28 @@ from pathlib import Path
 from typing import Any
 
 from fournines.services.onhost.host_links import has_link, interfaces
-from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, keepalived, say_goodbye
+from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, keepalived, resign
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import (
     DEAD,
-    LINK,
-    WHOLE,
-    Steady,
-    leaving,
-    others_serve,
-    taken,
+    HEALTHY,
+    LINK_ONLY,
+    Debounced,
+    served_elsewhere,
+    should_isolate,
+    to_fail_over,
 )
 
 CONFIG = Path("/etc/fournines/l3-uplink.json")
-CLOSED = Path("/run/fournines-routers-closed")
-"""There while routers of this host are cut off from the external network: their ids."""
-LOOK = 0.5
-"""Seconds between two looks at the links."""
-SILENT = 3.0
-"""Seconds after which a gateway that does not answer is silent."""
+ISOLATED = Path("/run/fournines-routers-closed")
+"""Exists while routers of this host are isolated from the external network, and lists their IDs."""
+POLL_S = 0.5
+"""Seconds between polls of the links."""
+GATEWAY_TIMEOUT_S = 3.0
+"""Seconds without an ARP reply after which the gateway counts as unreachable."""
 
 
 class Links:
-    """Of this host to one network."""
+    """This host's interfaces on one network."""
 
     def __init__(self, bridge: str, address: str) -> None:
         self._where = bridge, address
@@ -49,121 +47,126 @@ class Links:
 
     def up(self) -> bool:
         if not any(map(has_link, self._interfaces)):
-            # Perhaps the bridge has been made anew, with others.
+            # The bridge may have been recreated with other ports.
             self._interfaces = interfaces(*self._where)
         return any(map(has_link, self._interfaces))
 
 
 class Gateway:
-    """The external network's, asked each second by ARP, which every gateway answers."""
+    """The external network's gateway, probed each second by ARP, which every gateway answers."""
 
     def __init__(self, bridge: str, address: str) -> None:
         self._argv = ["arping", "-q", "-f", "-c", "2", "-w", "2", "-I", bridge, address]
-        self._answered = time.monotonic()
-        threading.Thread(target=self._ask, daemon=True).start()
+        self._last_reply = time.monotonic()
+        threading.Thread(target=self._probe, daemon=True).start()
 
-    def silent(self) -> bool:
-        return time.monotonic() - self._answered > SILENT
+    def unreachable(self) -> bool:
+        return time.monotonic() - self._last_reply > GATEWAY_TIMEOUT_S
 
-    def _ask(self) -> None:
+    def _probe(self) -> None:
         while True:
             begun = time.monotonic()
-            # Where there is no memory for a process, there may be some again.
+            # A fork may fail temporarily for lack of memory.
             with contextlib.suppress(OSError):
                 if subprocess.run(self._argv, capture_output=True, check=False).returncode == 0:
-                    self._answered = time.monotonic()
+                    self._last_reply = time.monotonic()
             time.sleep(max(0.0, begun + 1 - time.monotonic()))
 
 
 class Uplink:
-    """What this host knows of itself, and does about it."""
+    """The state of this host's links, and the reactions to it."""
 
     def __init__(self, config: "dict[str, Any]") -> None:
         self._external, self._tunnels = Links(*config["external"]), Links(*config["tunnel"])
         self._gateway = Gateway(config["external"][0], config["gateway"]) if config["gateway"] else None
         self._others = [(address, config["port"]) for address in config["others"]]
-        self._level, self._tunneled = Steady(WHOLE), Steady(DEAD if CLOSED.exists() else WHOLE)
-        self._taken: list[str] = []
-        """Routers that were active elsewhere while the tunnels had no link. When the two hosts hear each other again,
-        VRRP may have the other one step back."""
+        self._level, self._tunneled = Debounced(HEALTHY), Debounced(DEAD if ISOLATED.exists() else HEALTHY)
+        self._served_elsewhere: list[str] = []
+        """Routers that a peer served while the tunnels were down. Remembered because VRRP may demote that peer as soon
+        as the tunnels are back."""
 
-    def told(self) -> "dict[str, Any]":
-        """{level, tunnels: whether they have a link, ready: ids of the routers that this host could be active for,
-        serves: of those that it is, and that are not cut off}."""
+    def status(self) -> "dict[str, Any]":
+        """What peers and `nines status` receive.
+
+        `level`: of the uplink. `tunnels`: whether they have a link. `ready`: IDs of the routers whose keepalived runs
+        here. `serves`: those of them that are active and not isolated.
+        """
         routers = _routers()
         ready = [router for router in routers if keepalived(router)]
         return {
-            # Where all lose a network, or have it again, nobody is better for the second that he notices it later.
+            # The worse of both: when all hosts lose or regain a network, noticing it later must not look better.
             "level": min(self._level.level, self._level.seen),
-            "tunnels": self._tunneled.level == self._tunneled.seen == WHOLE,
+            "tunnels": self._tunneled.level == self._tunneled.seen == HEALTHY,
             "ready": ready,
-            "serves": [] if CLOSED.exists() else [router for router in _active(routers) if router in ready],
+            "serves": [] if ISOLATED.exists() else [router for router in _active(routers) if router in ready],
         }
 
-    def look(self) -> None:
-        """Once, and do what follows."""
+    def poll(self) -> None:
+        """Reads the links once, and reacts."""
         now, was = time.monotonic(), (self._level.level, self._tunneled.level)
         tunnels = self._tunnels.up()
-        tunneled = self._tunneled.see(WHOLE if tunnels else DEAD, now)
-        seen = DEAD if not self._external.up() else LINK if self._gateway and self._gateway.silent() else WHOLE
-        level = self._level.see(seen, now)
+        tunneled = self._tunneled.update(HEALTHY if tunnels else DEAD, now)
+        seen = (
+            DEAD if not self._external.up() else LINK_ONLY if self._gateway and self._gateway.unreachable() else HEALTHY
+        )
+        level = self._level.update(seen, now)
         if was != (level, tunneled):
-            uplink = ("is dead", "has a link, and its gateway is silent", "is whole")[level]
-            print(f"the uplink {uplink}{'' if tunneled else '; the tunnels have no link'}", flush=True)
-        if level == tunneled == WHOLE and not CLOSED.exists():
+            uplink = ("link down", "link up, gateway unreachable", "healthy")[level]
+            print(f"uplink: {uplink}{'' if tunneled else '; tunnels: link down'}", flush=True)
+        if level == tunneled == HEALTHY and not ISOLATED.exists():
             return
         routers = _routers()
         active = _active(routers)
-        others = self._ask() if routers else []
+        others = self._query_peers() if routers else []
         if not tunnels:
-            # Nobody would hear a goodbye. Those that are only ready are cut off too: VRRP hears nobody, and makes them
-            # active in some seconds.
-            closed = CLOSED.read_text().split() if CLOSED.exists() else []
-            more = [router for router in sorted(routers, key=lambda each: each not in active) if router not in closed]
-            if tunneled == DEAD and more and others_serve(others):
-                # First: nobody else would know what to connect again.
-                CLOSED.write_text("\n".join([*closed, *more]))
+            # No peer would receive a priority-0 advertisement. Standby routers are isolated too: without
+            # advertisements, VRRP makes them active within seconds.
+            isolated = ISOLATED.read_text().split() if ISOLATED.exists() else []
+            more = [router for router in sorted(routers, key=lambda each: each not in active) if router not in isolated]
+            if tunneled == DEAD and more and should_isolate(others):
+                # Record them first, so that a restarted monitor knows what to reconnect.
+                ISOLATED.write_text("\n".join([*isolated, *more]))
                 for router in more:
                     _set_links(router, "down")
-            self._taken = taken(active, others)
+            self._served_elsewhere = served_elsewhere(active, others)
             return
-        left = leaving(active, max(level, seen), others)
-        if CLOSED.exists():
-            left = taken(active, [*others, {"serves": self._taken}])
-        self._taken = []
-        if told := say_goodbye(left):
-            print(f"{len(told)} routers are left to other hosts: {', '.join(told)}", flush=True)
-        if tunneled == WHOLE and CLOSED.exists():
-            for router in CLOSED.read_text().split():
-                _connect(router)
-            CLOSED.unlink()
+        outgoing = to_fail_over(active, max(level, seen), others)
+        if ISOLATED.exists():
+            outgoing = served_elsewhere(active, [*others, {"serves": self._served_elsewhere}])
+        self._served_elsewhere = []
+        if resigned := resign(outgoing):
+            print(f"failing over {len(resigned)} routers to other hosts: {', '.join(resigned)}", flush=True)
+        if tunneled == HEALTHY and ISOLATED.exists():
+            for router in ISOLATED.read_text().split():
+                _reconnect(router)
+            ISOLATED.unlink()
 
-    def _ask(self) -> "list[dict[str, Any]]":
-        """What the others say."""
-        return [said for other in self._others if (said := _ask(*other))]
+    def _query_peers(self) -> "list[dict[str, Any]]":
+        """The status of each peer that responds."""
+        return [status for other in self._others if (status := _query(*other))]
 
 
 def _ip(router: str, *words: str) -> "list[dict[str, Any]]":
-    """What `ip` shows in that router's namespace."""
+    """Runs `ip -json` in the router's namespace."""
     argv = ["ip", "-n", f"qrouter-{router}", "-json", *words]
     done = subprocess.run(argv, capture_output=True, text=True, check=False)
     return json.loads(done.stdout or "[]")
 
 
 def _set_links(router: str, state: str) -> None:
-    """`up` or `down`, to the external network. The host's own link may carry more than that."""
+    """Sets the router's gateway interfaces `up` or `down`. Not the host's link, which may carry other networks."""
     for name in (str(each.get("ifname")) for each in _ip(router, "link", "show")):
         if name.startswith("qg-"):
             _ip(router, "link", "set", name, state)
 
 
-def _connect(router: str) -> None:
-    """With the routes that went with the link, or could not be set without it."""
+def _reconnect(router: str) -> None:
+    """Brings the gateway interfaces up, and restores the routes that were lost or rejected while they were down."""
     _set_links(router, "up")
     with contextlib.suppress(FileNotFoundError):
         written = (CONFIGURATIONS / router / "keepalived.conf").read_text()
         for route in re.findall(r"^ +(\S.*) no_track protocol static$", written, re.MULTILINE):
-            # Refused where another host has its addresses by now, and keepalived will set them with these.
+            # Fails if the router is standby by now. keepalived then sets the routes along with the addresses.
             _ip(router, "route", "replace", *route.split(), "proto", "static")
 
 
@@ -181,8 +184,8 @@ def _routers() -> "dict[str, str]":
     return found
 
 
-def _ask(address: str, port: int) -> "dict[str, Any] | None":
-    """What another host says of itself, as `Uplink.told`; None: nothing."""
+def _query(address: str, port: int) -> "dict[str, Any] | None":
+    """A peer's `Uplink.status`, or None if it does not respond."""
     connection = http.client.HTTPConnection(address, port, timeout=1)
     try:
         connection.request("GET", "/")
@@ -198,14 +201,14 @@ def _serve(uplink: Uplink, address: str, port: int) -> None:
         timeout = 5
 
         def do_GET(self) -> None:
-            body = json.dumps(uplink.told()).encode()
+            body = json.dumps(uplink.status()).encode()
             self.send_response(200)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)
 
         def log_message(self, format: str, *args: object) -> None:
-            """Of no interest."""
+            """Suppresses the access log."""
 
     server = http.server.ThreadingHTTPServer((address, port), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -216,8 +219,8 @@ def main() -> None:
     uplink = Uplink(config)
     _serve(uplink, config["address"], config["port"])
     while True:
-        uplink.look()
-        time.sleep(LOOK)
+        uplink.poll()
+        time.sleep(POLL_S)
 
 
 if __name__ == "__main__":

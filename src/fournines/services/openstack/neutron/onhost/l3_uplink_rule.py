@@ -1,58 +1,64 @@
-"""When routers leave a network host, and when a host cuts off its own. Pure.
+"""Pure rules for when a network host fails its routers over, and when it isolates them.
 
-Each host says how good its own uplink is, whether its tunnels have a link, and which routers it has ready.
+Each host reports the level of its uplink, whether its tunnels have a link, and which routers it has on standby.
 
-1. A router leaves for a host with tunnels and a better uplink that has it ready, for no other one: tenants' networks
-   reach each other through it too, whatever becomes of the world outside.
-2. A host without tunnels serves no guest but its own. VRRP, which goes through them, has other hosts take its routers,
-   and it hears nothing of that: both answer for the same addresses, and Neutron believes whichever spoke last. So it
-   cuts its own off from the external network, unless the others have no tunnels either, and leaves those to
-   them that they serve when it hears them again.
+1. A router fails over only to a host that has it on standby, has tunnels and has a better uplink. Tenant networks also
+   reach each other through the router, so it must keep running even if no host reaches the external network.
+2. A host without tunnels reaches only its own guests. VRRP runs over the tunnels, so other hosts take over its routers
+   without its noticing. That is a split-brain: both answer for the same addresses, and Neutron believes the last to
+   report. The host therefore isolates its routers from the external network, unless no other host has tunnels either.
+   When its tunnels return, it gives up the routers that other hosts serve.
 """
 
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-DEAD, LINK, WHOLE = 0, 1, 2
-"""Levels of an uplink: it has no link; its gateway is silent; that answers, or the cloud file names none."""
-WORSE, BETTER = 1.0, 5.0
-"""Seconds for which it has to be so before it counts."""
+DEAD, LINK_ONLY, HEALTHY = 0, 1, 2
+"""Uplink levels: no link; a link, but the gateway does not respond; it responds, or the cloud file names none."""
+WORSEN_AFTER_S, RECOVER_AFTER_S = 1.0, 5.0
+"""Seconds for which a worse or a better level must persist before it takes effect."""
 
 
-class Steady:
-    """What counts of a level that may flap."""
+class Debounced:
+    """A level that may flap. `level` is the debounced value, `seen` the latest observation."""
 
     def __init__(self, level: int) -> None:
         self.level = self.seen = level
         self._since: float | None = None
 
-    def see(self, level: int, now: float) -> int:
-        """It is `level` at that instant (seconds); returns what counts."""
+    def update(self, level: int, now: float) -> int:
+        """Records an observation at `now` (seconds), and returns the debounced level."""
         self.seen = level
         if level == self.level:
             self._since = None
         elif self._since is None:
             self._since = now
-        elif now - self._since >= (WORSE if level < self.level else BETTER):
+        elif now - self._since >= (WORSEN_AFTER_S if level < self.level else RECOVER_AFTER_S):
             self.level, self._since = level, None
         return self.level
 
 
-def leaving(active: "Iterable[str]", own: int, others: "Iterable[Mapping[str, Any]]") -> "list[str]":
-    """Of the routers that are active here those that leave. `own`: level of this host's uplink; `others`: what the
-    others say, {level, tunnels, ready, serves}, without those that are silent."""
+def to_fail_over(active: "Iterable[str]", own: int, others: "Iterable[Mapping[str, Any]]") -> "list[str]":
+    """The `active` routers that should fail over (rule 1).
+
+    `own` is the level of this host's uplink. `others` has the status {level, tunnels, ready, serves} of each peer that
+    responded.
+    """
     better = [other for other in others if other["tunnels"] and other["level"] > own]
     ready = {router for other in better for router in other["ready"]}
     return [router for router in active if router in ready]
 
 
-def taken(active: "Iterable[str]", others: "Iterable[Mapping[str, Any]]") -> "list[str]":
-    """Of the routers that are active here, and were cut off, those that another host serves by now. Where all had been
-    cut off nobody does: the others stay, for without their keepalived no host would have them for half a minute."""
+def served_elsewhere(active: "Iterable[str]", others: "Iterable[Mapping[str, Any]]") -> "list[str]":
+    """The `active` routers that a peer serves too (rule 2).
+
+    Only these are given up. If all hosts were isolated no peer serves any, and stopping keepalived everywhere would
+    leave a router down for half a minute.
+    """
     served = {router for other in others for router in other.get("serves", ())}
     return [router for router in active if router in served]
 
 
-def others_serve(others: "Collection[Mapping[str, Any]]") -> bool:
-    """Whether those of a host without tunnels have been taken over. Who hears nobody at all is the one that is lost."""
+def should_isolate(others: "Collection[Mapping[str, Any]]") -> bool:
+    """Whether a host without tunnels should isolate its routers. One that reaches no peer assumes it is cut off."""
     return not others or any(other["tunnels"] for other in others)

@@ -1,11 +1,11 @@
-"""Routers leave this host; prints those that were active or ready there until now.
+"""Fails routers over from this host, and prints those that were active or standby here.
 
-l3_keepalived.py + l3_yield.py ROUTER...
+l3_yield.py ROUTER...
 """
 
 import sys
 
-from fournines.services.openstack.neutron.onhost.l3_keepalived import say_goodbye
+from fournines.services.openstack.neutron.onhost.l3_keepalived import resign
 
 if __name__ == "__main__":
-    print("\n".join(say_goodbye(sys.argv[1:])))
+    print("\n".join(resign(sys.argv[1:])))

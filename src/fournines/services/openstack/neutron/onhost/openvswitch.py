@@ -1,16 +1,18 @@
-"""Open vSwitch on this host, set up as /etc/fournines/openvswitch.json says. Safe to repeat.
+"""Sets up Open vSwitch on this host from /etc/fournines/openvswitch.json. Idempotent.
 
-    l3_keepalived.py + openvswitch.py datapath   before ovs-vswitchd starts: find out which datapath this kernel has;
-                                                 agents read it from /run/fournines-found/openvswitch.conf
-                                      bridges    once it runs: the bridges that hold the host's interfaces
+    openvswitch.py datapath   before ovs-vswitchd starts: detect the datapath, and write it for Neutron's agents to
+                              /run/fournines-found/openvswitch.conf
+    openvswitch.py bridges    once it runs: create the bridges that hold the host's interfaces
 
-The kernel's datapath is found by making one. Without it packets are forwarded by ovs-vswitchd itself (`netdev`). That
-one sees only what belongs to one of its bridges: the tunnels' address then has to be on a bridge too, which the
-kernel's does without. And when it was away, so were the networks of this host's routers: they leave it. Another host
-takes them over before Neutron's agent has the tunnels back, and both answered for the same addresses: floating IPs were
-dark for 8 to 10 s instead of 3.5, and once for 36.
+The kernel datapath is detected by creating one. Without it ovs-vswitchd forwards in userspace (`netdev`), which has two
+consequences:
 
-An interface that becomes a bridge's port loses its addresses and its routes to the bridge.
+- It sees only traffic on its own bridges, so the tunnel address must be on a bridge too.
+- While it is down, so are the routers' networks. Another host takes the routers over before Neutron's agent restores
+  the tunnels, and both would answer for the same addresses (8 to 10 s of outage, up to 36 s, instead of 3.5 s). So this
+  host gives up its routers when ovs-vswitchd starts.
+
+When an interface becomes a bridge port, its addresses and routes move to the bridge.
 """
 
 import json
@@ -20,11 +22,11 @@ import sys
 import time
 from typing import Any
 
-from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, say_goodbye
+from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, resign
 
 CONFIGURATION = "/etc/fournines/openvswitch.json"
-FOUND = "/run/fournines-found/openvswitch.conf"
-_TRIAL = "nines-trial"
+DETECTED_CONF = "/run/fournines-found/openvswitch.conf"
+_TEST_DATAPATH = "nines-trial"
 
 
 def run(*argv: str, check: bool = True) -> str:
@@ -40,34 +42,34 @@ def vsctl(*argv: str, wait: bool = True) -> str:
 
 def has_kernel_datapath() -> bool:
     run("modprobe", "openvswitch", check=False)
-    run("ovs-dpctl", "del-dp", _TRIAL, check=False)
-    made = subprocess.run(["ovs-dpctl", "add-dp", _TRIAL], capture_output=True, check=False, timeout=30)
-    run("ovs-dpctl", "del-dp", _TRIAL, check=False)
-    return made.returncode == 0
+    run("ovs-dpctl", "del-dp", _TEST_DATAPATH, check=False)
+    created = subprocess.run(["ovs-dpctl", "add-dp", _TEST_DATAPATH], capture_output=True, check=False, timeout=30)
+    run("ovs-dpctl", "del-dp", _TEST_DATAPATH, check=False)
+    return created.returncode == 0
 
 
 def datapath(wanted: "dict[str, Any]") -> None:
     kernel = has_kernel_datapath()
     if not kernel:
-        say_goodbye(each.name.partition(".")[0] for each in CONFIGURATIONS.glob("*.pid.keepalived"))
+        resign(each.name.partition(".")[0] for each in CONFIGURATIONS.glob("*.pid.keepalived"))
     vsctl("init", wait=False)
-    # Segments of a guest's TCP go through whole; without it their checksums are nobody's business.
+    # TSO passes guests' TCP segments whole. Without it, nothing fills in their offloaded checksums.
     tso = f"other_config:userspace-tso-enable={str(not kernel).lower()}"
     vsctl("set", "Open_vSwitch", ".", tso, f"external_ids:system-id={wanted['host']}", wait=False)
-    # Its own ports die with ovs-vswitchd, and with them what agents hold by them: veths stay.
+    # With netdev, internal ports vanish with ovs-vswitchd, along with what agents configured on them. veths survive.
     text = f"[DEFAULT]\novs_use_veth = {str(not kernel).lower()}\n\n[ovs]\ndatapath_type = {datapath_type(kernel)}\n"
-    os.makedirs(os.path.dirname(FOUND), exist_ok=True)
-    with open(f"{FOUND}.new", "w") as file:
+    os.makedirs(os.path.dirname(DETECTED_CONF), exist_ok=True)
+    with open(f"{DETECTED_CONF}.new", "w") as file:
         file.write(text)
-    os.rename(f"{FOUND}.new", FOUND)
+    os.rename(f"{DETECTED_CONF}.new", DETECTED_CONF)
 
 
 def datapath_type(kernel: bool) -> str:
     return "system" if kernel else "netdev"
 
 
-def found_datapath() -> str:
-    with open(FOUND) as file:
+def detected_datapath() -> str:
+    with open(DETECTED_CONF) as file:
         return file.read().split("datapath_type = ")[1].strip()
 
 
@@ -75,7 +77,7 @@ def links() -> "dict[str, dict[str, Any]]":
     return {link["ifname"]: link for link in json.loads(run("ip", "-json", "address", "show"))}
 
 
-def holder(address: str) -> "str | None":
+def interface_with(address: str) -> "str | None":
     """The interface that has that address."""
     for name, link in links().items():
         if any(each.get("local") == address for each in link["addr_info"]):
@@ -83,10 +85,10 @@ def holder(address: str) -> "str | None":
     return None
 
 
-def await_holder(address: str) -> str:
-    """At boot the host's own interfaces may still be on their way."""
+def await_interface_with(address: str) -> str:
+    """Waits for an interface with the address: at boot it may not be configured yet."""
     end = time.monotonic() + 30
-    while (name := holder(address)) is None:
+    while (name := interface_with(address)) is None:
         if time.monotonic() > end:
             sys.exit(f"no interface has the address {address}")
         time.sleep(0.2)
@@ -97,23 +99,23 @@ def await_link(name: str) -> None:
     end = time.monotonic() + 20
     while name not in links():
         if time.monotonic() > end:
-            sys.exit(f"ovs-vswitchd has not made {name} after 20 s: {vsctl('get', 'Bridge', name, 'status')}")
+            sys.exit(f"ovs-vswitchd has not created {name} after 20 s: {vsctl('get', 'Bridge', name, 'status')}")
         time.sleep(0.05)
 
 
 def ensure_bridge(name: str, address: str, prefix: int, kind: str) -> None:
-    """A bridge that has that address, with the interface that had it as its port."""
-    there = name in vsctl("list-br").split()
-    ports = vsctl("list-ports", name).split() if there else []
-    port = next((each for each in ports if each in links()), None) or await_holder(address)
+    """Ensures that the bridge has the address, and has the interface that held the address as a port."""
+    exists = name in vsctl("list-br").split()
+    ports = vsctl("list-ports", name).split() if exists else []
+    port = next((each for each in ports if each in links()), None) or await_interface_with(address)
     if port == name:
-        sys.exit(f"{name} has the address {address}, and no interface of this host is its port")
+        sys.exit(f"{name} has the address {address}, but no interface of this host as a port")
     link = links()[port]
-    if not there:
-        # Neutron's agent makes the outer one its own: what it set since stays.
+    if not exists:
+        # Only on creation: Neutron's agent takes over the external bridge, and its settings must stay.
         vsctl(
             *("add-br", name, "--", "set", "Bridge", name, f"datapath_type={kind}", "fail_mode=standalone"),
-            # Its neighbours must not have to learn another one each time that it is made.
+            # A stable MAC address, so that neighbours need not relearn it whenever the bridge is recreated.
             f'other-config:hwaddr="{link["address"]}"',
         )
     vsctl("--may-exist", "add-port", name, port)
@@ -131,12 +133,12 @@ def ensure_bridge(name: str, address: str, prefix: int, kind: str) -> None:
 
 
 def bridges(wanted: "dict[str, Any]") -> None:
-    kind = found_datapath()
+    kind = detected_datapath()
     for name, bridge in sorted(wanted["bridges"].items()):
         if kind == "netdev" or not bridge["netdev_only"]:
             ensure_bridge(name, bridge["address"], bridge["prefix"], kind)
     if kind == "netdev":
-        # Its own default is 15 minutes: a peer that came back with another address would be dark for as long.
+        # The default is 15 minutes, for which a peer that returns with another MAC address would be unreachable.
         run("ovs-appctl", "tnl/neigh/aging", "30", check=False)
 
 

@@ -1,8 +1,6 @@
-"""Exit 0 when ovs-vswitchd answers, and this host's interfaces for tunnels and floating addresses have a link.
+"""Exits 0 when ovs-vswitchd responds and this host's tunnel and external interfaces have a link.
 
-    host_links.py + openvswitch_links.py
-
-Neutron and VRRP do not notice when one has none.
+Neither Neutron nor VRRP notices a lost link.
 """
 
 import json
@@ -15,14 +13,14 @@ CONFIGURATION = "/etc/fournines/openvswitch.json"
 
 
 def main() -> None:
-    answer = subprocess.run(["ovs-appctl", "-T", "5", "version"], capture_output=True, text=True, check=False)
-    if answer.returncode:
-        sys.exit(f"ovs-vswitchd: {answer.stderr.strip()[-300:]}")
+    result = subprocess.run(["ovs-appctl", "-T", "5", "version"], capture_output=True, text=True, check=False)
+    if result.returncode:
+        sys.exit(f"ovs-vswitchd: {result.stderr.strip()[-300:]}")
     with open(CONFIGURATION) as file:
         bridges = json.load(file)["bridges"]
     found = [name for bridge in bridges for name in interfaces(bridge, bridges[bridge]["address"])]
-    if without := [name for name in found if not has_link(name)]:
-        sys.exit(f"without a link: {', '.join(without)}")
+    if down := [name for name in found if not has_link(name)]:
+        sys.exit(f"link down: {', '.join(down)}")
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
-"""Has Nova forget daemons on hosts that left the spec.
+"""Deletes the Nova services of hosts that were removed from the cloud file.
 
-    openstack_api.py + nova_forget.py < {keystone, password, nova, query}
+    nova_forget.py < {keystone, password, nova, query}
 
-`query` selects their ids from the database of this host. The API also gives back what a compute host had in Placement.
+`query` selects their IDs from the local database. The API also removes a compute host's resources from Placement.
 """
 
 import subprocess
@@ -11,5 +11,5 @@ from fournines.services.openstack.common.onhost.openstack_api import ask, log_in
 
 log_in()
 found = subprocess.run(["mariadb", "-N", "-B", "-e", request["query"]], capture_output=True, text=True, check=True)
-for number in found.stdout.split():
-    ask("DELETE", f"{request['nova']}/os-services/{number}")
+for service_id in found.stdout.split():
+    ask("DELETE", f"{request['nova']}/os-services/{service_id}")

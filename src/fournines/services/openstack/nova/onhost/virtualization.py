@@ -1,15 +1,14 @@
-"""Whether this host's KVM really runs guests, as options of nova-compute in /run/fournines-found/virtualization.conf.
+"""Tests whether KVM works on this host, and writes nova-compute's options to /run/fournines-found/virtualization.conf.
 
-A processor may have it, /dev/kvm may open, and guests still hang: so one is started, first without it, then with it. It
-is a boot sector that switches the processor to 64 bit, writes to memory there, and says so by a port. Where it takes
-several times as much of a core with KVM as without, KVM is of no use: a nested one took 2.1 to 2.5 s for it, emulation
-0.1 s, and it hangs kernels. By the clock, with 2 s allowed in any case, it passed once, and the next guest on that host
-never ran. Asked once a boot: what is in /run is gone with it.
+Guests can hang even if the CPU has the extensions and /dev/kvm opens. So a test guest runs under emulation and then
+under KVM: a boot sector that enters long mode, writes to memory and reports through an I/O port. KVM is rejected if it
+takes several times the CPU time of emulation. A nested KVM that hangs guest kernels took 2.1 to 2.5 s, against 0.1 s.
+Wall-clock time is too noisy for that test. The result lasts until the next boot.
 
-virtualization.py            probes and writes the file; before libvirtd
-                  require    the same, and exits 1 unless KVM works; before nova-compute, unless emulation is allowed
-                  lacks HOST exits 0 and prints why if KVM is known not to work; changes nothing, needs no package
-                  facts      prints {kvm: true, false or null before the probe, why}
+virtualization.py            probe and write the file; runs before libvirtd
+                  require    the same, and exit 1 unless KVM works; runs before nova-compute unless emulation is allowed
+                  lacks HOST exit 0 and print the reason if KVM is known not to work; read-only, needs no package
+                  facts      print {kvm: true, false, or null before the probe; why}
 """
 
 import contextlib
@@ -21,24 +20,24 @@ import subprocess
 import sys
 import tempfile
 
-FOUND = "/run/fournines-found/virtualization.conf"
+DETECTED_CONF = "/run/fournines-found/virtualization.conf"
 KVM = "/dev/kvm"
 ROOT = "/"
-"""Of /proc, /sys, /run and /lib."""
+"""The root of /proc, /sys, /run and /lib."""
 REMEDY = (
     "enable VT-x or AMD-V in the firmware (in a VM: nested virtualization) and reboot the host; or, to run guests by "
     "slow emulation, set services.nova-compute.allow_emulation: true"
 )
 _MODULES = {"vmx": "kvm_intel", "svm": "kvm_amd"}
 _WHY = "# No KVM: "
-_SAID = 0x2A
-EXIT = (_SAID << 1) | 1
-"""What qemu's isa-debug-exit makes of it."""
+_SUCCESS = 0x2A
+EXIT = (_SUCCESS << 1) | 1
+"""The exit status that QEMU's isa-debug-exit device derives from that value."""
 _PORT = 0xF4
-_MORE = 5
-"""So many times what emulation takes of a core, and KVM is of no use."""
-_BOUND = 20.0
-"""Seconds: with a KVM that hangs, the guest never ends."""
+_MAX_SLOWDOWN = 5
+"""KVM is rejected if it takes more than this multiple of the CPU time of emulation."""
+_KVM_TIMEOUT_S = 20.0
+"""Under a broken KVM the guest never exits."""
 
 
 def boot_sector() -> bytes:
@@ -82,7 +81,7 @@ def boot_sector() -> bytes:
         "4839d8"  # cmp rax, rbx
         "7504"  # jne over the next two
     )
-    code64 += bytes([0xB0, _SAID, 0xE6, _PORT])  # mov al, 0x2a; out 0xf4, al
+    code64 += bytes([0xB0, _SUCCESS, 0xE6, _PORT])  # mov al, 0x2a; out 0xf4, al
     code64 += bytes.fromhex("f4ebfd")  # hlt; jmp to it
     gdt = struct.pack("<QQQ", 0, 0x00209A0000000000, 0x0000920000000000) + struct.pack("<HI", 23, gdt_at)
     code = code16 + code64
@@ -90,15 +89,15 @@ def boot_sector() -> bytes:
     return (code.ljust(0x100, b"\0") + gdt).ljust(510, b"\0") + b"\x55\xaa"
 
 
-def _spent() -> float:
-    """Seconds of a core that programs took which this one started and which have ended."""
+def _children_cpu_seconds() -> float:
+    """CPU seconds used by this process's finished children."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     return used.ru_utime + used.ru_stime
 
 
-def runs(accelerator: str, bound: float) -> "float | None":
-    """Seconds of a core that qemu takes to run that guest with that accelerator; None: it did not within the bound."""
-    before = _spent()
+def run_test_guest(accelerator: str, timeout: float) -> "float | None":
+    """The CPU seconds that QEMU takes for the test guest, or None if the guest fails or times out."""
+    before = _children_cpu_seconds()
     with tempfile.NamedTemporaryFile(suffix=".img") as disk:
         disk.write(boot_sector().ljust(1 << 20, b"\0"))
         disk.flush()
@@ -114,10 +113,10 @@ def runs(accelerator: str, bound: float) -> "float | None":
             *("-device", f"isa-debug-exit,iobase={_PORT:#x},iosize=4"),
         ]
         try:
-            done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, timeout=bound, check=False)
+            done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, timeout=timeout, check=False)
         except (subprocess.TimeoutExpired, OSError):
             return None
-        return _spent() - before if done.returncode == EXIT else None
+        return _children_cpu_seconds() - before if done.returncode == EXIT else None
 
 
 def _read(path: str) -> str:
@@ -129,13 +128,13 @@ def _read(path: str) -> str:
 
 
 def module() -> "str | None":
-    """The kernel module for this CPU; None: it has no virtualization extensions."""
+    """The KVM module for this CPU, or None if it has no virtualization extensions."""
     flags = next((line for line in _read("proc/cpuinfo").splitlines() if line.startswith("flags")), "").split()
     return next((name for flag, name in _MODULES.items() if flag in flags), None)
 
 
 def unusable() -> str:
-    """Why /dev/kvm cannot be opened; empty: it can."""
+    """Why /dev/kvm cannot be opened; empty if it can."""
     try:
         os.close(os.open(KVM, os.O_RDWR | os.O_CLOEXEC))
     except FileNotFoundError:
@@ -150,7 +149,7 @@ def unusable() -> str:
 
 
 def loadable() -> bool:
-    """Whether all that is missing may be the kernel module, which is there to be loaded."""
+    """Whether /dev/kvm may be missing only because an installed kernel module is not loaded."""
     name = module()
     if name is None or os.path.exists(KVM) or _read("run/systemd/container"):
         return False
@@ -158,20 +157,20 @@ def loadable() -> bool:
 
 
 def options(why: str) -> str:
-    """`why` KVM is of no use; empty: it works. Without it, a guest's translated code takes 256 MB at most, and its
-    processor is what qemu can do: Nova refuses to start with `cpu_models` left over from the cloud file.
+    """nova-compute's options. `why` is the reason that KVM is unusable; empty if it works.
 
-    When that is full, qemu translates all anew. The demo's guest fills 70 MB; with 32 it did so six times in 25
-    minutes, and then answered after 0.6 s on fast cores, not 0.06.
+    Under emulation `cpu_models` is cleared, since Nova refuses to start with it unless the CPU mode is custom. QEMU's
+    translation cache is limited to 256 MB, and is flushed when full. The demo's guest uses 70 MB: with 32 MB it flushed
+    six times in 25 minutes, and then responded in 0.6 s instead of 0.06 s.
     """
     if not why:
         return "[libvirt]\nvirt_type = kvm\n"
     return f"{_WHY}{why}\n[libvirt]\nvirt_type = qemu\ncpu_mode = none\ncpu_models =\ntb_cache_size = 256\n"
 
 
-def found() -> "str | None":
-    """Why the probe of this boot found KVM of no use; empty: it works; None: there was no probe yet."""
-    lines = _read(FOUND).splitlines()
+def last_result() -> "str | None":
+    """Why this boot's probe rejected KVM; empty if KVM works; None if there was no probe yet."""
+    lines = _read(DETECTED_CONF).splitlines()
     if not lines:
         return None
     if "virt_type = kvm" in lines:
@@ -182,49 +181,49 @@ def found() -> "str | None":
 
 
 def probe() -> str:
-    """Runs the guest and writes the file. Returns why KVM is of no use; empty: it works."""
+    """Runs the test guest and writes the file. Returns why KVM is unusable; empty if it works."""
     if loadable():
-        # A failure shows below, as a device that is still missing.
+        # A failure shows below as a missing device.
         with contextlib.suppress(OSError, subprocess.TimeoutExpired):
             subprocess.run(["modprobe", str(module())], stdin=subprocess.DEVNULL, timeout=20, check=False)
-    emulated = runs("tcg", 60)
+    emulated = run_test_guest("tcg", 60)
     if emulated is None:
-        sys.exit("qemu runs no guest on this host, not even by its own emulation")
+        sys.exit("QEMU cannot run a test guest on this host, not even by emulation")
     if not (why := unusable()):
-        real = runs("kvm", _BOUND)
-        if real is None:
+        with_kvm = run_test_guest("kvm", _KVM_TIMEOUT_S)
+        if with_kvm is None:
             why = "a test guest fails or hangs under KVM"
-        elif real > _MORE * emulated:
-            why = f"a test guest takes {real:.1f} s of CPU under KVM and {emulated:.1f} s by emulation"
-    os.makedirs(os.path.dirname(FOUND), exist_ok=True)
-    with open(f"{FOUND}.{os.getpid()}", "w") as file:
+        elif with_kvm > _MAX_SLOWDOWN * emulated:
+            why = f"a test guest takes {with_kvm:.1f} s of CPU under KVM and {emulated:.1f} s by emulation"
+    os.makedirs(os.path.dirname(DETECTED_CONF), exist_ok=True)
+    with open(f"{DETECTED_CONF}.{os.getpid()}", "w") as file:
         file.write(options(why))
-    os.rename(file.name, FOUND)
+    os.rename(file.name, DETECTED_CONF)
     print(f"no usable KVM: {why}" if why else "KVM works")
     return why
 
 
-def lacks() -> str:
-    """Why KVM is known not to work, without running anything; empty: it works, or may."""
-    why = found()
+def known_problem() -> str:
+    """Why KVM is known not to work, without running anything; empty if it works or may work."""
+    why = last_result()
     if why is not None:
         return why
     return "" if loadable() else unusable()
 
 
-def main(what: str = "probe", host: str = "") -> int:
-    if what == "facts":
-        why = found()
+def main(verb: str = "probe", host: str = "") -> int:
+    if verb == "facts":
+        why = last_result()
         print(json.dumps({"kvm": None if why is None else not why, "why": why or ""}))
-    elif what == "lacks":
-        if not (why := lacks()):
+    elif verb == "lacks":
+        if not (why := known_problem()):
             return 1
         print(f"{host} has no usable KVM: {why}")
-    elif what == "require":
-        # Probed again after a failure: the cause may be gone without a reboot.
-        if found() != "" and (why := probe()):
-            sys.exit(f"nova-compute is not started without KVM: {why}. Remedy: {REMEDY}")
-    elif found() is None:
+    elif verb == "require":
+        # Probe again after a failure: the cause may have been fixed without a reboot.
+        if last_result() != "" and (why := probe()):
+            sys.exit(f"refusing to start nova-compute without KVM: {why}. Remedy: {REMEDY}")
+    elif last_result() is None:
         probe()
     return 0
 

@@ -1,4 +1,4 @@
-"""Stands in for bcrypt inside Ceph's managers, where the real one cannot be loaded."""
+"""A stub for bcrypt inside ceph-mgr, where the real module cannot be loaded."""
 
 
 def gensalt(*_: object, **__: object) -> bytes:

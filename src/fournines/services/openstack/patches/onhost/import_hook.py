@@ -7,7 +7,7 @@ from importlib.machinery import ModuleSpec
 from typing import Any
 
 LOADERS: "dict[str, Callable[[Any], Any]]" = {}
-"""Module name -> a function from its usual loader to the one to use."""
+"""Module name -> a function that takes the module's usual loader and returns the one to use."""
 
 
 class Finder:
@@ -15,7 +15,7 @@ class Finder:
         if fullname not in LOADERS:
             return None
         load = LOADERS.pop(fullname)
-        # The usual finders are asked next, and this one again.
+        # This consults all finders again, including this one, which now declines.
         spec = util.find_spec(fullname)
         if spec and spec.loader:
             spec.loader = load(spec.loader)

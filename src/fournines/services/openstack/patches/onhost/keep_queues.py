@@ -1,9 +1,8 @@
-"""Has oslo.messaging delete no queue that only waits for brokers.
+"""Stops oslo.messaging from deleting a quorum queue that has merely lost its majority.
 
-A quorum queue without a majority answers 541, and oslo.messaging takes it for broken: it deletes it, and declares it
-anew. But a broker that is off remembers the old one, and takes part in the new one with that when it returns. The
-members no longer hold the same; what is sent is lost for good, and nothing looks ill. One that is really broken may go
-while all brokers are there.
+Such a queue returns error 541, so oslo.messaging considers it broken, deletes it and declares it again. A broker that
+was down still has the old queue's log, and joins the new queue with it. The replicas then diverge, and messages are
+lost without any sign of a fault. With this patch, the queue is deleted only while all brokers are up.
 """
 
 import socket
@@ -17,11 +16,11 @@ from typing import Any
 from fournines.services.openstack.patches.onhost.import_hook import LOADERS
 
 DRIVER = "oslo_messaging._drivers.impl_rabbit"
-_BROKEN = 541
+_INTERNAL_ERROR = 541
 
 
-def all_there() -> bool:
-    """Whether each broker that this program is told of listens: those that are on their way do not."""
+def all_brokers_up() -> bool:
+    """Whether every broker in the transport URL accepts connections. A broker that is still starting does not."""
     configuration: Any = import_module("oslo_config.cfg").CONF
     try:
         for broker in import_module("oslo_messaging").TransportURL.parse(configuration).hosts:
@@ -31,22 +30,22 @@ def all_there() -> bool:
     return True
 
 
-def kept(delete: "Callable[..., Any]") -> "Callable[..., Any]":
-    """`delete` of a queue, but not on account of that answer while a broker is away."""
+def guard_delete(delete: "Callable[..., Any]") -> "Callable[..., Any]":
+    """Wraps `Queue.delete` to do nothing while error 541 is being handled and a broker is down."""
 
-    def unless_it_waits(queue: Any, *arguments: Any, **options: Any) -> Any:
-        if getattr(sys.exc_info()[1], "code", None) == _BROKEN and not all_there():
+    def guarded(queue: Any, *arguments: Any, **options: Any) -> Any:
+        if getattr(sys.exc_info()[1], "code", None) == _INTERNAL_ERROR and not all_brokers_up():
             return None
         return delete(queue, *arguments, **options)
 
-    return unless_it_waits
+    return guarded
 
 
-class Driver(SourceFileLoader):
+class DriverLoader(SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
         queue: Any = import_module("kombu.entity").Queue
-        queue.delete = kept(queue.delete)
+        queue.delete = guard_delete(queue.delete)
 
 
-LOADERS[DRIVER] = lambda loader: Driver(loader.name, loader.path)
+LOADERS[DRIVER] = lambda loader: DriverLoader(loader.name, loader.path)

@@ -1,8 +1,8 @@
-"""Has OpenStack's daemons load what they hardly ever use when they use it first.
+"""Defers the import of modules that OpenStack's daemons rarely use.
 
-Every Python program of a lab begins with this (`services/openstack/patches/startup.py`). Only modules of which nobody uses a side effect
-may wait: Cinder's volume manager finds `os_brick.initiator.connectors.iscsi` because somebody has imported
-`os_brick.initiator.connector`.
+Every Python program in a lab loads this first (`patches/startup.py`). A module may be deferred only if nothing relies
+on its side effects. For example, cinder-volume finds `os_brick.initiator.connectors.iscsi` only because
+`os_brick.initiator.connector` has been imported.
 """
 
 import __future__
@@ -18,7 +18,7 @@ from fournines.services.openstack.patches.onhost.import_hook import LOADERS
 
 
 class Unannotated(SourceFileLoader):
-    """Leaves annotations as they are written, for these would load what they name."""
+    """Does not evaluate annotations, which would load the modules that they name."""
 
     def get_code(self, fullname: str) -> CodeType:
         source = self.get_data(self.path)
@@ -29,22 +29,22 @@ def _unannotated(loader: Any) -> Unannotated:
     return Unannotated(loader.name, loader.path)
 
 
-LATER: "dict[str, Callable[[Any], Any]]" = {
-    # OpenStack's SDK, 500 modules: Nova's and Neutron's daemons have it for Ironic and Manila.
+DEFERRED: "dict[str, Callable[[Any], Any]]" = {
+    # openstacksdk, 500 modules. Nova and Neutron import it for Ironic and Manila.
     "openstack": _unannotated,
     "openstack.config": util.LazyLoader,
     "openstack.connection": util.LazyLoader,
-    # Keystone as the identity provider of other clouds: SAML, XML schemas.
+    # Keystone as a SAML identity provider, with its XML schemas.
     "keystone.federation.idp": util.LazyLoader,
-    # Neutron's database and the extensions of its API: agents have neither, and import them for small functions.
+    # Neutron's database and API extensions. Agents import them only for small helpers.
     "neutron.api.api_common": util.LazyLoader,
     "neutron.common.utils": util.LazyLoader,
     "neutron_lib.context": util.LazyLoader,
     "neutron_lib.db.api": util.LazyLoader,
-    # It looks for all kinds of packets. Most import it for the numbers of protocols.
+    # Imports every packet type. Most importers want only the protocol numbers.
     "os_ken.lib.packet.packet": util.LazyLoader,
 }
 
-LOADERS.update(LATER)
-# Whom a host talks to it knows by address: eventlet's own resolver is 200 modules for nothing.
+LOADERS.update(DEFERRED)
+# Hosts reach each other by IP address, so eventlet's resolver would load 200 modules for nothing.
 os.environ.setdefault("EVENTLET_NO_GREENDNS", "yes")

@@ -1,17 +1,13 @@
-"""Neutron's agent for Open vSwitch, which leaves a router's ports as they are while Neutron binds them to another host,
-and notices at once that the switch has died.
+"""Neutron's Open vSwitch agent, with three patches.
 
-When a router has become active elsewhere, Neutron takes the binding from its ports and makes a new one. Who asks in
-between is told of a port without one, takes it for a mistake and drops what it sends and receives, on the very host
-that has just taken over: floating IPs that VRRP had moved went dark again for 2.4 s, in four of six failovers (Neutron
-26.0). Here such a port counts as one that nothing could be found out about: it is asked for again a second later.
-
-Nor does it give a port up after five questions without an answer. That is soon over when a host returns while Neutron's
-servers are away or busy, and then its guest was dark until somebody started the agent again.
-
-Each second it asks the switch for a flow that is only there since the agent set all flows. Where the switch died before
-it answered, Neutron sends the same message again, which os-ken 3.0 refuses without a word to who waits: for 300 s the
-new switch had no flows, and the host's guests were dark. Here the question has failed, and the next one tells.
+1. After a router failover, Neutron 26.0 unbinds the router's ports and binds them to the new host. An agent that reads
+   a port in between treats it as invalid and drops its traffic, on the very host that has just taken over: a second
+   outage of 2.4 s in 4 of 6 failovers. The patch reports such a port as failed, so the agent retries a second later.
+2. The agent retries a port 60 times instead of 5. Five retries run out quickly when a host returns while Neutron's
+   servers are down or busy, and its guest then has no network until the agent is restarted.
+3. Each second the agent queries the switch's canary flow. If the switch dies before it replies, Neutron resends the
+   same message, which os-ken 3.0 rejects without notifying the caller: the restarted switch has no flows for 300 s.
+   The patch lets that query fail, so that the next one detects the restart.
 """
 
 import sys
@@ -19,26 +15,26 @@ from collections.abc import Callable, Iterable
 from importlib import import_module
 from typing import Any
 
-_ROUTERS = ("network:ha_router_replicated_interface", "network:router_gateway", "network:router_ha_interface")
-"""Owners of ports that are on every host that has the router ready, wherever they are bound."""
+_ROUTER_OWNERS = ("network:ha_router_replicated_interface", "network:router_gateway", "network:router_ha_interface")
+"""Device owners of the ports that exist on all hosts of an HA router, wherever they are bound."""
 
 _OPENFLOW = "neutron.plugins.ml2.drivers.openvswitch.agent.openflow.native"
 
 TRIES = 60
-"""For each port: two hours where no answer comes, a minute where there is one that is of no use."""
+"""Per port: two hours if the calls time out, one minute if they return nothing usable."""
 
 Details = dict[str, list[Any]]
 
 
-def is_between(port: Any) -> bool:
-    """Whether that (None: Neutron knows of none) is a router's port without a binding."""
-    return port is not None and not port.binding_levels and port.device_owner in _ROUTERS
+def is_rebinding(port: Any) -> bool:
+    """Whether this is a router's port without a binding. `port` is None if Neutron does not know it."""
+    return port is not None and not port.binding_levels and port.device_owner in _ROUTER_OWNERS
 
 
-def patient(usual: "Callable[..., Details]", port_type: str) -> "Callable[..., Details]":
-    """Neutron's own way to ask for ports, made to wait for bindings."""
+def retry_rebinding_ports(original: "Callable[..., Details]", port_type: str) -> "Callable[..., Details]":
+    """Wraps the agent's call for port details, to report ports that are being rebound as failed."""
 
-    def ask(
+    def get_details(
         self: Any,
         context: Any,
         devices: "Iterable[str]",
@@ -48,25 +44,27 @@ def patient(usual: "Callable[..., Details]", port_type: str) -> "Callable[..., D
     ) -> Details:
         wanted = list(devices)
         cache = self.remote_resource_cache
-        waiting = [each for each in wanted if is_between(cache.get_resource_by_id(port_type, each, agent_restarted))]
-        others = [each for each in wanted if each not in waiting]
-        found = usual(self, context, others, agent_id, host, agent_restarted)
-        return {**found, "failed_devices": [*found["failed_devices"], *waiting]}
+        rebinding = [
+            each for each in wanted if is_rebinding(cache.get_resource_by_id(port_type, each, agent_restarted))
+        ]
+        others = [each for each in wanted if each not in rebinding]
+        found = original(self, context, others, agent_id, host, agent_restarted)
+        return {**found, "failed_devices": [*found["failed_devices"], *rebinding]}
 
-    return ask
+    return get_details
 
 
 def main() -> "int | None":
-    # First, for it has eventlet take over what others import.
+    # First, because it applies eventlet's monkey patching.
     agent = import_module("neutron.cmd.eventlet.plugins.ovs_neutron_agent")
-    # Read when the agent itself is imported, which its `main` does.
+    # The agent's module reads this on import, which happens in `agent.main`.
     constants: Any = import_module("neutron_lib.plugins.ml2.ovs_constants")
     constants.MAX_DEVICE_RETRIES = TRIES
     api: Any = import_module("neutron.agent.rpc").CacheBackedPluginApi
     port = import_module("neutron.api.rpc.callbacks.resources").PORT
     name = "get_devices_details_list_and_failed_devices"
-    setattr(api, name, patient(getattr(api, name), port))
-    # os-ken serves the application that is the first to import its API.
+    setattr(api, name, retry_rebinding_ports(getattr(api, name), port))
+    # os-ken binds its API to the first application that imports it.
     import_module(f"{_OPENFLOW}.ovs_oskenapp")
     switch: Any = import_module(f"{_OPENFLOW}.ofswitch").OpenFlowSwitchMixin
     switch._send_msg_retry = staticmethod(import_module("os_ken.app.ofctl.api").send_msg)

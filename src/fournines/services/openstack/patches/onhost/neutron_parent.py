@@ -1,8 +1,8 @@
-"""Parent of what Neutron's agents start as root: it has loaded what all of it does, and each process is a copy.
+"""A fork server for the helpers that Neutron's agents start as root. It preloads their modules, which they then share.
 
-    /usr/bin/python3 neutron_parent.py MODULE...        run by neutron-parent.service; these are loaded too
+    /usr/bin/python3 neutron_parent.py MODULE...        run by neutron-parent.service; MODULEs are preloaded too
 
-An agent asks by `neutron_child.py`. What it gets runs in the agent's control group, and outlives this parent.
+Agents send requests through `neutron_child.py`. A helper runs in the agent's cgroup, and outlives this server.
 """
 
 import gc
@@ -17,32 +17,32 @@ from socketserver import BaseRequestHandler, ForkingMixIn, UnixStreamServer
 from typing import Any, cast
 
 SOCKET = Path("/run/neutron-parent/socket")
-GROUPS = "/sys/fs/cgroup"
+CGROUPS = "/sys/fs/cgroup"
 PROGRAMS = {
     "privsep-helper": ("oslo_privsep.daemon", "helper_main"),
     "neutron-keepalived-state-change": ("neutron.agent.l3.keepalived_state_change", "main"),
 }
-"""Name -> its module and function there. Both return once a daemon, a child of theirs, serves."""
-LOADED = (
+"""Program name -> its module and entry point. Both entry points return once their daemonized child is serving."""
+PRELOADED = (
     "neutron.privileged.agent.linux.ip_lib",
     "neutron.privileged.agent.linux.netlink_lib",
     "neutron.privileged.agent.linux.utils",
 )
-ROOM = 8192
-"""Bytes."""
-_LENGTH = 1 << 20
+TITLE_PADDING = 8192
+"""Bytes of padding in the environment, which setproctitle overwrites with a helper's command line."""
+_MAX_MESSAGE = 1 << 20
 
 
 class Parent(ForkingMixIn, UnixStreamServer):
-    """Has each request served by a child."""
+    """Handles each request in a child process."""
 
 
 class Request(BaseRequestHandler):
     def handle(self) -> None:
-        """Sends how the program ended: one byte, 0 when all is well."""
-        # What comes of this must not seem to listen when the parent has ended.
+        """Runs the requested program, and replies with its exit status in one byte."""
+        # Otherwise the helpers would keep the socket listening after the server has exited.
         cast(Parent, self.server).socket.close()
-        message, descriptors, _, _ = socket.recv_fds(self.request, _LENGTH, 1)
+        message, descriptors, _, _ = socket.recv_fds(self.request, _MAX_MESSAGE, 1)
         if not message:
             return
         if pid := os.fork():
@@ -50,38 +50,38 @@ class Request(BaseRequestHandler):
             self.request.sendall(bytes([os.waitstatus_to_exitcode(status) & 0xFF]))
         else:
             self.request.close()
-            # Whoever reads what a daemon has to say until it starts waits for the last copy of this to close.
+            # The caller reads this descriptor until EOF, so no extra copy may stay open.
             os.dup2(descriptors[0], 2)
             os.close(descriptors[0])
             run(json.loads(message))
 
 
-def run(asked: "dict[str, Any]") -> None:
-    """As if it had been started by its caller."""
-    Path(f"{GROUPS}{asked['group']}", "cgroup.procs").write_text(str(os.getpid()))
-    sys.argv = asked["arguments"]
-    # Agents know their own by their arguments, and begin another where they miss one.
+def run(request: "dict[str, Any]") -> None:
+    """Runs the program with the caller's cgroup, arguments and environment."""
+    Path(f"{CGROUPS}{request['group']}", "cgroup.procs").write_text(str(os.getpid()))
+    sys.argv = request["arguments"]
+    # Agents identify their helpers by command line, and start another if they find none.
     title = " ".join([sys.executable, *sys.argv])
     process: Any = import_module("setproctitle")
     process.setproctitle(title)
     if process.getproctitle() != title:
-        raise RuntimeError(f"no room for its {len(title)} bytes of arguments")
+        raise RuntimeError(f"no room for a process title of {len(title)} bytes")
     os.environ.clear()
-    os.environ.update(asked["environment"])
+    os.environ.update(request["environment"])
     module, function = PROGRAMS[Path(sys.argv[0]).name]
     getattr(import_module(module), function)()
 
 
 def main() -> None:
     if "ROOM" not in os.environ:
-        # Where a process had its first arguments and environment, a copy has its own arguments.
-        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "ROOM": " " * ROOM})  # noqa: S606 - itself
-    for name in (*LOADED, *sys.argv[1:]):
+        # A process title must fit in the memory of the original arguments and environment, so re-execute with padding.
+        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "ROOM": " " * TITLE_PADDING})  # noqa: S606
+    for name in (*PRELOADED, *sys.argv[1:]):
         import_module(name)
     if sys.argv[1:]:
-        # As oslo.log does for a name in syslog: it looks at every module, and keeps what it saw.
+        # oslo.log calls this for its syslog name. It scans all modules and caches the result, which children share.
         inspect.stack()
-    # What all have is common as long as nobody writes to it, and a collection would.
+    # A garbage collection in a child would write to the shared pages and force copies of them.
     gc.collect()
     gc.freeze()
     SOCKET.unlink(missing_ok=True)

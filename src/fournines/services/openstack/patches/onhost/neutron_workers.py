@@ -1,14 +1,14 @@
-"""Neutron's RPC server and its periodic work, in one process; upstream has three for them, of 100 to 150 MB each."""
+"""Runs Neutron's RPC server and periodic workers in one process, instead of three of 100 to 150 MB each."""
 
 import sys
 from importlib import import_module
 from typing import Any
 
-from fournines.services.openstack.patches.onhost.single_process import lone
+from fournines.services.openstack.patches.onhost.single_process import use_single_process
 
 
 def serve() -> None:
-    """As `neutron-server` does beside its API."""
+    """Starts the workers that `neutron-server` starts besides its API."""
     import_module("neutron.manager").init()
     extensions: Any = import_module("neutron.api.extensions")
     attributes: Any = import_module("neutron_lib.api.attributes")
@@ -17,6 +17,6 @@ def serve() -> None:
 
 
 if __name__ == "__main__":
-    lone()
+    use_single_process()
     import_module("neutron.cmd.eventlet")
     sys.exit(import_module("neutron.server").boot_server(serve))

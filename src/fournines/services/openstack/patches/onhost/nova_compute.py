@@ -1,12 +1,10 @@
-"""nova-compute, which does nothing that has been overtaken.
+"""nova-compute, with two patches besides that of `nova_node.py`.
 
-What is asked of a host that is lost waits in its queue until it is back. By then its guests run elsewhere, and Nova
-(31.0) does it all the same: `start_instance` and `rescue_instance` start the guest a second time on the same disk,
-`stop_instance` has Nova switch it off where it is, and an evacuation that comes late leaves it in ERROR.
-
-It also hears libvirt from its first start on: on a host that is new to Nova it connects to libvirt before it has
-registered a loop for events, and is told of none until its next start. Ports follow a live migration late then, and it
-finds late out that a guest has ended.
+1. It drops stale requests. RPC messages for a dead host wait in its queue, and Nova 31.0 runs them when the host
+   returns, although its guests have been evacuated. `start_instance` and `rescue_instance` then start a guest a second
+   time on the same disk, `stop_instance` makes Nova stop it on its new host, and a late evacuation leaves it in ERROR.
+2. It registers libvirt's event loop early. On a new host, Nova connects to libvirt before it registers the loop, and
+   gets no events until its next restart. Ports then follow a live migration late, and stopped guests are noticed late.
 """
 
 import sys
@@ -15,45 +13,45 @@ from functools import wraps
 from importlib import import_module
 from typing import Any
 
-from fournines.services.openstack.patches.onhost.nova_node import remember
+from fournines.services.openstack.patches.onhost.nova_node import recover_node_uuid
 
-ASKED = ("start_instance", "stop_instance", "reboot_instance", "rescue_instance", "rebuild_instance")
+GUARDED_METHODS = ("start_instance", "stop_instance", "reboot_instance", "rescue_instance", "rebuild_instance")
 
 
-def in_time(manager: object, name: str, found: Callable[[Any, str], Any]) -> Callable[..., object]:
-    """How nova-compute does what it is asked by that name: only while the guest is where it was then, and waits for it.
+def drop_if_stale(manager: object, name: str, current: Callable[[Any, str], Any]) -> Callable[..., object]:
+    """Wraps the manager's method `name` to run only if the guest's host and task state are still those in the request.
 
-    `found`: the guest with this id, as Nova has it now.
+    `current` fetches a guest from Nova by UUID.
     """
-    usual = getattr(manager, name)
+    original = getattr(manager, name)
 
-    @wraps(usual)
-    def do(context: Any, instance: Any, *arguments: Any, **options: Any) -> object:
-        now = found(context, instance.uuid)
+    @wraps(original)
+    def guarded(context: Any, instance: Any, *arguments: Any, **options: Any) -> object:
+        now = current(context, instance.uuid)
         if (now.host, now.task_state) == (instance.host, instance.task_state):
-            return usual(context, instance, *arguments, **options)
-        print(f"{name} came too late for {instance.uuid}, which is on {now.host}", file=sys.stderr, flush=True)
+            return original(context, instance, *arguments, **options)
+        print(f"dropped stale {name} for {instance.uuid}, which is on {now.host}", file=sys.stderr, flush=True)
         return None
 
-    return do
+    return guarded
 
 
 def main(*more: Callable[[], None]) -> "int | None":
-    """`more`: other patches to apply."""
-    # First, for it has eventlet take over what others import.
+    """Runs nova-compute. `more` are additional patches to apply."""
+    # First, because it applies eventlet's monkey patching.
     compute = import_module("nova.cmd.compute")
     service: Any = import_module("nova.service")
-    guests: Any = import_module("nova.objects")
+    objects: Any = import_module("nova.objects")
     serve = service.serve
 
-    # Not before: what does the work reads its configuration as it is imported.
-    def serve_in_time(server: Any) -> None:
-        for name in ASKED:
-            setattr(server.manager, name, in_time(server.manager, name, guests.Instance.get_by_uuid))
+    # Patched this late because the manager's module reads the configuration on import.
+    def serve_guarded(server: Any) -> None:
+        for name in GUARDED_METHODS:
+            setattr(server.manager, name, drop_if_stale(server.manager, name, objects.Instance.get_by_uuid))
         serve(server)
 
-    service.serve = serve_in_time
-    remember()
+    service.serve = serve_guarded
+    recover_node_uuid()
     for patch in more:
         patch()
     import_module("libvirt").virEventRegisterDefaultImpl()

@@ -1,9 +1,9 @@
-"""nova-compute with the patches of `nova_compute.py`, and the one that saves CPU."""
+"""nova-compute with the patches of `nova_compute.py`, plus `nova_pool.py`, which saves CPU."""
 
 import sys
 
 from fournines.services.openstack.patches.onhost.nova_compute import main
-from fournines.services.openstack.patches.onhost.nova_pool import ask_monitors
+from fournines.services.openstack.patches.onhost.nova_pool import query_monitors_directly
 
 if __name__ == "__main__":
-    sys.exit(main(ask_monitors))
+    sys.exit(main(query_monitors_directly))

@@ -1,8 +1,8 @@
-"""Which of Nova's hosts this one is, when its system was installed anew; joined before `nova_compute.py`.
+"""Recovers the compute node's UUID after the host was reinstalled under its old name.
 
-Nova keeps its host's UUID in one file on the host. Without that file, on a host that it knows, it refuses to start, for
-ever (31.0: "No local node identity found, but this is not our first startup"): so after each system that was installed
-anew under the old name. Its database knows the UUID by that name, as when it first wrote that file.
+Nova stores the UUID in a file on the host. On a known host without that file, Nova 31.0 refuses to start: "No local
+node identity found, but this is not our first startup". This patch looks the UUID up by host name in Nova's database,
+as Nova did when it first wrote the file.
 """
 
 from collections.abc import Callable, Sequence
@@ -10,16 +10,16 @@ from importlib import import_module
 from typing import Any
 
 
-def found_again(
-    usual: "Callable[[], str | None]", known: "Callable[[], Sequence[str]]", write: "Callable[[str], object]"
+def with_database_fallback(
+    original: "Callable[[], str | None]", known: "Callable[[], Sequence[str]]", write: "Callable[[str], object]"
 ) -> "Callable[[], str | None]":
-    """How Nova reads that file, with another place to look. `known`: UUIDs that its database has for this host."""
+    """Wraps `read_local_node_uuid` to fall back on `known`, the UUIDs that Nova's database has for this host."""
 
     def read() -> "str | None":
-        if there := usual():
-            return there
+        if stored := original():
+            return stored
         found = known()
-        # None on a host that is new. Of several nobody knows which is left.
+        # A new host has none, and several are ambiguous.
         if len(found) != 1:
             return None
         write(found[0])
@@ -29,7 +29,7 @@ def found_again(
 
 
 def known() -> "list[str]":
-    """Asked of Nova's conductor."""
+    """The UUIDs of this host's compute nodes, from nova-conductor."""
     nodes: Any = import_module("nova.objects").ComputeNodeList
     host = import_module("nova.conf").CONF.host
     try:
@@ -38,7 +38,7 @@ def known() -> "list[str]":
         return []
 
 
-def remember() -> None:
-    """Have Nova look there too."""
+def recover_node_uuid() -> None:
+    """Applies the patch."""
     node: Any = import_module("nova.virt.node")
-    node.read_local_node_uuid = found_again(node.read_local_node_uuid, known, node.write_local_node_uuid)
+    node.read_local_node_uuid = with_database_fallback(node.read_local_node_uuid, known, node.write_local_node_uuid)

@@ -1,8 +1,8 @@
-"""Prints the digest of each named piece of upstream code, as {"digests": {piece: digest}}.
+"""Prints the digest of each named symbol in upstream's code, as {"digests": {"PATH:NAME": digest}}.
 
     patch_digests.py PATH:NAME...        NAME: a function, a class, Class.method or a constant
 
-The source is read, never imported or parsed: that takes milliseconds. A piece that is not there has the digest "".
+The source is scanned as text, not imported or parsed, which takes milliseconds. A missing symbol has the digest "".
 """
 
 import hashlib
@@ -29,8 +29,8 @@ def block(lines: "list[str]", name: str, indent: int) -> "list[str]":
     return lines[start:end]
 
 
-def digest(piece: str) -> str:
-    path, _, name = piece.rpartition(":")
+def digest(symbol: str) -> str:
+    path, _, name = symbol.rpartition(":")
     try:
         lines = Path(path).read_text(encoding="utf-8", errors="replace").splitlines()
     except OSError:
@@ -41,4 +41,4 @@ def digest(piece: str) -> str:
 
 
 if __name__ == "__main__":
-    print(json.dumps({"digests": {piece: digest(piece) for piece in sys.argv[1:]}}))
+    print(json.dumps({"digests": {symbol: digest(symbol) for symbol in sys.argv[1:]}}))

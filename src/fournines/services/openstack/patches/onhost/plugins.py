@@ -1,7 +1,7 @@
-"""Has OpenStack's daemons list the plugins of all packages in one pass.
+"""Builds stevedore's entry point cache in one pass.
 
-stevedore's own list goes through all of them for each of their 500 groups. It is made when a user's first daemon
-starts on a host, and again when a package has changed.
+stevedore scans all entry points once for each of 500 groups. It builds the cache when a user's first daemon starts on a
+host, and after any package has changed.
 """
 
 import sys
@@ -13,10 +13,10 @@ from typing import Any
 from fournines.services.openstack.patches.onhost.import_hook import LOADERS
 
 
-def listed() -> "dict[str, Any]":
-    """What stevedore keeps of them in a file: group -> name, object, group of each, without doubles."""
+def build_cache_data() -> "dict[str, Any]":
+    """The content of stevedore's cache: group -> unique (name, object, group) tuples."""
     groups: dict[str, dict[tuple[str, str, str], None]] = {}
-    # One list since Python 3.12; the hosts have 3.13.
+    # A flat list since Python 3.12; hosts have 3.13.
     plugins: Any = metadata.entry_points()
     for plugin in plugins:
         groups.setdefault(plugin.group, {})[plugin.name, plugin.value, plugin.group] = None
@@ -27,10 +27,10 @@ def listed() -> "dict[str, Any]":
     }
 
 
-class Cache(SourceFileLoader):
+class CacheLoader(SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
-        vars(module)["_build_cacheable_data"] = listed
+        vars(module)["_build_cacheable_data"] = build_cache_data
 
 
-LOADERS["stevedore._cache"] = lambda loader: Cache(loader.name, loader.path)
+LOADERS["stevedore._cache"] = lambda loader: CacheLoader(loader.name, loader.path)

@@ -1,16 +1,16 @@
-"""What it takes for an OpenStack daemon to do its work in its own process."""
+"""Makes an OpenStack daemon run its single worker in the main process."""
 
 from importlib import import_module
 from typing import Any
 
 
-def lone() -> None:
-    """Call it before anything of the daemon is imported. Its launcher of processes starts none from then on.
+def use_single_process() -> None:
+    """Replaces oslo.service's `ProcessLauncher` with one that does not fork. Call it before importing the daemon.
 
-    With one worker such a daemon is two processes: a parent that takes 40 to 90 MB and waits for its child, as systemd
-    does anyway. oslo.service's own `launch` needs no parent for one worker; some daemons do not ask that.
+    With one worker, a daemon still has a parent of 40 to 90 MB that only supervises the child, as systemd does anyway.
+    oslo.service's `launch` omits that parent, but some daemons do not use `launch`.
     """
-    # It takes over what others import.
+    # Monkey patching must precede other imports.
     eventlet: Any = import_module("eventlet")
     eventlet.monkey_patch()
     service: Any = import_module("oslo_service.service")

@@ -1,4 +1,4 @@
-"""Spares OpenStack's daemons the search for garbage when they end: their memory goes with them anyway."""
+"""Skips the garbage collection when an OpenStack daemon exits, since its memory is freed anyway."""
 
 import atexit
 import gc
@@ -6,7 +6,7 @@ import sys
 
 
 @atexit.register
-def leave_garbage() -> None:
-    # Other programs of the host may count on it, to have their files closed.
+def skip_collection() -> None:
+    # Other programs may rely on that collection to close their files.
     if "oslo_service" in sys.modules:
         gc.freeze()

@@ -42,6 +42,6 @@ LOGGING = {'version': 1,
 
 import sys
 
-# A migration waits for as long as a table takes.
+# No query timeouts: migrating a large table may take long.
 if "migrate" in sys.argv:
     DATABASES["default"] = {**DATABASES["default"], "OPTIONS": {}}
