@@ -1,4 +1,4 @@
-"""Cinder's volume manager as one that Pacemaker keeps on one host, where the spec says so."""
+"""With active-backup, Pacemaker runs a single cinder-volume."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ from fournines.state import Vault
 LAB = Path(__file__).parents[4] / "clouds/lab.yaml"
 
 
-def test_the_manager_is_pacemakers_and_has_one_name_everywhere(tmp_path: Path, vault: Vault):
+def test_pacemaker_runs_cinder_volume_under_one_host_name(tmp_path: Path, vault: Vault):
     file = tmp_path / "lab.yaml"
     file.write_text(LAB.read_text() + "services: {cinder: {strategy: active-backup}}\n")
     cloud = load(file, catalogue())
     found = list(catalogue()["cinder"].resources(cloud, cloud.host("c2"), vault))
     units = {unit.name: unit for unit in found if isinstance(unit, Unit)}
-    kept = units["cinder-volume.service"]
-    assert (kept.enabled, kept.running, kept.reads) == (False, None, ())
-    assert "/etc/cinder/cinder.conf" in kept.reload_reads
+    volume = units["cinder-volume.service"]
+    assert (volume.enabled, volume.running, volume.reads) == (False, None, ())
+    assert "/etc/cinder/cinder.conf" in volume.reload_reads
     assert units["cinder-scheduler.service"].running is True
     (conf,) = [each.content for each in found if isinstance(each, File) and each.path == "/etc/cinder/cinder.conf"]
     assert "backend_host = lab\n" in conf
@@ -35,7 +35,7 @@ def test_the_manager_is_pacemakers_and_has_one_name_everywhere(tmp_path: Path, v
     assert "cinder-volume" in step.run.stdin
 
 
-def test_by_default_nobody_moves(tmp_path: Path, vault: Vault):
+def test_by_default_pacemaker_does_not_run_cinder_volume(tmp_path: Path, vault: Vault):
     cloud = load(LAB, catalogue())
     step, _ = Pacemaker().steps(cloud, vault)
     assert 'type="cinder-volume"' not in step.run.stdin

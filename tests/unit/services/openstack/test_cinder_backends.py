@@ -1,4 +1,4 @@
-"""Further backends of Cinder get what they need, and what cannot work is an error with its place in the file."""
+"""Additional Cinder backends are provisioned, and invalid ones are reported with their line in the cloud file."""
 
 import configparser
 import json
@@ -25,7 +25,7 @@ UUID = "457eb676-33da-42ec-9a8c-9293d545c337"
 
 
 @pytest.fixture
-def having(tmp_path):
+def with_backend(tmp_path):
     def loaded(backend, name="more", strategy="active-active"):
         options = "".join(f"        {key}: {json.dumps(value)}\n" for key, value in backend.items())
         text = f"services:\n  cinder:\n    strategy: {strategy}\n    backends:\n      {json.dumps(name)}:\n{options}"
@@ -54,8 +54,8 @@ def in_ceph(cloud, vault):
 @pytest.mark.parametrize(
     "more", [{}, {"rbd_user": "fast"}, {"rbd_secret_uuid": UUID}, {"rbd_user": "fast", "rbd_secret_uuid": UUID}]
 )
-def test_a_second_rbd_backend_gets_pool_rights_and_secret(having, vault, more):
-    cloud, user = having({**RBD, "rbd_pool": "ssd", **more}), more.get("rbd_user", "cinder")
+def test_a_second_rbd_backend_gets_pool_rights_and_secret(with_backend, vault, more):
+    cloud, user = with_backend({**RBD, "rbd_pool": "ssd", **more}), more.get("rbd_user", "cinder")
     wanted, backend = in_ceph(cloud, vault), section(cloud, vault)
     assert {*wanted["pools"]} == {"volumes", "ssd", "backups"}
     account = wanted["users"][f"client.{user}"]
@@ -69,23 +69,25 @@ def test_a_second_rbd_backend_gets_pool_rights_and_secret(having, vault, more):
     assert len(usages) == len({*usages})
 
 
-def test_an_external_ceph_is_left_to_the_operator(having, cloud, vault):
-    other = having({**RBD, "rbd_ceph_conf": "/etc/ceph/other.conf", "rbd_user": "nova", "rbd_pool": "images"})
+def test_an_external_ceph_is_left_to_the_operator(with_backend, cloud, vault):
+    other = with_backend({**RBD, "rbd_ceph_conf": "/etc/ceph/other.conf", "rbd_user": "nova", "rbd_pool": "images"})
     assert in_ceph(other, vault) == in_ceph(cloud, vault)
     assert "rbd_secret_uuid" not in section(other, vault)
 
 
 @pytest.mark.parametrize(("rule", "changed"), [(7, []), (1, ["size"])])
-def test_a_pool_with_the_operators_crush_rule_is_left_alone(having, vault, rule, changed):
-    wanted = {"ssd": in_ceph(having({**RBD, "rbd_pool": "ssd"}), vault)["pools"]["ssd"]}
+def test_a_pool_with_the_operators_crush_rule_is_left_alone(with_backend, vault, rule, changed):
+    wanted = {"ssd": in_ceph(with_backend({**RBD, "rbd_pool": "ssd"}), vault)["pools"]["ssd"]}
     now = {"pool_name": "ssd", "size": 2, "min_size": 2, "crush_rule": rule, "application_metadata": {"rbd": {}}}
     mons = MagicMock()
     mons.must.side_effect = [[now], [{"rule_name": "replicated_host", "rule_id": 1}]]
     assert [command["var"] for _, _, command, _ in ceph_ensure.pools(mons, wanted, "replicated_host")] == changed
 
 
-def test_a_user_that_the_operator_created_keeps_its_key(having, vault, monkeypatch):
-    (obstacle,) = [each for each in CINDER.obstacles(having({**RBD, "rbd_user": "fast"}), vault) if each.host == "s1"]
+def test_a_user_that_the_operator_created_keeps_its_key(with_backend, vault, monkeypatch):
+    (obstacle,) = [
+        each for each in CINDER.obstacles(with_backend({**RBD, "rbd_user": "fast"}), vault) if each.host == "s1"
+    ]
     cluster = MagicMock()
     monkeypatch.setattr(ceph_foreign_users, "Cluster", cluster)
     for keys, code in (([], 1), ([ceph.cephx(vault, "client.fast")], 1), (["another"], 0)):
@@ -94,8 +96,8 @@ def test_a_user_that_the_operator_created_keeps_its_key(having, vault, monkeypat
         assert ceph_foreign_users.main(*obstacle.found.argv[3:]) == code
 
 
-def test_nfs_is_installed_on_volume_and_compute_hosts(having, cloud, vault):
-    nfs = having(SHARE, strategy="active-backup")
+def test_nfs_is_installed_on_volume_and_compute_hosts(with_backend, cloud, vault):
+    nfs = with_backend(SHARE, strategy="active-backup")
     parts = [part for stage in stages.stages(nfs, vault) for part in stage.parts]
     assert {part.host for part in parts if Package(name="nfs-common") in part.resources} == {
         "c1",
@@ -108,9 +110,9 @@ def test_nfs_is_installed_on_volume_and_compute_hosts(having, cloud, vault):
     assert section(nfs, vault)["nas_secure_file_permissions"] == "false"
 
 
-def test_plan_tells_of_a_missing_file_of_shares(having, vault, tmp_path):
+def test_plan_reports_a_missing_shares_file(with_backend, vault, tmp_path):
     path = tmp_path / "it's shares"
-    cloud = having({**NFS, "nfs_shares_config": str(path)}, strategy="active-backup")
+    cloud = with_backend({**NFS, "nfs_shares_config": str(path)}, strategy="active-backup")
     found = {each.host: each.found.argv for each in CINDER.obstacles(cloud, vault) if str(path) in each.found.argv}
     assert {*found} == {"c1", "c2", "c3"}
     assert str(path) in subprocess.run(found["c1"], capture_output=True, text=True, check=True).stdout
@@ -141,9 +143,10 @@ def test_plan_tells_of_a_missing_file_of_shares(having, vault, tmp_path):
         (RBD, {"name": "a,b"}, None),
     ],
 )
-def test_what_cannot_work_is_refused_at_its_line(having, backend, arguments, key):
+def test_an_invalid_backend_is_refused_at_its_line(with_backend, backend, arguments, key):
     with pytest.raises(SpecError) as raised:
-        having(backend, **arguments)
+        with_backend(backend, **arguments)
+    assert raised.value.code == "FILE-INVALID"
     line = LAB.count("\n") + 5 + ([*backend].index(key) + 1 if key else 0)
     assert f"lab.yaml:{line}:" in str(raised.value)
     assert f"services.cinder.backends.{arguments.get('name', 'more')}{f'.{key}' if key else ''}:" in str(raised.value)

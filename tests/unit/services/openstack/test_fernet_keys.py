@@ -1,4 +1,4 @@
-"""Fernet keys: alike on every controller, rotated by the clock, never leaving a token unreadable."""
+"""Fernet keys are identical on every controller, rotate with the clock, and keep every valid token readable."""
 
 from __future__ import annotations
 
@@ -11,21 +11,21 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import ValidationError
 
-from fournines.services.openstack.keystone import KeystoneOptions, fernet_keep
+from fournines.services.openstack.keystone import KeystoneOptions, fernet_key_count
 from fournines.services.openstack.onhost.fernet_keys import keys, sync
 
 MASTER = b"m" * 32
 PERIOD = 43_200
-KEEP = fernet_keep(KeystoneOptions())
+KEEP = fernet_key_count(KeystoneOptions())
 TOKEN_LIFE = 3600 + 172_800
 
 
-def primary(held: dict[str, str]) -> Fernet:
-    return Fernet(held[max(held, key=int)])
+def primary(repository_keys: dict[str, str]) -> Fernet:
+    return Fernet(repository_keys[max(repository_keys, key=int)])
 
 
-def readers(held: dict[str, str]) -> MultiFernet:
-    return MultiFernet([Fernet(key) for key in held.values()])
+def readers(repository_keys: dict[str, str]) -> MultiFernet:
+    return MultiFernet([Fernet(key) for key in repository_keys.values()])
 
 
 @given(st.floats(1e9, 3e9), st.floats(0, TOKEN_LIFE))
@@ -34,12 +34,11 @@ def test_a_token_is_readable_for_its_whole_life(made: float, age: float):
     assert readers(keys(MASTER, made + age, PERIOD, KEEP)).decrypt(token) == b"token"
 
 
-def test_no_option_changes_what_keys_there_are():
-    """With another period every token would be refused, and controllers that are changed one by one would refuse each
-    other's."""
+def test_no_option_changes_the_keys():
+    """Another period would invalidate all tokens, and controllers would reject each other's during a rolling apply."""
     with pytest.raises(ValidationError):
         KeystoneOptions.model_validate({"fernet_rotation_seconds": 3600})
-    longer = keys(MASTER, 1_790_000_000, PERIOD, fernet_keep(KeystoneOptions(token_expiration_seconds=864_000)))
+    longer = keys(MASTER, 1_790_000_000, PERIOD, fernet_key_count(KeystoneOptions(token_expiration_seconds=864_000)))
     assert keys(MASTER, 1_790_000_000, PERIOD, KEEP).items() < longer.items()
 
 
@@ -64,7 +63,7 @@ def test_sync_writes_only_what_changed_and_drops_what_is_old(tmp_path: Path):
     later = keys(MASTER, 1_790_000_000 + PERIOD, PERIOD, KEEP)
     changed = sync(str(repository), later)
     assert {name: (repository / name).read_text() for name in os.listdir(repository)} == later
-    assert len(changed) == 3  # the staged one, the new one, the oldest gone
+    assert len(changed) == 3  # the staged key, the new key, and the deleted oldest key
     assert {(repository / name).stat().st_mode & 0o777 for name in later} == {0o600}
 
 
@@ -75,14 +74,14 @@ def test_no_token_of_another_controller_is_refused_in_the_middle_of_a_rotation(
     sync(str(tmp_path), keys(MASTER, before, PERIOD, KEEP))
     after = keys(MASTER, before + 1, PERIOD, KEEP)
     tokens = [primary(keys(MASTER, before, PERIOD, KEEP)).encrypt(b"old"), primary(after).encrypt(b"new")]
-    looks: list[int] = []
+    readable: list[int] = []
     replace = os.replace
 
-    def looked_at(source: str, target: str) -> None:
+    def replace_and_read(source: str, target: str) -> None:
         replace(source, target)
-        held = readers({path.name: path.read_text() for path in tmp_path.iterdir()})
-        looks.append(sum(bool(held.decrypt(token)) for token in tokens))
+        repository_keys = readers({path.name: path.read_text() for path in tmp_path.iterdir()})
+        readable.append(sum(bool(repository_keys.decrypt(token)) for token in tokens))
 
-    monkeypatch.setattr(os, "replace", looked_at)
+    monkeypatch.setattr(os, "replace", replace_and_read)
     sync(str(tmp_path), after)
-    assert looks == [2, 2]
+    assert readable == [2, 2]

@@ -1,7 +1,7 @@
-"""A guest on Ceph runs on while an image is made of it.
+"""A guest on Ceph keeps running during a snapshot.
 
-Nova clones its disk into the pool of images and tells Glance where that lies. Where it may not do either, it suspends
-the guest until all of the disk has been copied to a file on the compute host.
+Nova clones the disk into the images pool and sets the image's location in Glance. If either is forbidden, it suspends
+the guest until the whole disk has been copied to a file on the compute host.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fournines.services import catalogue
 from fournines.state import Vault
 
 
-def test_nova_may_clone_a_guests_disk_to_where_images_lie(cloud: Cloud, vault: Vault) -> None:
+def test_nova_may_write_to_the_images_pool(cloud: Cloud, vault: Vault) -> None:
     images = configparser.RawConfigParser()
     images.read_string(glance_files(cloud, vault)["/etc/glance/glance-api.conf"])
     step = next(step for step in catalogue()["nova"].steps(cloud, vault) if "in Ceph" in step.name)
@@ -23,10 +23,10 @@ def test_nova_may_clone_a_guests_disk_to_where_images_lie(cloud: Cloud, vault: V
     assert f"profile rbd pool={images['ceph']['rbd_store_pool']}" in caps["osd"].split(", ")
 
 
-def test_glance_is_told_where_an_image_lies_by_services_alone(cloud: Cloud, vault: Vault) -> None:
+def test_only_services_may_set_an_image_location(cloud: Cloud, vault: Vault) -> None:
     files = glance_files(cloud, vault)
     assert "show_multiple_locations = true" in files["/etc/glance/glance-api.conf"].splitlines()
-    # Debian's own file in that folder is 00_default_policy.yaml: the last one counts.
+    # The last file in name order wins, and Debian's is 00_default_policy.yaml.
     policy = files["/etc/glance/policy.d/90-fournines.yaml"]
     assert policy == '"set_image_location": "rule:context_is_admin or service_roles:service"\n'
 

@@ -1,4 +1,4 @@
-"""Which sockets of /proc/net/tcp are connections to a broker."""
+"""Finding the connections to a broker in /proc/net/tcp."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ TABLE = """\
 """
 
 
-def test_only_what_is_established_and_goes_to_that_port() -> None:
+def test_only_established_connections_to_the_port_count() -> None:
     assert connected.sockets(5671, TABLE) == {"4711"}
 
 
-def test_a_process_of_ours_that_is_connected() -> None:
+def test_a_real_connection_is_matched_to_its_process() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
         with socket.create_connection(("127.0.0.1", port)) as client:
             found = connected.sockets(port, Path("/proc/net/tcp").read_text())
-            assert str(os.fstat(client.fileno()).st_ino) in found & connected.held(str(os.getpid()))
+            assert str(os.fstat(client.fileno()).st_ino) in found & connected.socket_inodes(str(os.getpid()))

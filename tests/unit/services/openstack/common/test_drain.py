@@ -1,4 +1,4 @@
-"""The pieces by which an API leaves service and returns to it."""
+"""Draining an API server, and returning it to service."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from fournines.services.openstack.common.uwsgi import uwsgi_ini
 from fournines.services.render import LOADS
 
 
-def test_it_reads_the_address_from_what_was_rendered_for_uwsgi(tmp_path: Path):
+def test_the_address_is_read_from_the_uwsgi_ini(tmp_path: Path):
     path = tmp_path / "uwsgi.ini"
     path.write_text(uwsgi_ini(wsgi_file="/usr/bin/api", address="10.0.0.1", port=5000, processes=1, threads=2))
-    assert drain.listens(str(path)) == drain.listens("10.0.0.1:5000") == ("10.0.0.1", 5000)
+    assert drain.listen_address(str(path)) == drain.listen_address("10.0.0.1:5000") == ("10.0.0.1", 5000)
 
 
-def test_it_sees_connections_in_the_listen_queue_and_taken_ones_but_no_others():
+def test_queued_and_accepted_connections_count_as_open():
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_server(("127.0.0.2", 0)) as other:
         address, port = server.getsockname()
 
@@ -36,16 +36,16 @@ def test_it_sees_connections_in_the_listen_queue_and_taken_ones_but_no_others():
 
         assert count() == 0, "a listener is no connection"
         with socket.create_connection((address, port)), socket.create_connection(other.getsockname()):
-            assert count() == 1, "nobody has taken it yet"
-            taken, _ = server.accept()
+            assert count() == 1, "in the listen queue"
+            accepted, _ = server.accept()
             assert count() == 1
-        assert count() == 1, "the client asks no more but may still wait for the answer"
-        taken.close()
+        assert count() == 1, "CLOSE_WAIT: the client may still await the response"
+        accepted.close()
         assert count() == 0
 
 
 @pytest.mark.parametrize(("status", "good"), [(200, True), (300, True), (401, True), (500, False), (503, False)])
-def test_an_application_that_fails_is_no_answer(status: int, good: bool):
+def test_a_server_error_is_not_a_response(status: int, good: bool):
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             self.send_response(status)
@@ -56,38 +56,36 @@ def test_an_application_that_fails_is_no_answer(status: int, good: bool):
 
     with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        assert drain.answers("127.0.0.1", server.server_port) is good
+        assert drain.responds("127.0.0.1", server.server_port) is good
         server.shutdown()
-    assert not drain.answers("127.0.0.1", server.server_port)
+    assert not drain.responds("127.0.0.1", server.server_port)
 
 
-def test_rules_name_one_server_and_spare_its_neighbours():
-    refused, taken = (drain.rules("10.0.0.1", 5000, refuse=refuse) for refuse in (True, False))
+def test_rules_affect_only_one_server():
+    refused, reopened = (drain.rules("10.0.0.1", 5000, refuse=refuse) for refuse in (True, False))
     assert "add element inet fournines_drain closed { 10.0.0.1 . 5000 }" in refused
-    assert "delete" not in refused, "other servers stay closed, and the rule is one"
-    assert taken == refused + "delete element inet fournines_drain closed { 10.0.0.1 . 5000 }\n"
+    assert "delete" not in refused, "other servers share the rule and must stay closed"
+    assert reopened == refused + "delete element inet fournines_drain closed { 10.0.0.1 . 5000 }\n"
 
 
-def test_waiting_for_the_last_connection_is_bounded(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-):
-    monkeypatch.setattr(drain, "LAST", 0.3)
+def test_draining_times_out(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]):
+    monkeypatch.setattr(drain, "DRAIN_TIMEOUT", 0.3)
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()):
-        drain.wait_for_the_last(*server.getsockname())
-    assert "still open after 0.3 s" in capsys.readouterr().out
+        drain.wait_until_drained(*server.getsockname())
+    assert "after 0.3 s" in capsys.readouterr().out
 
 
-def test_nobody_waits_for_a_server_that_has_ended(capsys: pytest.CaptureFixture[str]):
+def test_waiting_stops_when_the_server_has_exited(capsys: pytest.CaptureFixture[str]):
     server = subprocess.Popen(["true"])
     server.wait()
-    assert not drain.wait_for_the_first("127.0.0.1", 9, str(server.pid))
-    assert "has ended" in capsys.readouterr().out
+    assert not drain.wait_until_ready("127.0.0.1", 9, str(server.pid))
+    assert "exited" in capsys.readouterr().out
 
 
-def test_waiting_for_the_first_answer_is_bounded(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]):
-    monkeypatch.setattr(drain, "FIRST", 0.3)
-    assert drain.wait_for_the_first("127.0.0.1", 9, str(os.getpid()))
-    assert "gives no answer after" in capsys.readouterr().out
+def test_waiting_for_readiness_times_out(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]):
+    monkeypatch.setattr(drain, "READY_TIMEOUT", 0.3)
+    assert drain.wait_until_ready("127.0.0.1", 9, str(os.getpid()))
+    assert "no response" in capsys.readouterr().out
 
 
 _STATS = """\
@@ -107,59 +105,59 @@ glance,c2,UP,10.0.0.2:9292,
 
 @pytest.fixture
 def haproxy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    """Sets what HAProxy says of its servers."""
+    """A fake HAProxy stats socket. Yields the status that it reports for c1's Keystone."""
     path = tmp_path / "haproxy.sock"
     monkeypatch.setattr(drain, "HAPROXY", str(path))
-    says = {"status": "UP"}
+    reported = {"status": "UP"}
 
     def serve(listener: socket.socket) -> None:
         while True:
             try:
-                asked, _ = listener.accept()
+                client, _ = listener.accept()
             except OSError:
                 return
-            with asked:
-                asked.recv(100)
-                asked.sendall(_STATS.format(**says).encode())
+            with client:
+                client.recv(100)
+                client.sendall(_STATS.format(**reported).encode())
 
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind(str(path))
         listener.listen()
         thread = threading.Thread(target=serve, args=(listener,), daemon=True)
         thread.start()
-        yield says
+        yield reported
         listener.shutdown(socket.SHUT_RDWR)
         thread.join()
 
 
-def test_all_other_servers_of_the_same_api_have_to_be_up(haproxy: dict[str, str]):
-    assert drain.all_others_serve("10.0.0.2", 5000)
-    assert not drain.all_others_serve("10.0.0.2", 9292), "its own, and one that is down"
+def test_all_peers_of_the_same_api_must_be_up(haproxy: dict[str, str]):
+    assert drain.all_peers_up("10.0.0.2", 5000)
+    assert not drain.all_peers_up("10.0.0.2", 9292), "the only peer is down"
     haproxy["status"] = "DOWN"
-    assert not drain.all_others_serve("10.0.0.2", 5000), "one is missed"
+    assert not drain.all_peers_up("10.0.0.2", 5000), "one of two peers is down"
 
 
-def test_where_no_haproxy_is_nobody_else_is_known_to_serve(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+def test_without_haproxy_peers_count_as_down(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(drain, "HAPROXY", str(tmp_path / "none"))
-    assert not drain.all_others_serve("10.0.0.2", 5000)
+    assert not drain.all_peers_up("10.0.0.2", 5000)
 
 
 @pytest.mark.parametrize(
-    ("boots", "missed_after", "opens_after"), [(True, 300, 300), (True, 0, 100), (False, 300, 100), (True, 999, 540)]
+    ("boots", "peer_down_after", "opens_after"), [(True, 300, 300), (True, 0, 100), (False, 300, 100), (True, 999, 540)]
 )
-def test_a_server_that_still_loads_stays_closed_while_its_host_boots_and_others_serve(
+def test_a_loading_server_stays_closed_during_boot_while_peers_are_up(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     haproxy: dict[str, str],
     boots: bool,
-    missed_after: int,
+    peer_down_after: int,
     opens_after: int,
 ):
     now, opened = [0.0], list[float]()
 
-    def answers(address: str, port: int) -> bool:
+    def responds(address: str, port: int) -> bool:
         now[0] += 5
-        haproxy["status"] = "UP" if now[0] < missed_after else "DOWN"
+        haproxy["status"] = "UP" if now[0] < peer_down_after else "DOWN"
         return False
 
     def nft(script: str) -> None:
@@ -170,36 +168,36 @@ def test_a_server_that_still_loads_stays_closed_while_its_host_boots_and_others_
 
     monkeypatch.setenv("MAINPID", str(os.getpid()))
     monkeypatch.setattr(drain, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=sleep))
-    monkeypatch.setattr(drain, "LOADS", str(tmp_path / "loads"))
+    monkeypatch.setattr(drain, "LOAD_LOCK", str(tmp_path / "loads"))
     monkeypatch.setattr(drain, "host_starts", lambda: boots)
-    monkeypatch.setattr(drain, "answers", answers)
+    monkeypatch.setattr(drain, "responds", responds)
     monkeypatch.setattr(drain, "nft", nft)
     drain.open_when_ready("10.0.0.2", 5000)
     assert opened == [opens_after]
 
 
-def test_a_server_waits_for_what_loads_beside_it_only_while_others_serve(tmp_path: Path, haproxy: dict[str, str]):
+def test_a_server_waits_for_other_applications_only_while_peers_are_up(tmp_path: Path, haproxy: dict[str, str]):
     lock = tmp_path / "loads"
     with open(lock, "w") as loading, open(lock, "w") as loaded:
         fcntl.flock(loading, fcntl.LOCK_SH)
-        own = (loaded, "10.0.0.2", 5000, str(os.getpid()))
-        waits = threading.Thread(target=drain.wait_for_the_rest, args=(*own, math.inf), daemon=True)
+        arguments = (loaded, "10.0.0.2", 5000, str(os.getpid()))
+        waits = threading.Thread(target=drain.wait_for_other_applications, args=(*arguments, math.inf), daemon=True)
         waits.start()
         time.sleep(0.5)
-        assert waits.is_alive(), "its host still loads another application"
+        assert waits.is_alive(), "another application is still loading"
         fcntl.flock(loading, fcntl.LOCK_UN)
         waits.join(60)
         assert not waits.is_alive()
 
         fcntl.flock(loading, fcntl.LOCK_SH)
-        with subprocess.Popen(["true"]) as ended:
+        with subprocess.Popen(["true"]) as exited:
             pass
-        drain.wait_for_the_rest(loaded, "10.0.0.2", 5000, str(ended.pid), math.inf)
-        drain.wait_for_the_rest(*own, time.monotonic() + 0.1)
+        drain.wait_for_other_applications(loaded, "10.0.0.2", 5000, str(exited.pid), math.inf)
+        drain.wait_for_other_applications(*arguments, time.monotonic() + 0.1)
         haproxy["status"] = "DOWN"
-        drain.wait_for_the_rest(*own, math.inf)
-        fcntl.flock(loading, fcntl.LOCK_EX | fcntl.LOCK_NB)  # Whoever opens keeps nobody from loading.
+        drain.wait_for_other_applications(*arguments, math.inf)
+        fcntl.flock(loading, fcntl.LOCK_EX | fcntl.LOCK_NB)  # The waiter has left no lock behind.
 
 
-def test_systemd_waits_for_an_api_longer_than_it_is_kept_closed():
-    assert float(LOADS[1]) > drain.BOOT
+def test_the_start_timeout_exceeds_the_boot_timeout():
+    assert float(LOADS[1]) > drain.BOOT_TIMEOUT

@@ -1,4 +1,4 @@
-"""What was deleted long ago leaves the database: OpenStack itself keeps it for ever."""
+"""The daily purge of soft-deleted rows."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ import pytest
 from fournines.model import Cloud
 from fournines.model.resources import File, Unit
 from fournines.services import catalogue
-from fournines.services.openstack.common.database import KEPT_DAYS
+from fournines.services.openstack.common.database import RETENTION_DAYS
 from fournines.state import Vault
 
 
 def purge(cloud: Cloud, vault: Vault, service: str) -> str:
-    """The shell command that a timer of the service starts, as systemd reads it."""
+    """The shell command of the service's purge timer, after systemd's unescaping."""
     found = list(catalogue()[service].resources(cloud, cloud.services[service].hosts[0], vault))
     assert f"{service}-purge.timer" in {each.name for each in found if isinstance(each, Unit)}
     files = {each.path: each.content for each in found if isinstance(each, File)}
@@ -29,26 +29,26 @@ def purge(cloud: Cloud, vault: Vault, service: str) -> str:
     return command
 
 
-def run(command: str, tmp_path: Path, program: str, ends: int = 0) -> tuple[int, list[str]]:
-    """How the command ends where `program` ends so, and what that one was told."""
-    (tmp_path / program).write_text(f'#!/bin/sh\nprintf "%s\\n" "$@" >{tmp_path}/told\nexit {ends}\n')
+def run(command: str, tmp_path: Path, program: str, exit_status: int = 0) -> tuple[int, list[str]]:
+    """Runs the command with a fake `program`. Returns the command's exit status and the fake's arguments."""
+    (tmp_path / program).write_text(f'#!/bin/sh\nprintf "%s\\n" "$@" >{tmp_path}/arguments\nexit {exit_status}\n')
     (tmp_path / program).chmod(0o755)
     done = subprocess.run(["sh", "-c", command], env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, check=False)
-    return done.returncode, (tmp_path / "told").read_text().splitlines()
+    return done.returncode, (tmp_path / "arguments").read_text().splitlines()
 
 
 @pytest.mark.parametrize("service", ["cinder", "glance", "heat"])
-def test_each_service_is_told_for_how_long_to_keep_it(cloud: Cloud, vault: Vault, tmp_path: Path, service: str) -> None:
-    ended, told = run(purge(cloud, vault, service), tmp_path, f"{service}-manage")
-    assert ended == 0
-    assert str(KEPT_DAYS) in told
+def test_the_purge_gets_the_retention_period(cloud: Cloud, vault: Vault, tmp_path: Path, service: str) -> None:
+    status, arguments = run(purge(cloud, vault, service), tmp_path, f"{service}-manage")
+    assert status == 0
+    assert str(RETENTION_DAYS) in arguments
 
 
-@pytest.mark.parametrize(("ends", "fails"), [(0, False), (1, False), (255, True)])
-def test_nova_is_told_a_date_and_may_have_removed_something(
-    cloud: Cloud, vault: Vault, tmp_path: Path, ends: int, fails: bool
+@pytest.mark.parametrize(("exit_status", "fails"), [(0, False), (1, False), (255, True)])
+def test_nova_gets_a_date_and_may_exit_with_1(
+    cloud: Cloud, vault: Vault, tmp_path: Path, exit_status: int, fails: bool
 ) -> None:
-    ended, told = run(purge(cloud, vault, "nova"), tmp_path, "nova-manage", ends)
-    assert bool(ended) == fails
-    before = dt.date.fromisoformat(told[told.index("--before") + 1])
-    assert KEPT_DAYS - 1 <= (dt.datetime.now(dt.UTC).date() - before).days <= KEPT_DAYS + 1
+    status, arguments = run(purge(cloud, vault, "nova"), tmp_path, "nova-manage", exit_status)
+    assert bool(status) == fails
+    before = dt.date.fromisoformat(arguments[arguments.index("--before") + 1])
+    assert RETENTION_DAYS - 1 <= (dt.datetime.now(dt.UTC).date() - before).days <= RETENTION_DAYS + 1

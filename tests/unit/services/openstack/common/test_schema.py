@@ -1,4 +1,4 @@
-"""A migration has no limit on a query, whatever its service's own limit is, and works on the member itself."""
+"""A migration runs without the service's query timeouts, and bypasses the proxy."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 from fournines.services.openstack.common.onhost import schema
 
 
-def test_every_database_url_of_the_file_loses_its_limits_and_the_proxy_and_nothing_else(tmp_path: Path) -> None:
+def test_urls_lose_only_their_query_timeouts_and_the_proxy(tmp_path: Path) -> None:
     conf = tmp_path / "nova.conf"
     url = "mysql+pymysql://nova:s%e$cret@127.0.0.1:3306/"
     conf.write_text(
@@ -18,11 +18,11 @@ def test_every_database_url_of_the_file_loses_its_limits_and_the_proxy_and_nothi
     )
 
     member = "mysql+pymysql://nova:s%e$cret@10.4.1.11:3306/"
-    assert schema.patient(str(conf), "10.4.1.11") == {
+    assert schema.migration_environment(str(conf), "10.4.1.11") == {
         "OS_API_DATABASE__CONNECTION": f"{member}nova_api?charset=utf8",
         "OS_DATABASE__CONNECTION": f"{member}nova?charset=utf8&connect_timeout=3&x=1",
     }
 
 
-def test_a_service_without_such_a_file_has_nothing_to_lose() -> None:
-    assert schema.patient("-", "10.4.1.11") == {}
+def test_no_overrides_without_a_configuration_file() -> None:
+    assert schema.migration_environment("-", "10.4.1.11") == {}

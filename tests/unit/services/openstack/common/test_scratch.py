@@ -1,4 +1,4 @@
-"""Copies of whole disks that a killed daemon left do not fill its host: the next one begins without them."""
+"""Disk images left by a killed daemon are removed at its next start."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from fournines.state import Vault
         ("nova-compute", "nova-compute", "/var/lib/nova/instances/snapshots"),
     ],
 )
-def test_it_begins_without_what_was_left(
+def test_the_scratch_folder_is_emptied_before_start(
     cloud: Cloud, vault: Vault, tmp_path: Path, service: str, unit: str, folder: str
 ) -> None:
     files = catalogue()[service].resources(cloud, cloud.services[service].hosts[0], vault)

@@ -1,4 +1,4 @@
-"""What the one client of the database said, given to those who asked."""
+"""Splitting the output of one database client among a batch of queries."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from fournines.programs import on_host
 from fournines.services.openstack.common.onhost.sql_answers import MARK
 
 MARIADB = f"""#!/bin/sh
-# As the real one, given --force: rows by statement; of a line that is wrong its number, and on it goes.
-cat >"$(dirname "$0")/asked"
+# Like the real client with --force: rows by statement, and an error with its line number.
+cat >"$(dirname "$0")/queries"
 printf '%s\\n' '{MARK}' 2 '{MARK}' '{MARK}' 1:30.0 '{MARK}' 1:29.0
 echo "ERROR 1146 (42S02) at line 2: Table 'fournines.migration' doesn't exist" >&2
 """
@@ -44,24 +44,24 @@ def answers(programs: Path, *wanted: object) -> list[list[object]]:
     return json.loads(ran.stdout)
 
 
-def test_each_is_told_of_its_own_rows_and_errors(programs: Path) -> None:
+def test_each_query_gets_its_own_rows_and_errors(programs: Path) -> None:
     missing = "ERROR 1146 (42S02)"
     assert answers(programs, *WANTED) == [[True, "2"], [False, missing], [True, "1:30.0"], [False, "1:29.0"]]
-    asked = (programs / "asked").read_text().splitlines()
-    assert asked[0] == f"SELECT '{MARK}'; SELECT count(*) FROM t;", "a line each, by which errors are known"
-    assert len(asked) == 4
+    queries = (programs / "queries").read_text().splitlines()
+    assert queries[0] == f"SELECT '{MARK}'; SELECT count(*) FROM t;", "errors are matched by line number"
+    assert len(queries) == 4
 
 
-def test_any_row_will_do_where_none_is_named(programs: Path) -> None:
-    asked = [{"query": query} for query in ("SELECT 2", "SELECT 1 FROM missing", "SELECT 3", "SELECT 4")]
-    assert [ok for ok, _ in answers(programs, *asked)] == [True, False, True, True]
+def test_any_row_matches_without_an_expected_answer(programs: Path) -> None:
+    checks = [{"query": query} for query in ("SELECT 2", "SELECT 1 FROM missing", "SELECT 3", "SELECT 4")]
+    assert [ok for ok, _ in answers(programs, *checks)] == [True, False, True, True]
 
 
-def test_a_database_that_is_away_answers_nobody(programs: Path) -> None:
-    (programs / "mariadb").write_text("#!/bin/sh\necho 'ERROR 2002 (HY000): it is away' >&2; exit 1\n")
-    assert answers(programs, *WANTED[:2]) == [[False, "ERROR 2002 (HY000): it is away"]] * 2
+def test_all_queries_fail_when_the_database_is_down(programs: Path) -> None:
+    (programs / "mariadb").write_text("#!/bin/sh\necho 'ERROR 2002 (HY000): cannot connect' >&2; exit 1\n")
+    assert answers(programs, *WANTED[:2]) == [[False, "ERROR 2002 (HY000): cannot connect"]] * 2
 
 
-def test_no_version_is_no_answer(programs: Path) -> None:
+def test_a_missing_package_matches_nothing(programs: Path) -> None:
     (programs / "dpkg-query").write_text("#!/bin/sh\nexit 1\n")
     assert [ok for ok, _ in answers(programs, *WANTED)] == [True, False, False, False]

@@ -1,5 +1,4 @@
-"""A network host that left the cloud is forgotten, and another one takes its routers. Over real HTTP, by the step's own
-program; the Neutron at its other end keeps agents, and who has which router."""
+"""Deleting the agents of a removed network host. The step's real program runs against a fake Neutron, over HTTP."""
 
 from __future__ import annotations
 
@@ -18,7 +17,7 @@ from fournines.services import catalogue
 from fournines.state import Vault
 
 PLAIN = "plain"
-"""A router without VRRP."""
+"""A non-HA router."""
 
 
 class Neutron(http.server.ThreadingHTTPServer):
@@ -63,7 +62,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_DELETE(self) -> None:
         match self.path.removeprefix("/v2.0/agents/").split("/"):
             case [name]:
-                assert not self.server.has[name], "it would leave ports behind"
+                assert not self.server.has[name], "deleting the agent would leave ports behind"
                 del self.server.agents[name], self.server.has[name]
             case [name, _, what]:
                 self.server.has[name].remove(what)
@@ -92,46 +91,48 @@ def neutron() -> Iterator[Neutron]:
         server.shutdown()
 
 
-def forget(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
+def run_step(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
     step: Step = [*catalogue()["neutron"].steps(cloud, vault)][-1]
     assert isinstance(step.run, Command)
     url = f"http://127.0.0.1:{neutron.server_port}"
-    asked = json.dumps({**json.loads(step.run.stdin), "keystone": url, "neutron": url})
-    subprocess.run(step.run.argv, input=asked, text=True, timeout=30, check=True)
+    request = json.dumps({**json.loads(step.run.stdin), "keystone": url, "neutron": url})
+    subprocess.run(step.run.argv, input=request, text=True, timeout=30, check=True)
 
 
-def test_another_host_takes_its_routers(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
+def test_routers_of_a_removed_host_are_rescheduled(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
     neutron.add("n1", "l3", ["r1", "r2"])
     neutron.add("old", "l3", ["r1", "r2", PLAIN], alive=False)
     neutron.add("n2", "l3", [])
     neutron.add("old", "openvswitch", [], alive=False)
     neutron.add("old", "dhcp", ["net"], alive=False)
-    forget(cloud, vault, neutron)
+    run_step(cloud, vault, neutron)
     assert {*neutron.agents} == {"l3-n1", "l3-n2"}
     assert neutron.has == {"l3-n1": ["r1", "r2", PLAIN], "l3-n2": ["r1", "r2"]}
 
 
-def test_a_host_that_has_another_role_now(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
+def test_only_agents_of_a_lost_role_are_deleted(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
     neutron.add("n1", "l3", [])
     neutron.add("g1", "l3", ["r1"], alive=False)
     neutron.add("g1", "openvswitch", [], alive=False)
     neutron.add("g1", "sriov-nic", [], alive=False)
-    forget(cloud, vault, neutron)
+    run_step(cloud, vault, neutron)
     assert {*neutron.agents} == {"l3-n1", "openvswitch-g1", "sriov-nic-g1"}
     assert neutron.has["l3-n1"] == ["r1"]
 
 
-def test_nobody_is_given_a_router_that_has_it_or_cannot(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
+def test_no_rescheduling_to_a_disabled_agent_or_one_that_has_the_router(
+    cloud: Cloud, vault: Vault, neutron: Neutron
+) -> None:
     neutron.add("old", "l3", ["r1"], alive=False)
     neutron.add("n1", "l3", ["r1"])
     neutron.add("n2", "l3", [], enabled=False)
-    forget(cloud, vault, neutron)
+    run_step(cloud, vault, neutron)
     assert neutron.has == {"l3-n1": ["r1"], "l3-n2": []}
 
 
-def test_who_lives_or_is_of_this_cloud_stays(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
+def test_live_agents_and_agents_of_current_hosts_stay(cloud: Cloud, vault: Vault, neutron: Neutron) -> None:
     neutron.add("n1", "l3", ["r1"], alive=False)
     neutron.add("old", "l3", ["r1"])
-    forget(cloud, vault, neutron)
+    run_step(cloud, vault, neutron)
     assert {*neutron.agents} == {"l3-n1", "l3-old"}
     assert neutron.has == {"l3-n1": ["r1"], "l3-old": ["r1"]}

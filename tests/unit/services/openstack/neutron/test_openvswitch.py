@@ -1,5 +1,4 @@
-"""The host's own interfaces: what becomes of one that the switch takes, and that a host whose cable is out is not well,
-though its switch is."""
+"""Open vSwitch's set-up and health check: moving an interface into a bridge, and detecting a lost link."""
 
 from __future__ import annotations
 
@@ -27,13 +26,13 @@ BRIDGES = {
 }
 OWN, MANAGEMENT = "203.0.113.11", "10.20.0.11"
 DEAD = "ovs-vsctl: unix:/run/openvswitch/db.sock: database connection failed (No such file or directory)"
-Look = Callable[..., subprocess.CompletedProcess[str]]
+HealthCheck = Callable[..., subprocess.CompletedProcess[str]]
 
 
 @pytest.fixture
-def look(tmp_path: Path) -> Look:
-    """What the check says; given: interface -> whether it has a link. The tunnels' address is on eth1, on no bridge, as
-    with the kernel's datapath."""
+def check_health(tmp_path: Path) -> HealthCheck:
+    """Runs the health check, given interface -> whether it has a link. The tunnel address is on eth1 and on no bridge,
+    as with the kernel datapath."""
 
     def double(name: str, text: str) -> None:
         (tmp_path / name).write_text(text)
@@ -45,16 +44,16 @@ def look(tmp_path: Path) -> Look:
         for name, linked in interfaces.items():
             (tmp_path / "net" / name).mkdir(parents=True)
             (tmp_path / "net" / name / "carrier").write_text(f"{linked:d}\n")
-        # As it prints: an empty object for each interface that has not the address.
+        # `ip` prints an empty object for each interface without the address.
         shown = json.dumps([{}, {"ifname": holder}])
         double("ip", f"""#!/bin/sh\n[ "$*" = "-json address show to 10.20.1.11" ] && echo '{shown}'\n""")
         double("ovs-vsctl", vsctl)
         double("ovs-appctl", "#!/bin/sh\n")
         (tmp_path / "wanted").write_text(json.dumps({"bridges": BRIDGES}))
         source = on_host("openvswitch_links.py")
-        for path, double_of_it in (("/etc/fournines/openvswitch.json", "wanted"), ("/sys/class/net", "net")):
+        for path, fake in (("/etc/fournines/openvswitch.json", "wanted"), ("/sys/class/net", "net")):
             assert path in source
-            source = source.replace(path, f"{tmp_path}/{double_of_it}")
+            source = source.replace(path, f"{tmp_path}/{fake}")
         path = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
         argv = [sys.executable, "-c", source]
         return subprocess.run(argv, env=path, capture_output=True, text=True, timeout=20, check=False)
@@ -62,39 +61,39 @@ def look(tmp_path: Path) -> Look:
     return run
 
 
-def test_it_is_well_with_all_its_links(look: Look) -> None:
-    # Another one is none of its business.
-    assert look({"eth0": False, "eth1": True, "eth2": True}).returncode == 0
+def test_healthy_with_all_links_up(check_health: HealthCheck) -> None:
+    # eth0 is not one of the switch's interfaces.
+    assert check_health({"eth0": False, "eth1": True, "eth2": True}).returncode == 0
 
 
 @pytest.mark.parametrize("dead", ["eth1", "eth2"])
-def test_not_without_one_of_them(look: Look, dead: str) -> None:
-    said = look({"eth0": True, "eth1": dead != "eth1", "eth2": dead != "eth2"})
-    assert said.returncode == 1
-    assert said.stderr == f"without a link: {dead}\n"
+def test_unhealthy_with_a_link_down(check_health: HealthCheck, dead: str) -> None:
+    result = check_health({"eth0": True, "eth1": dead != "eth1", "eth2": dead != "eth2"})
+    assert result.returncode == 1
+    assert result.stderr == f"link down: {dead}\n"
 
 
-def test_one_interface_for_all_networks(look: Look) -> None:
-    """The outer bridge has all its addresses, and itself always a link."""
-    said = look({"br-external": True, "eth2": False}, holder="br-external")
-    assert said.stderr == "without a link: eth2, eth2\n"
+def test_one_interface_for_all_networks(check_health: HealthCheck) -> None:
+    """The external bridge holds all addresses, and a bridge always has a link."""
+    result = check_health({"br-external": True, "eth2": False}, holder="br-external")
+    assert result.stderr == "link down: eth2, eth2\n"
 
 
-def test_nor_without_its_database(look: Look) -> None:
-    """A bridge itself always has a link, and was taken for the interface where none could be asked for its ports."""
-    said = look({"eth1": True, "eth2": True}, f"#!/bin/sh\necho '{DEAD}' >&2\nexit 1\n")
-    assert (said.returncode, said.stderr) == (1, f"{DEAD}\n")
+def test_unhealthy_without_the_database(check_health: HealthCheck) -> None:
+    """A bridge always has a link, so it must not pass for the interface when its ports cannot be listed."""
+    result = check_health({"eth1": True, "eth2": True}, f"#!/bin/sh\necho '{DEAD}' >&2\nexit 1\n")
+    assert (result.returncode, result.stderr) == (1, f"{DEAD}\n")
 
 
-def test_an_interface_that_the_switch_takes_keeps_nothing_back(monkeypatch: pytest.MonkeyPatch) -> None:
-    """With one interface for all, the host could not be reached any more. At boot it may come late."""
+def test_all_addresses_and_routes_move_to_the_bridge(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise a host with a single interface becomes unreachable. At boot the interface may appear late."""
     addresses = [
         {"local": OWN, "prefixlen": 24, "scope": "global"},
         {"local": MANAGEMENT, "prefixlen": 16, "scope": "global"},
         {"local": "fe80::1", "prefixlen": 64, "scope": "link"},
     ]
-    taken = {"ifname": "eno1", "address": "52:54:00:00:00:01", "mtu": 1500, "addr_info": addresses}
-    looks = iter([{}, {"eno1": taken}])
+    port = {"ifname": "eno1", "address": "52:54:00:00:00:01", "mtu": 1500, "addr_info": addresses}
+    polls = iter([{}, {"eno1": port}])
     ran: list[str] = []
 
     def run(*argv: str, check: bool = True) -> str:
@@ -102,7 +101,7 @@ def test_an_interface_that_the_switch_takes_keeps_nothing_back(monkeypatch: pyte
         return '[{"dst": "default", "gateway": "10.20.0.1"}]' if "route show" in ran[-1] else ""
 
     monkeypatch.setattr(openvswitch, "run", run)
-    monkeypatch.setattr(openvswitch, "links", lambda: next(looks, {"eno1": taken, "br-external": {}}))
+    monkeypatch.setattr(openvswitch, "links", lambda: next(polls, {"eno1": port, "br-external": {}}))
     openvswitch.ensure_bridge("br-external", OWN, 24, "system")
     assert ran[ran.index("ip address flush dev eno1 scope global") + 1 :] == [
         f"ip address replace {OWN}/24 brd + dev br-external",
@@ -111,22 +110,22 @@ def test_an_interface_that_the_switch_takes_keeps_nothing_back(monkeypatch: pyte
     ]
 
 
-@pytest.mark.parametrize(("kernel", "left"), [(True, []), (False, ["r1", "r2"])])
-def test_routers_leave_a_host_whose_packets_went_through_the_switch_that_was_away(
-    kernel: bool, left: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(("kernel", "expected"), [(True, []), (False, ["r1", "r2"])])
+def test_routers_fail_over_when_a_userspace_switch_starts(
+    kernel: bool, expected: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for router in ("r1", "r2"):
         (tmp_path / f"{router}.pid.keepalived").write_text("1")
-    told: list[str] = []
+    resigned: list[str] = []
 
     def vsctl(*_: str, **__: bool) -> str:
         return ""
 
     monkeypatch.setattr(openvswitch, "CONFIGURATIONS", tmp_path)
-    monkeypatch.setattr(openvswitch, "FOUND", str(tmp_path / "found" / "openvswitch.conf"))
+    monkeypatch.setattr(openvswitch, "DETECTED_CONF", str(tmp_path / "found" / "openvswitch.conf"))
     monkeypatch.setattr(openvswitch, "has_kernel_datapath", lambda: kernel)
     monkeypatch.setattr(openvswitch, "vsctl", vsctl)
-    monkeypatch.setattr(openvswitch, "say_goodbye", told.extend)
+    monkeypatch.setattr(openvswitch, "resign", resigned.extend)
     openvswitch.datapath({"host": "n1"})
-    assert sorted(told) == left
+    assert sorted(resigned) == expected
     assert ("netdev" in (tmp_path / "found" / "openvswitch.conf").read_text()) is not kernel

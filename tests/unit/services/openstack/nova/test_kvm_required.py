@@ -1,4 +1,4 @@
-"""A compute host without KVM: told by `plan`, kept from running guests, and trouble unless emulation is allowed."""
+"""A compute host without KVM is reported by `plan` and `status`, and runs no guests unless emulation is allowed."""
 
 import configparser
 import json
@@ -22,11 +22,11 @@ WORKING = {**INTEL, "dev/kvm": ""}
 
 @pytest.fixture
 def host(tmp_path, monkeypatch):
-    """Puts files on a host. Its KVM is as fast as emulation."""
+    """Writes files on a fake host, whose KVM is as fast as emulation."""
     monkeypatch.setattr(virtualization, "ROOT", str(tmp_path))
     monkeypatch.setattr(virtualization, "KVM", str(tmp_path / "dev/kvm"))
-    monkeypatch.setattr(virtualization, "FOUND", str(tmp_path / "found"))
-    monkeypatch.setattr(virtualization, "runs", lambda accelerator, bound: 0.1)
+    monkeypatch.setattr(virtualization, "DETECTED_CONF", str(tmp_path / "found"))
+    monkeypatch.setattr(virtualization, "run_test_guest", lambda accelerator, timeout: 0.1)
     monkeypatch.setenv("PATH", str(tmp_path / "bin"))
 
     def put(files):
@@ -38,7 +38,7 @@ def host(tmp_path, monkeypatch):
     return put
 
 
-def having(cloud, provider, **options):
+def with_options(cloud, provider, **options):
     chosen = replace(cloud.services["nova-compute"], options=options)
     return replace(cloud, provider=provider, services={**cloud.services, "nova-compute": chosen})
 
@@ -62,7 +62,7 @@ def file_of(cloud, vault, ending):
         ({**WORKING, "found": "[libvirt]\nvirt_type = kvm\n"}, None),
     ],
 )
-def test_plan_is_told(host, files, cause, capsys):
+def test_plan_reports_the_cause(host, files, cause, capsys):
     host(files)
     assert virtualization.main("lacks", "g1") == (0 if cause else 1)
     out = capsys.readouterr().out
@@ -101,12 +101,12 @@ def test_nova_compute_starts_only_once_kvm_works(host, capsys):
     ],
 )
 def test_emulation_is_trouble_unless_allowed(cloud, vault, provider, options, allowed):
-    cloud = having(cloud, provider, **options)
+    cloud = with_options(cloud, provider, **options)
     assert [each.host for each in NOVA.obstacles(cloud, vault)] == ([] if allowed else ["g1", "g2"])
     assert ("virtualization.py require\n" in file_of(cloud, vault, "/nova-compute.service")) is not allowed
-    said = {"g1": {"kvm": True, "why": ""}, "g2": {"kvm": False, "why": "CAUSE"}, "silent": {}}
-    (remark,) = NOVA.remarks(cloud, {"nova-compute": said})
-    assert remark.trouble is not allowed
+    facts_by_host = {"g1": {"kvm": True, "why": ""}, "g2": {"kvm": False, "why": "CAUSE"}, "silent": {}}
+    (remark,) = NOVA.remarks(cloud, {"nova-compute": facts_by_host})
+    assert (remark.code, remark.trouble) == (("KVM-EMULATED", False) if allowed else ("KVM-UNAVAILABLE", True))
     assert "g2" in remark.text
     assert "CAUSE" in remark.text
 
@@ -123,18 +123,18 @@ def test_the_program_needs_only_the_standard_library(cloud):
         ("host-passthrough", "", "host-passthrough", None),
         ("host-model", "", "host-model", None),
         ("EPYC-Rome", "", "custom", "EPYC-Rome"),
-        # Nova refuses to start with models and another mode than custom.
+        # Nova refuses to start with `cpu_models` unless the mode is custom.
         ("EPYC-Rome", "no KVM", "none", ""),
     ],
 )
 def test_cpu_mode(cloud, vault, model, why, mode, models):
     conf = configparser.ConfigParser(interpolation=None)
-    conf.read_string(file_of(having(cloud, "ssh", cpu_model=model), vault, "fournines-compute.conf"))
+    conf.read_string(file_of(with_options(cloud, "ssh", cpu_model=model), vault, "fournines-compute.conf"))
     conf.read_string(virtualization.options(why))
     assert (conf["libvirt"]["cpu_mode"], conf["libvirt"].get("cpu_models")) == (mode, models)
 
 
 @pytest.mark.parametrize("model", ["host", "host_passthrough", "Host-Model", "custom", "Haswell\nvirt_type=qemu", "a,"])
-def test_what_is_no_cpu_model_is_refused(model):
+def test_an_invalid_cpu_model_is_refused(model):
     with pytest.raises(ValidationError, match="host-passthrough"):
         NOVA.options.model_validate({"cpu_model": model})

@@ -1,4 +1,4 @@
-"""What libvirt and guests' processes need to migrate."""
+"""Prerequisites of live migration in libvirt and QEMU."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from fournines.services import catalogue
 from fournines.state import Vault
 
 
-def test_they_lead_to_no_file_that_apparmor_refuses(cloud: Cloud, vault: Vault) -> None:
-    """Of /etc/pki, abstractions/libvirt-qemu of Debian 13 allows `CA/*`, `libvirt/**` and `qemu/**`; links are followed
-    first. A lab has no AppArmor."""
+def test_certificate_links_resolve_to_files_that_apparmor_allows(cloud: Cloud, vault: Vault) -> None:
+    """Under /etc/pki, Debian 13's abstractions/libvirt-qemu allows `CA/*`, `libvirt/**` and `qemu/**`, after resolving
+    links. A lab has no AppArmor, so lab tests cannot catch this."""
     resources = list(catalogue()["libvirt"].resources(cloud, cloud.host("g1"), vault))
     links = {each.path: each.target for each in resources if isinstance(each, Link)}
     read = {links[f"/etc/pki/qemu/{end}-{what}.pem"] for end in ("server", "client") for what in ("cert", "key")}
@@ -18,12 +18,12 @@ def test_they_lead_to_no_file_that_apparmor_refuses(cloud: Cloud, vault: Vault) 
     assert read <= {each.path for each in resources if isinstance(each, File)}
 
 
-def test_no_two_hosts_are_the_same_to_libvirt(cloud: Cloud, vault: Vault) -> None:
-    """Machines of one batch may have one UUID, and then take none of each other's guests."""
-    told = {
+def test_each_host_has_a_unique_uuid(cloud: Cloud, vault: Vault) -> None:
+    """Machines of one batch may share an SMBIOS UUID, and libvirt then refuses to migrate between them."""
+    uuids = {
         next(line for line in each.content.splitlines() if line.startswith("host_uuid = "))
         for host in cloud.services["libvirt"].hosts
         for each in catalogue()["libvirt"].resources(cloud, host, vault)
         if isinstance(each, File) and each.path == "/etc/libvirt/libvirtd.conf"
     }
-    assert len(told) == len(cloud.services["libvirt"].hosts) > 1
+    assert len(uuids) == len(cloud.services["libvirt"].hosts) > 1

@@ -1,4 +1,4 @@
-"""Which queues oslo.messaging may delete. The real one is asked by tests/lab/test_lost.py."""
+"""Which queues oslo.messaging may delete. tests/lab/test_lost.py tests the real library."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from fournines.services.openstack.patches.startup import module
+from fournines.services.openstack.patches.startup import startup_source
 
-# What they use of these packages, as the real ones have it.
+# Minimal fakes of what the patch uses.
 PACKAGES = {
     "kombu/entity.py": "class Queue:\n    there = True\n    def delete(self): self.there = False\n",
     "oslo_config/cfg.py": "CONF = None\n",
@@ -41,27 +41,29 @@ assert not queue.there
 
 @pytest.fixture
 def broker() -> Iterator[socket.socket]:
-    """A port of this machine on which nobody listens yet."""
+    """A local port that is bound but not yet listening."""
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
         yield bound
 
 
+@pytest.mark.parametrize("resource_patches", [True, False], ids=["lab", "metal"])
 @pytest.mark.parametrize(
     ("code", "listens", "stays"),
     [(541, False, True), (541, True, False), (404, False, False)],
-    ids=["it waits for a broker", "it is broken", "another reason"],
+    ids=["broker down", "queue broken", "other error"],
 )
-def test_a_queue_stays_while_a_broker_is_away(
-    broker: socket.socket, tmp_path: Path, code: int, listens: bool, stays: bool
+def test_a_queue_is_not_deleted_while_a_broker_is_down(
+    broker: socket.socket, tmp_path: Path, code: int, listens: bool, stays: bool, resource_patches: bool
 ) -> None:
     for name, content in PACKAGES.items():
         path = tmp_path / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(content)
-    (tmp_path / "fournines_later.py").write_text(module())
+    (tmp_path / "startup.py").write_text(startup_source(resource_patches))
+    (tmp_path / "startup.pth").write_text("import startup\n")
     if listens:
         broker.listen()
-    start = f"import sys; sys.path.insert(0, {str(tmp_path)!r}); import fournines_later\n"
+    start = f"import site; site.addsitedir({str(tmp_path)!r})\n"
     program = start + DELETE.format(port=broker.getsockname()[1], code=code, stays=stays)
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
+    subprocess.run([sys.executable, "-ISc", program], check=True, timeout=60)

@@ -1,4 +1,4 @@
-"""What OpenStack's daemons hardly ever use is loaded when it is used, and everything works as before."""
+"""Deferred modules load on first use, and then work as usual."""
 
 from __future__ import annotations
 
@@ -6,15 +6,14 @@ import subprocess
 import sys
 from pathlib import Path
 
-from fournines.services.openstack.patches import onhost
-
-PROGRAM = Path(onhost.__path__[0], "lazy_imports.py")
+from fournines.services.openstack.patches.startup import startup_source
 
 
 def run(folder: Path, program: str) -> None:
-    """An interpreter that begins with the program, as those of a host do."""
-    start = f"import runpy, sys; sys.path.insert(0, {str(folder)!r}); runpy.run_path({str(PROGRAM)!r})\n"
-    subprocess.run([sys.executable, "-c", start + program], check=True, timeout=60)
+    """Runs `program` after the start-up module, as on a host."""
+    (folder / "startup.py").write_text(startup_source())
+    start = f"import sys; sys.path.insert(0, {str(folder)!r}); import startup\n"
+    subprocess.run([sys.executable, "-ISc", start + program], check=True, timeout=60)
 
 
 def packages(folder: Path, files: dict[str, str]) -> None:
@@ -44,7 +43,7 @@ def test_a_module_is_loaded_when_one_of_its_names_is_used(tmp_path: Path):
 
 
 def test_annotations_load_nothing(tmp_path: Path):
-    """As OpenStack's SDK has them: naming the class of a module would load it."""
+    """As in openstacksdk, where evaluating an annotation would load the module that it names."""
     packages(
         tmp_path,
         {

@@ -1,5 +1,4 @@
-"""Routers announce themselves soon after they became active, and go on to; those that stand by are silent, and are soon
-ready again where their keepalived has ended."""
+"""The L3 agent's patches: gratuitous ARP, IPv6 forwarding on standby hosts, and restarting keepalived."""
 
 from __future__ import annotations
 
@@ -8,18 +7,18 @@ from types import SimpleNamespace
 import pytest
 
 from fournines.services.openstack.patches.onhost.neutron_l3_agent import (
-    AGAIN_S,
-    ALONE_S,
-    announced,
-    joining,
-    refreshed,
-    undisturbed,
+    GARP_DELAY_S,
+    PEER_TIMEOUT_S,
+    keep_ipv6_forwarding,
+    respawn_when_peer_responds,
     virtual_address,
+    with_garp_delay,
+    with_garp_refresh,
 )
 
 
 class Instance:
-    """As Neutron's, which takes a delay that its L3 agent leaves as it is."""
+    """Like Neutron's `KeepalivedInstance`, whose default delay the L3 agent never overrides."""
 
     def __init__(self, state: str, interface: str, nopreempt: bool = False, garp_primary_delay: int = 60) -> None:
         self.made_of = state, interface, nopreempt
@@ -29,28 +28,28 @@ class Instance:
         return ["vrrp_instance VR_1 {", f"    garp_master_delay {self.garp_primary_delay}", "}"]
 
 
-class Announced(Instance):
-    __init__ = announced(Instance.__init__)
+class Patched(Instance):
+    __init__ = with_garp_delay(Instance.__init__)
 
     def build_config(self) -> list[str]:
-        return refreshed(Instance.build_config)(self)
+        return with_garp_refresh(Instance.build_config)(self)
 
 
-def test_all_but_the_delay_is_as_neutron_has_it() -> None:
+def test_only_the_garp_delay_changes() -> None:
     assert Instance("BACKUP", "ha-1", nopreempt=True).garp_primary_delay == 60
-    found = Announced("BACKUP", "ha-1", nopreempt=True)
+    found = Patched("BACKUP", "ha-1", nopreempt=True)
     assert found.made_of == ("BACKUP", "ha-1", True)
-    assert found.garp_primary_delay == AGAIN_S == 1
+    assert found.garp_primary_delay == GARP_DELAY_S == 1
 
 
-def test_an_active_router_goes_on_to_announce_itself() -> None:
-    first, *told, end = Announced("BACKUP", "ha-1").build_config()
+def test_an_active_router_refreshes_its_garp() -> None:
+    first, *body, end = Patched("BACKUP", "ha-1").build_config()
     assert (first, end) == ("vrrp_instance VR_1 {", "}")
-    assert told == ["    garp_master_delay 1", "    garp_master_refresh 5"]
+    assert body == ["    garp_master_delay 1", "    garp_master_refresh 5"]
 
 
 class Namespace:
-    """As Neutron's, which sets forwarding whether it is there already or not."""
+    """Like Neutron's `Namespace`, which sets forwarding even if the namespace exists."""
 
     def __init__(self, forwards: bool | None, *, use_ipv6: bool) -> None:
         self.forwards, self.use_ipv6 = forwards, use_ipv6
@@ -64,74 +63,76 @@ class Namespace:
 
 
 @pytest.mark.parametrize(
-    ("before", "asked", "after"),
+    ("before", "requested", "after"),
     [(None, False, False), (None, True, True), (True, False, True), (False, True, True), (False, False, False)],
 )
-def test_a_namespace_that_is_there_does_not_stop_forwarding(before: bool | None, asked: bool, after: bool) -> None:
-    """To stop sends a packet in the router's name."""
+def test_an_existing_namespace_keeps_forwarding(before: bool | None, requested: bool, after: bool) -> None:
+    """Turning it off sends a packet from the router's MAC address."""
     namespace = Namespace(before, use_ipv6=True)
-    undisturbed(Namespace.create)(namespace, ipv6_forwarding=asked)
+    keep_ipv6_forwarding(Namespace.create)(namespace, ipv6_forwarding=requested)
     assert (namespace.forwards, namespace.use_ipv6) == (after, True)
 
 
-def test_where_there_is_no_ipv6_nothing_is_said_of_it() -> None:
+def test_forwarding_is_untouched_without_ipv6() -> None:
     namespace = Namespace(None, use_ipv6=False)
-    undisturbed(Namespace.create)(namespace)
+    keep_ipv6_forwarding(Namespace.create)(namespace)
     assert (namespace.forwards, namespace.use_ipv6) == (None, False)
 
 
 class Monitor:
-    """As Neutron's, which starts again what has ended; the clock and the other hosts are ours."""
+    """Like Neutron's `ProcessMonitor`, with a fake clock and fake peers."""
 
     def __init__(self) -> None:
         self.now = 100.0
-        self.heard: set[str] = set()
-        self.asked: list[str] = []
+        self.responding: set[str] = set()
+        self.probed: list[str] = []
         self.started: list[str] = []
-        self._respawn = joining(lambda _, process: self.started.append(process.uuid), self._answers, lambda: self.now)
+        self._respawn = respawn_when_peer_responds(
+            lambda _, process: self.started.append(process.uuid), self._peer_responds, lambda: self.now
+        )
 
-    def _answers(self, router: str) -> bool:
-        self.asked.append(router)
-        self.now += 0 if router in self.heard else 2
-        return router in self.heard
+    def _peer_responds(self, router: str) -> bool:
+        self.probed.append(router)
+        self.now += 0 if router in self.responding else 2
+        return router in self.responding
 
-    def look(self, *ended: str, service: str = "keepalived") -> list[str]:
-        """Which of these are started now, in the next look."""
+    def check(self, *stopped: str, service: str = "keepalived") -> list[str]:
+        """Runs the next check, and returns which of these stopped processes it restarts."""
         self.now += 5
         self.started.clear()
-        for each in ended:
+        for each in stopped:
             self._respawn(self, SimpleNamespace(service=service, uuid=each))
         return [*self.started]
 
 
-def test_a_keepalived_is_started_again_once_it_hears_the_active_one() -> None:
-    """Before, it would become active itself."""
+def test_keepalived_restarts_once_the_active_peer_responds() -> None:
+    """Any earlier, it would become active itself."""
     monitor = Monitor()
-    assert monitor.look("r1") == []
-    assert monitor.look("r1", service="radvd") == ["r1"]
-    monitor.heard.add("r1")
-    assert monitor.look("r1") == ["r1"]
+    assert monitor.check("r1") == []
+    assert monitor.check("r1", service="radvd") == ["r1"]
+    monitor.responding.add("r1")
+    assert monitor.check("r1") == ["r1"]
 
 
-def test_where_routers_are_active_nowhere_they_are_started_after_a_while() -> None:
+def test_keepalived_restarts_after_the_timeout_without_a_peer() -> None:
     monitor, routers = Monitor(), [f"r{number}" for number in range(300)]
     begun = monitor.now
-    while not (started := monitor.look(*routers)):
-        assert monitor.now < begun + ALONE_S + 15
+    while not (started := monitor.check(*routers)):
+        assert monitor.now < begun + PEER_TIMEOUT_S + 15
     assert started == routers
-    assert monitor.now >= begun + ALONE_S
-    assert set(monitor.asked) == {"r0"}, "two seconds for each would be ten minutes"
-    assert monitor.look("r1") == [], "the next time counts for itself"
+    assert monitor.now >= begun + PEER_TIMEOUT_S
+    assert set(monitor.probed) == {"r0"}, "2 s for each would take ten minutes"
+    assert monitor.check("r1") == [], "the next stop has its own timeout"
 
 
-def test_a_wait_that_somebody_else_has_ended_does_not_count_later() -> None:
+def test_an_earlier_wait_does_not_count_towards_the_timeout() -> None:
     monitor = Monitor()
-    monitor.look("r1")
-    monitor.now += 10 * ALONE_S
-    assert monitor.look("r1") == []
+    monitor.check("r1")
+    monitor.now += 10 * PEER_TIMEOUT_S
+    assert monitor.check("r1") == []
 
 
-def test_the_address_of_the_active_host_is_read_from_what_neutron_wrote() -> None:
+def test_the_virtual_address_is_read_from_keepaliveds_configuration() -> None:
     written = """vrrp_instance VR_243 {
     interface ha-6e8fbc4f-7d
     virtual_ipaddress {

@@ -1,4 +1,4 @@
-"""A router's port that Neutron is about to bind elsewhere is asked for again, and nothing is done to it meanwhile."""
+"""The Open vSwitch agent's patches: a router's port that is being rebound is left alone and retried."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ import pytest
 from fournines.services.openstack.patches.onhost.neutron_openvswitch_agent import (
     TRIES,
     Details,
-    is_between,
+    is_rebinding,
     main,
-    patient,
+    retry_rebinding_ports,
 )
 
 ROUTER = "network:ha_router_replicated_interface"
@@ -29,7 +29,7 @@ class Port:
 
 @dataclass
 class Cache:
-    """Of Neutron's agent: what it last heard of ports."""
+    """Like the agent's cache of remote resources."""
 
     ports: dict[str, Port]
     restarted: list[bool] = field(default_factory=list[bool])
@@ -45,15 +45,15 @@ class Api:
     remote_resource_cache: Cache
 
 
-def usual(api: Api, context: Any, devices: Collection[str], agent_id: str, host: str, restarted: bool) -> Details:
+def original(api: Api, context: Any, devices: Collection[str], agent_id: str, host: str, restarted: bool) -> Details:
     assert (context, agent_id, host, restarted) == ("context", "agent", "n1", True)
-    # Raises on one, as the agent's own does when the server cannot be reached.
+    # One port fails, as when the agent cannot reach the server.
     known = [each for each in devices if each != "failing"]
     return {"devices": [{"device": each} for each in known], "failed_devices": [*{*devices} - {*known}]}
 
 
 @pytest.mark.parametrize(
-    ("owner", "levels", "between"),
+    ("owner", "levels", "rebinding"),
     [
         (ROUTER, [], True),
         ("network:router_gateway", [], True),
@@ -64,28 +64,28 @@ def usual(api: Api, context: Any, devices: Collection[str], agent_id: str, host:
         ("", [], False),
     ],
 )
-def test_only_a_routers_port_without_a_binding_is_between(owner: str, levels: list[str], between: bool) -> None:
-    assert is_between(Port(owner, levels)) == between
+def test_only_an_unbound_router_port_is_rebinding(owner: str, levels: list[str], rebinding: bool) -> None:
+    assert is_rebinding(Port(owner, levels)) == rebinding
 
 
-def test_a_port_that_is_gone_is_not_waited_for() -> None:
-    assert not is_between(None)
+def test_a_deleted_port_is_not_retried() -> None:
+    assert not is_rebinding(None)
 
 
-def test_what_is_between_counts_as_failed_and_the_rest_is_asked_as_ever() -> None:
+def test_only_rebinding_ports_are_added_to_the_failed_ones() -> None:
     ports = {"moving": Port(ROUTER, []), "bound": Port(ROUTER, ["ovs"]), "guest": Port("compute:nova", [])}
     api = Api(Cache(ports))
-    ask = patient(usual, "Port")
-    found = ask(api, "context", {"moving", "bound", "guest", "gone", "failing"}, "agent", "n1", True)
+    get_details = retry_rebinding_ports(original, "Port")
+    found = get_details(api, "context", {"moving", "bound", "guest", "gone", "failing"}, "agent", "n1", True)
     assert sorted(each["device"] for each in found["devices"]) == ["bound", "gone", "guest"]
     assert sorted(found["failed_devices"]) == ["failing", "moving"]
     assert {*api.remote_resource_cache.restarted} == {True}
     ports["moving"].binding_levels.append("ovs")
-    found = ask(api, "context", {"moving"}, "agent", "n1", True)
+    found = get_details(api, "context", {"moving"}, "agent", "n1", True)
     assert found == {"devices": [{"device": "moving"}], "failed_devices": []}
 
 
-def test_the_agent_begins_with_more_tries_for_ports_and_one_for_messages(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_main_raises_port_retries_and_disables_message_retries(monkeypatch: pytest.MonkeyPatch) -> None:
     def module(name: str, **has: object) -> ModuleType:
         made = ModuleType(name)
         vars(made).update(has)
@@ -93,7 +93,7 @@ def test_the_agent_begins_with_more_tries_for_ports_and_one_for_messages(monkeyp
         return made
 
     class Plugin:
-        get_devices_details_list_and_failed_devices = usual
+        get_devices_details_list_and_failed_devices = original
 
     class Mixin:
         _send_msg_retry = None
@@ -108,7 +108,7 @@ def test_the_agent_begins_with_more_tries_for_ports_and_one_for_messages(monkeyp
     module(f"{openflow}.ovs_oskenapp")
     module(f"{openflow}.ofswitch", OpenFlowSwitchMixin=Mixin)
     module("os_ken.app.ofctl.api", send_msg=send_msg)
-    # What the agent finds when its own modules are imported.
+    # Returns the value that the agent's modules would read on import.
     module("neutron.cmd.eventlet.plugins.ovs_neutron_agent", main=lambda: vars(constants)["MAX_DEVICE_RETRIES"])
     assert main() == TRIES
-    assert vars(Mixin)["_send_msg_retry"]("it", "a question", None, True) == "it sent a question"
+    assert vars(Mixin)["_send_msg_retry"]("app", "a message", None, True) == "app sent a message"

@@ -1,4 +1,4 @@
-"""What an agent of Neutron asks the parent for runs as if the agent had started it."""
+"""A helper started through the fork server runs as if the agent had started it."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.services.openstack.patches import onhost
+from fournines.programs import on_host
 
 _PROGRAMS = {
     "greeting.py": """
@@ -25,7 +25,7 @@ def main():
     end = open(os.environ["END"], "rb")
     if os.fork():
         return
-    # A daemon, which goes on until the test has ended.
+    # A daemon that runs until the test ends.
     os.dup2(os.open(os.devnull, os.O_WRONLY), 2)
     end.read()
 """,
@@ -46,22 +46,23 @@ def getproctitle():
 GROUP = Path("/proc/self/cgroup").read_text().split("0::", 1)[1].split("\n", 1)[0]
 
 
-def run(module: str, settings: str, **options: str) -> subprocess.Popen[str]:
-    """That program of a host, with other constants."""
-    source = f"import sys; sys.path.insert(0, {onhost.__path__[0]!r}); import {module} as program\n{settings}\n"
+def run(name: str, settings: str, **options: str) -> subprocess.Popen[str]:
+    """Loads an on-host program as `program`, then runs `settings`."""
+    load = f"import sys; program = type(sys)('program'); exec({on_host(name)!r}, vars(program))"
     pipe = subprocess.PIPE
-    return subprocess.Popen([sys.executable, "-c", source], stdout=pipe, stderr=pipe, text=True, env=options)
+    argv = [sys.executable, "-c", f"{load}\n{settings}\n"]
+    return subprocess.Popen(argv, stdout=pipe, stderr=pipe, text=True, env=options)
 
 
 def listens(path: Path) -> bool:
-    """It is there a moment before."""
-    with socket.socket(socket.AF_UNIX) as look:
-        return look.connect_ex(str(path)) == 0
+    """The socket file exists a moment before the server listens."""
+    with socket.socket(socket.AF_UNIX) as client:
+        return client.connect_ex(str(path)) == 0
 
 
 @pytest.fixture
 def parent(tmp_path: Path) -> Iterator[Path]:
-    """Its socket."""
+    """Starts the fork server, and yields the path of its socket."""
     for name, content in _PROGRAMS.items():
         (tmp_path / name).write_text(content)
     os.mkfifo(tmp_path / "end")
@@ -71,13 +72,13 @@ def parent(tmp_path: Path) -> Iterator[Path]:
     settings = f"""
 from pathlib import Path
 sys.path.insert(0, {str(tmp_path)!r})
-program.SOCKET, program.LOADED = Path({str(path)!r}), ()
-program.GROUPS = {str(groups)!r}
+program.SOCKET, program.PRELOADED = Path({str(path)!r}), ()
+program.CGROUPS = {str(groups)!r}
 program.PROGRAMS = {{"greet": ("greeting", "main")}}
 program.os.environ["ROOM"] = "made"
 program.main()
 """
-    with (tmp_path / "end").open("r+b", buffering=0), run("neutron_parent", settings) as process:
+    with (tmp_path / "end").open("r+b", buffering=0), run("neutron_parent.py", settings) as process:
         until = time.monotonic() + 60
         while not listens(path) and time.monotonic() < until:
             time.sleep(0.02)
@@ -85,34 +86,34 @@ program.main()
         process.terminate()
 
 
-def asked(parent: Path, *arguments: str) -> tuple[str, str]:
-    """What `made` said and what the program wrote, as its caller sees them: until nobody can write any more."""
+def request(parent: Path, *arguments: str) -> tuple[str, str]:
+    """The result of `fork_from_server` and the helper's error output, read until EOF as an agent does."""
     settings = f"""
 sys.argv = ["/anywhere/greet", *{arguments!r}]
 program.PARENT = {str(parent)!r}
-print(program.made())
+print(program.fork_from_server())
 """
-    with run("neutron_child", settings, NAME="Ann", END=str(parent.with_name("end"))) as process:
+    with run("neutron_child.py", settings, NAME="Ann", END=str(parent.with_name("end"))) as process:
         output, errors = process.communicate(timeout=60)
     return output.strip(), errors.strip()
 
 
-def test_it_has_its_callers_arguments_environment_error_output_and_group(parent: Path) -> None:
-    assert asked(parent, "and", "Bob") == ("True", "hello Ann and Bob")
+def test_a_helper_has_the_callers_arguments_environment_stderr_and_cgroup(parent: Path) -> None:
+    assert request(parent, "and", "Bob") == ("True", "hello Ann and Bob")
     assert parent.with_name("title").read_text() == f"{sys.executable} /anywhere/greet and Bob"
     assert Path(f"{parent.parent}/groups{GROUP}/cgroup.procs").read_text().isdigit()
 
 
-def test_who_failed_and_who_is_not_there_are_told(parent: Path) -> None:
-    """Upstream's program is run then."""
-    assert asked(parent, "badly") == ("False", "")
-    answer, said = asked(parent, "and", "Bob" * 200)
+def test_a_failed_helper_and_a_missing_server_are_reported(parent: Path) -> None:
+    """The client then falls back to upstream's program."""
+    assert request(parent, "badly") == ("False", "")
+    answer, errors = request(parent, "and", "Bob" * 200)
     assert answer == "False"
-    assert "no room" in said
-    assert asked(parent.with_name("nobody"), "and", "Bob") == ("False", "")
+    assert "no room" in errors
+    assert request(parent.with_name("missing"), "and", "Bob") == ("False", "")
 
 
-def test_a_look_at_its_health_ends_nothing(parent: Path) -> None:
-    with socket.socket(socket.AF_UNIX) as look:
-        look.connect(str(parent))
-    assert asked(parent, "again") == ("True", "hello Ann again")
+def test_a_health_check_does_not_disturb_the_server(parent: Path) -> None:
+    with socket.socket(socket.AF_UNIX) as client:
+        client.connect(str(parent))
+    assert request(parent, "again") == ("True", "hello Ann again")

@@ -1,4 +1,4 @@
-"""What was asked of a host that was lost is not done when it is back and the guest runs elsewhere."""
+"""A returning compute host drops the requests for guests that have been evacuated."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from fournines.services.openstack.patches.onhost.nova_compute import in_time
+from fournines.services.openstack.patches.onhost.nova_compute import drop_if_stale
 
 
 class Manager:
-    """As Nova's: it starts the guest, whatever has become of it."""
+    """Like Nova's manager, which starts the guest regardless of its current state."""
 
     def __init__(self) -> None:
         self.started: list[tuple[str, bool]] = []
@@ -33,11 +33,11 @@ def guest(host: str | None, task: str | None) -> SimpleNamespace:
         (guest("g1", None), []),
     ],
 )
-def test_a_guest_is_started_while_it_is_there_and_waits_for_that(
+def test_a_guest_starts_only_with_unchanged_host_and_task_state(
     now: SimpleNamespace, started: list[tuple[str, bool]]
 ) -> None:
     manager = Manager()
-    start = in_time(manager, "start_instance", lambda _, name: {"a": now}[name])
-    # By name, as what comes from the broker.
+    start = drop_if_stale(manager, "start_instance", lambda _, name: {"a": now}[name])
+    # Keyword arguments, as in an RPC call.
     start(context=None, instance=guest("g1", "powering-on"), hard=True)
     assert manager.started == started

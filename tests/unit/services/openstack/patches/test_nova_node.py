@@ -1,4 +1,4 @@
-"""A compute host that was installed anew under its old name is the one that Nova knows."""
+"""A compute host that was reinstalled under its old name recovers its node UUID."""
 
 from __future__ import annotations
 
@@ -6,21 +6,21 @@ from collections.abc import Sequence
 
 import pytest
 
-from fournines.services.openstack.patches.onhost.nova_node import found_again
+from fournines.services.openstack.patches.onhost.nova_node import with_database_fallback
 
 
 class Host:
-    """Its one file, and what Nova's database has under its name."""
+    """The host's UUID file, and the UUIDs that Nova's database has for the host."""
 
     def __init__(self, file: str | None, known: Sequence[str]) -> None:
         self.file, self.known = file, known
-        self.asked = 0
+        self.queries = 0
 
     def read(self) -> str | None:
         return self.file
 
-    def ask(self) -> Sequence[str]:
-        self.asked += 1
+    def query(self) -> Sequence[str]:
+        self.queries += 1
         return self.known
 
     def write(self, uuid: str) -> None:
@@ -29,20 +29,22 @@ class Host:
 
 
 @pytest.mark.parametrize(
-    ("file", "known", "told"),
+    ("file", "known", "expected"),
     [
         (None, ["u1"], "u1"),
         ("u1", ["u1"], "u1"),
-        # New to Nova, which makes one.
+        # A new host, for which Nova generates one.
         (None, [], None),
-        # Nova refuses to start, as it would have.
+        # Ambiguous: Nova refuses to start, as without the patch.
         (None, ["u1", "u2"], None),
     ],
 )
-def test_its_uuid_is_found_again(file: str | None, known: Sequence[str], told: str | None) -> None:
+def test_the_uuid_is_recovered_only_if_unambiguous(
+    file: str | None, known: Sequence[str], expected: str | None
+) -> None:
     host = Host(file, known)
-    read = found_again(host.read, host.ask, host.write)
-    assert read() == told
-    assert host.file == told
-    assert read() == told
-    assert host.asked == (0 if file else 1 if told else 2)
+    read = with_database_fallback(host.read, host.query, host.write)
+    assert read() == expected
+    assert host.file == expected
+    assert read() == expected
+    assert host.queries == (0 if file else 1 if expected else 2)

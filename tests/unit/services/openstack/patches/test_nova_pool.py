@@ -1,4 +1,4 @@
-"""Nova learns how full its pool is as `ceph df` would have told it."""
+"""The pool's usage, derived from the output of `ceph df`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 
 from fournines.services.openstack.patches.onhost.nova_pool import pool_info
 
-SAID = {
+CEPH_DF = {
     "stats": {"total_bytes": 60, "total_avail_bytes": 50},
     "pools": [
         {"name": "images", "stats": {"max_avail": 1, "bytes_used": 2}},
@@ -15,10 +15,10 @@ SAID = {
 }
 
 
-def test_free_is_what_fits_with_all_copies() -> None:
-    assert pool_info("vms", SAID) == {"total": 60, "free": 16, "used": 3}
+def test_free_space_accounts_for_replication() -> None:
+    assert pool_info("vms", CEPH_DF) == {"total": 60, "free": 16, "used": 3}
 
 
-def test_a_pool_that_is_not_there_is_an_error() -> None:
-    with pytest.raises(LookupError, match="no pool volumes"):
-        pool_info("volumes", SAID)
+def test_a_missing_pool_is_an_error() -> None:
+    with pytest.raises(LookupError, match="volumes"):
+        pool_info("volumes", CEPH_DF)

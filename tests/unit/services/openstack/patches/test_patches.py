@@ -58,7 +58,7 @@ class Queue:
         ("LIMIT", "class Other", "class Another", False),
     ],
 )
-def test_a_digest_is_of_the_named_code_alone(tmp_path, name, old, new, changes):
+def test_a_digest_covers_only_the_named_code(tmp_path, name, old, new, changes):
     file = tmp_path / "entity.py"
     file.write_text(SOURCE)
     before = digest(f"{file}:{name}")
@@ -67,17 +67,21 @@ def test_a_digest_is_of_the_named_code_alone(tmp_path, name, old, new, changes):
     assert (digest(f"{file}:{name}") != before) == changes
 
 
-def asked(cloud, host):
-    """Service -> its command, of those that report digests on that host."""
+def digest_commands(cloud, host):
+    """Service -> facts command, for the services that report digests on that host."""
     here = cloud.host(host)
-    commands = {name: catalogue()[name].facts(cloud, here) for name, it in cloud.services.items() if here in it.hosts}
+    commands = {
+        name: catalogue()[name].facts(cloud, here)
+        for name, placement in cloud.services.items()
+        if here in placement.hosts
+    }
     return {name: command for name, command in commands.items() if command and '"digests"' in command.stdin}
 
 
-def pieces(*names):
+def symbols(*names):
     chosen = [patch for patch in PATCHES if patch.name in names]
     assert len(chosen) == len(names)
-    return {code.piece(name): value for patch in chosen for code in patch.code for name, value in code.digests.items()}
+    return {code.symbol(name): value for patch in chosen for code in patch.code for name, value in code.digests.items()}
 
 
 @pytest.mark.parametrize(
@@ -89,23 +93,24 @@ def pieces(*names):
     ],
 )
 def test_each_host_reports_its_patches_once(metal, host, names):
-    (command,) = asked(metal(), host).values()
-    assert set(command.argv[3:]) == set(pieces(*names))
+    (command,) = digest_commands(metal(), host).values()
+    assert set(command.argv[3:]) == set(symbols(*names))
 
 
 def test_status_names_patch_host_and_package_of_changed_code(metal, tmp_path):
     cloud = metal()
-    ((service, command),) = asked(cloud, "cmp01").items()
-    same = {"digests": pieces("keep_queues", "nova_node")}
+    ((service, command),) = digest_commands(cloud, "cmp01").items()
+    same = {"digests": symbols("keep_queues", "nova_node")}
     assert not list(catalogue()[service].remarks(cloud, {service: {"cmp01": same, "cmp02": {}}}))
     (tmp_path / "entity.py").write_text(SOURCE)
     argv = [sys.executable, *command.argv[1:3], f"{tmp_path}/entity.py:Queue.delete", f"{tmp_path}/gone.py:main"]
-    said = json.loads(subprocess.run(argv, input=command.stdin, capture_output=True, text=True, check=True).stdout)
-    piece = "/usr/lib/python3/dist-packages/kombu/entity.py:Queue.delete"
-    assert len(said["digests"]) == 2
-    for found in said["digests"].values():
-        facts = {service: {"cmp01": same, "cmp02": {"digests": same["digests"] | {piece: found}}}}
+    reported = json.loads(subprocess.run(argv, input=command.stdin, capture_output=True, text=True, check=True).stdout)
+    symbol = "/usr/lib/python3/dist-packages/kombu/entity.py:Queue.delete"
+    assert len(reported["digests"]) == 2
+    for found in reported["digests"].values():
+        facts = {service: {"cmp01": same, "cmp02": {"digests": same["digests"] | {symbol: found}}}}
         (remark,) = catalogue()[service].remarks(cloud, facts)
+        assert (remark.code, remark.trouble) == ("PATCH-CODE-CHANGED", False)
         assert all(word in remark.text for word in ("keep_queues", "cmp02", "python3-kombu", "Queue.delete"))
         assert "cmp01" not in remark.text
 

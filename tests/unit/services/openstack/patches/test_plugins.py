@@ -1,4 +1,4 @@
-"""The list of plugins, against stevedore's own."""
+"""The patched entry point cache equals stevedore's own."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from fournines.services.openstack.patches.startup import module
+from fournines.services.openstack.patches.startup import startup_source
 
 COMPARE = """
 import sys
@@ -16,7 +16,7 @@ import fournines_later
 from stevedore import _cache
 
 ours = _cache._build_cacheable_data
-assert ours.__module__ == "fournines_later", ours
+assert ours.__module__.endswith(".onhost.plugins"), ours
 loader = _cache.__spec__.loader
 exec(loader.get_code("stevedore._cache"), vars(_cache))
 theirs = _cache._build_cacheable_data
@@ -25,12 +25,12 @@ expected = theirs()["groups"]
 assert expected["console_scripts"]
 plugins = metadata.entry_points()
 if isinstance(plugins, dict):
-    # As they came before Python 3.12; the hosts have 3.13.
+    # Before Python 3.12 they are grouped in a dict; hosts have 3.13.
     metadata.entry_points = lambda: [plugin for group in plugins.values() for plugin in group]
 assert ours()["groups"] == expected
 """
 
 
-def test_it_lists_what_stevedore_lists(tmp_path: Path):
-    (tmp_path / "fournines_later.py").write_text(module())
+def test_the_cache_equals_stevedores(tmp_path: Path):
+    (tmp_path / "fournines_later.py").write_text(startup_source())
     subprocess.run([sys.executable, "-c", COMPARE.format(folder=str(tmp_path))], check=True, timeout=60)

@@ -1,4 +1,4 @@
-"""What a Python program of a host does with its garbage when it ends."""
+"""Which Python programs on a host skip the garbage collection at exit."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from fournines.services.openstack.patches.startup import module
+from fournines.services.openstack.patches.startup import startup_source
 
 CYCLE = """
-import begin, gc, os, {imported}
+import startup, gc, os, {imported}
 
 class Garbage:
     def __del__(self, write=os.write):
@@ -24,9 +24,9 @@ del one
 """
 
 
-@pytest.mark.parametrize(("imported", "said"), [("oslo_service", b""), ("json", b"collected")])
-def test_daemons_of_openstack_alone_leave_it(tmp_path: Path, imported: str, said: bytes) -> None:
-    (tmp_path / "begin.py").write_text(module())
+@pytest.mark.parametrize(("imported", "output"), [("oslo_service", b""), ("json", b"collected")])
+def test_only_openstack_daemons_skip_the_collection(tmp_path: Path, imported: str, output: bytes) -> None:
+    (tmp_path / "startup.py").write_text(startup_source())
     (tmp_path / "oslo_service.py").touch()
     argv = [sys.executable, "-Ec", CYCLE.format(imported=imported)]
-    assert subprocess.run(argv, cwd=tmp_path, capture_output=True, check=True, timeout=60).stdout == said
+    assert subprocess.run(argv, cwd=tmp_path, capture_output=True, check=True, timeout=60).stdout == output

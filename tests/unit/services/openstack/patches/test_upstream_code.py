@@ -1,4 +1,4 @@
-"""Real hosts run upstream's programs, with the patches for correctness alone."""
+"""Real hosts run upstream's programs, with only the patches that correctness requires."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from fournines.model.resources import Absent, Unit
 from fournines.services import catalogue
 
 RESOURCE_PATCHES = (
-    *("LazyLoader", "EVENTLET_NO_GREENDNS", "_build_cacheable_data", "ask_monitors", "ProcessLauncher"),
+    *("LazyLoader", "EVENTLET_NO_GREENDNS", "_build_cacheable_data", "query_monitors_directly", "ProcessLauncher"),
     *("neutron-parent", "gc.freeze", "BASH_ENV"),
 )
 HOSTS = ("ctl1", "sto1", "cmp01")
 
 
 @pytest.mark.parametrize("mark", RESOURCE_PATCHES)
-def test_patches_that_save_cpu_or_memory_are_in_labs_alone(cloud, metal, vault, mark):
+def test_resource_patches_are_only_in_labs(cloud, metal, vault, mark):
     assert any(mark in text for host in ("c1", "n1", "g1") for text in files(cloud, vault, host).values())
     real = metal()
     assert [path for host in HOSTS for path, text in files(real, vault, host).items() if mark in text] == []
@@ -38,14 +38,15 @@ def test_daemons_start_from_debians_programs(metal, vault):
         )
 
 
-def test_programs_are_whole_and_the_stages_agree(metal, vault):
+def test_programs_are_self_contained_and_there_is_no_fork_server(metal, vault):
     cloud = metal()
     assert "neutron-parent" not in {stage.name for stage in stages.stages(cloud, vault)}
     for host in HOSTS:
         for path, text in files(cloud, vault, host).items():
             if path.endswith(".py") or text.startswith("#!/usr/bin/python3"):
                 compile(text, path, "exec")
-                assert "from fournines" not in text, path
+                for module in re.findall(r"^from (fournines\S*) import", text, re.M):
+                    assert f"_bundle('{module}" in text, path
 
 
 def test_what_earlier_releases_installed_is_removed(metal, vault):
