@@ -1,7 +1,7 @@
-"""What Ceph's daemons and its clients are told alike: the configuration, keys, pools, the map of OSDs.
+"""What Ceph's daemons and clients share: configuration, cephx keys, pools and the list of OSDs.
 
-Keys, the cluster's id and the numbers of OSDs come from the vault, so all of it is plain data before any daemon runs.
-Messages are encrypted (msgr2 in secure mode; the old protocol is off), each client's key opens its own pools only.
+Keys, the fsid and OSD ids come from the vault, so all of them are known before any daemon runs. Traffic is encrypted
+(msgr2 in secure mode, msgr1 off), and each client's key grants access only to its own pools.
 """
 
 from __future__ import annotations
@@ -28,48 +28,48 @@ from fournines.services.render import IniValue, ini, unit
 from fournines.state import Vault
 
 NEEDS = (Needs("ceph-osd", "all-but-one", optional=True, changes=True),)
-"""What stands on Ceph where the cloud has it."""
+"""The `needs` of a service that stores its data in Ceph, if the cloud has Ceph."""
 CLIENT_PACKAGES = ("ceph-common", "python3-rados", "python3-rbd")
 CONF = "/etc/ceph/ceph.conf"
 MON_PORT = 3300
 OSD_PORTS = (6800, 7300)
 MGR_PORTS = (7301, 7320)
 LIBRARY = "/usr/local/lib/fournines"
-SOCKETS = ("ExecStartPre", "/usr/bin/install -d -m 0770 -o ceph -g ceph /run/ceph")
-"""Of a unit. Not RuntimeDirectory: that is root's for a moment at each start of any of them, in which another one, that
-has given root up by itself, cannot make its socket."""
+CREATE_RUN_DIR = ("ExecStartPre", "/usr/bin/install -d -m 0770 -o ceph -g ceph /run/ceph")
+"""Unit directive that creates the admin sockets' folder. Not RuntimeDirectory, which is briefly owned by root whenever
+a daemon starts: another daemon that has already dropped its privileges then cannot create its socket."""
 PROJECT_GIGABYTES = 1000
-"""Of images, and again of objects, that a project may store: as many as Cinder gives it for volumes. By themselves
-Glance and the gateways have no limit, and one project that fills Ceph stops everybody's writes."""
+"""Default quota of a project for images, and again for objects; equal to Cinder's for volumes. Glance and RGW are
+unlimited by default, and one project that fills Ceph blocks all writes."""
 _ADMIN = "/etc/ceph/ceph.client.admin.keyring"
-_LEAST_MEMORY_MB = 896
+_MIN_MEMORY_MB = 896
 
 
 class CephOptions(Options):
     size: int = Field(default=3, ge=2, le=6)
-    """Copies of each piece of data."""
+    """Number of replicas."""
     min_size: int = Field(default=2, ge=1)
-    """Copies that must be there before a write is taken; with fewer, clients wait."""
+    """Replicas required for I/O; with fewer, clients block."""
     failure_domain: Literal["host", "rack"] = "host"
-    """No two copies in one of these."""
-    osd_memory_megabytes: int | None = Field(default=None, ge=_LEAST_MEMORY_MB)
-    """`osd_memory_target`. Default 4096, or what a host has room for, down to 896; 896 in a lab."""
+    """CRUSH failure domain: no two replicas are placed in the same one."""
+    osd_memory_megabytes: int | None = Field(default=None, ge=_MIN_MEMORY_MB)
+    """`osd_memory_target`. Default 4096, lowered to fit the host's memory but not below 896; 896 in a lab."""
 
     @model_validator(mode="after")
-    def _fewer_than_all(self) -> CephOptions:
+    def _check_min_size(self) -> CephOptions:
         if self.min_size > self.size:
-            raise ValueError(f"min_size {self.min_size} is above size {self.size}: no write could ever be taken")
+            raise ValueError(f"min_size {self.min_size} is above size {self.size}: no write could ever succeed")
         return self
 
     @property
     def majority(self) -> int:
-        """Copies of which no two sets are apart: what `min_size` had best be."""
+        """The recommended `min_size`: any two sets of this many replicas overlap."""
         return self.size // 2 + 1
 
 
 @dataclass(frozen=True, slots=True)
 class Osd:
-    """One disk's daemon."""
+    """The OSD of one disk."""
 
     id: int
     host: Host
@@ -83,17 +83,17 @@ class Osd:
 
 @dataclass(frozen=True, slots=True)
 class Client:
-    """A user of Ceph: what is its own there, and what it may do."""
+    """A Ceph user with its capabilities and the pools that it owns."""
 
     user: str
     """Without `client.`."""
     caps: Mapping[str, str]
-    """By kind of daemon: mon, osd, mgr."""
+    """By daemon type: mon, osd, mgr."""
     pools: tuple[Pool, ...] = ()
 
 
 def rbd_caps(*pools: str, reads: Iterable[str] = ()) -> Mapping[str, str]:
-    """What a client of block devices may do: all in these pools, read in those."""
+    """Capabilities of an RBD client: read-write on `pools`, read-only on `reads`."""
     own = ", ".join(f"profile rbd pool={pool}" for pool in pools)
     return {
         "mgr": own,
@@ -103,38 +103,37 @@ def rbd_caps(*pools: str, reads: Iterable[str] = ()) -> Mapping[str, str]:
 
 
 def used(cloud: Cloud) -> bool:
-    """Whether the cloud has a Ceph of its own."""
+    """Whether the cloud has Ceph."""
     return "ceph-osd" in cloud.services
 
 
 def options(cloud: Cloud) -> CephOptions:
-    """What the spec says of copies; of somebody else's Ceph that may be nothing."""
+    """The options under `services.ceph`; the defaults if there are none, as may be the case with an external Ceph."""
     placement = cloud.services.get("ceph")
     return CephOptions.model_validate(placement.options if placement else {})
 
 
 def network(cloud: Cloud) -> str:
-    """Name of the network that clients and daemons of Ceph meet on."""
+    """Name of Ceph's public network."""
     return "storage" if "storage" in cloud.networks else "management"
 
 
 def fsid(vault: Vault) -> str:
-    """The cluster's id."""
     return str(uuid.UUID(bytes=vault.key("ceph fsid", 16), version=4))
 
 
 def cephx(vault: Vault, entity: str) -> str:
-    """The key of a daemon or client, such as `client.glance`, in Ceph's own form: type, time of making, length."""
+    """The key of an entity such as `client.glance`, in Ceph's encoding: type, creation time, length, secret."""
     return base64.b64encode(struct.pack("<hiih", 1, 1, 0, 16) + vault.key(f"ceph {entity}", 16)).decode()
 
 
 def secret_uuid(vault: Vault, user: str) -> str:
-    """What libvirt on compute hosts calls the key of that user."""
+    """UUID of the libvirt secret that holds the user's key on compute hosts."""
     return str(uuid.uuid5(uuid.UUID(fsid(vault)), f"client.{user}"))
 
 
 def osds(cloud: Cloud, vault: Vault) -> tuple[Osd, ...]:
-    """Every OSD of the cloud. A disk keeps its number for ever; one by another name is another OSD."""
+    """Every OSD of the cloud. Ids are permanent and tied to the disk's name: a renamed disk is a new OSD."""
     return tuple(
         Osd(
             vault.number("osd", f"{host.name}/{disk.name}"),
@@ -159,7 +158,7 @@ def keyring(vault: Vault, entity: str) -> str:
 
 
 def client_files(cloud: Cloud, host: Host, vault: Vault, user: str, owner: str) -> Iterable[Resource]:
-    """What a client on that host reads: the configuration, and its key, which only that Unix user may."""
+    """ceph.conf and the user's keyring, which only the Unix user `owner` can read."""
     yield from conf_files(cloud, host, vault)
     content = keyring(vault, f"client.{user}")
     yield File(path=keyring_path(user), content=content, owner=owner, group=owner, mode=0o600, secret=True)
@@ -171,12 +170,12 @@ def conf_files(cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
 
 
 def admin_files(vault: Vault) -> Iterable[Resource]:
-    """The key to everything: on hosts with a mon, which could make it anyway."""
+    """The admin keyring. Only for monitor hosts, which could create such a key anyway."""
     yield File(path=_ADMIN, content=keyring(vault, "client.admin"), mode=0o600, secret=True)
 
 
 def osd_memory(cloud: Cloud, host: Host) -> int:
-    """`osd_memory_target` of the OSDs of that host, in MiB: the profile's, or less where the host has no room for it.
+    """`osd_memory_target` of the host's OSDs in MiB: the profile's value, lowered to fit the host's memory.
 
     The host keeps 4 GiB, and half of the rest if it also runs the control plane or guests. An OSD exceeds its target by
     a quarter during recovery.
@@ -185,16 +184,16 @@ def osd_memory(cloud: Cloud, host: Host) -> int:
     if stated or not host.disks or host.memory_gigabytes is None:
         return stated or usual
     room = (host.memory_gigabytes - 4) * 1024 // (2 if host.roles & {"control", "compute"} else 1)
-    return max(_LEAST_MEMORY_MB, min(usual, room * 4 // 5 // len(host.disks) // 128 * 128))
+    return max(_MIN_MEMORY_MB, min(usual, room * 4 // 5 // len(host.disks) // 128 * 128))
 
 
 def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
-    """ceph.conf, one content a host, for daemons and clients alike."""
+    """The host's ceph.conf, shared by all its daemons and clients."""
     chosen, timers, profile = options(cloud), cloud.timers, cloud.profile
     mons = (f"v2:{mon.addresses[network(cloud)]}:{MON_PORT}" for mon in cloud.services["ceph"].hosts)
     modes = ("ms_cluster_mode", "ms_service_mode", "ms_client_mode")
     modes += ("ms_mon_cluster_mode", "ms_mon_service_mode", "ms_mon_client_mode")
-    # To the journal, and there each line once.
+    # Log to the journal only, without duplicates.
     log: dict[str, IniValue] = {"log_to_file": False, "log_to_stderr": True, "debug_rocksdb": "1/5"}
     return ini(
         {
@@ -210,7 +209,7 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
                 "osd_pool_default_min_size": chosen.min_size,
                 "osd_pool_default_pg_autoscale_mode": "on" if profile.pg_autoscaler else "off",
                 **({} if profile.pg_autoscaler else {"osd_pool_default_pg_num": 8, "mon_max_pg_per_osd": 500}),
-                # Mons read some of these, OSDs others, and both must agree.
+                # Monitors read some of these and OSDs others; the two must agree.
                 "osd_heartbeat_interval": timers.osd_heartbeat_interval,
                 "osd_heartbeat_grace": timers.osd_heartbeat_grace,
                 "osd_mon_report_interval": timers.osd_mon_report_interval,
@@ -227,9 +226,9 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
             },
             "mon": {
                 **log,
-                # Its own default asks for a module that does not load on Debian 13.
+                # The default includes a module that does not load on Debian 13.
                 "mgr_initial_modules": "",
-                # Else it tells the sizes of its caches every other second.
+                # Otherwise the monitor logs its cache sizes every other second.
                 "debug_mon": "0/5",
                 "mon_data_avail_warn": 10,
                 "mon_data_avail_crit": 3,
@@ -239,7 +238,7 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
                 "mgr_module_path": f"{LIBRARY}/ceph-mgr-modules",
                 "ms_bind_port_min": MGR_PORTS[0],
                 "ms_bind_port_max": MGR_PORTS[1],
-                # How often OSDs tell how their placement groups are: what `ceph status` says is as old as that.
+                # How often OSDs report PG states, and so how stale `ceph status` can be.
                 **({"mgr_stats_period": profile.mgr_stats_seconds} if profile.mgr_stats_seconds else {}),
             },
             "osd": {
@@ -248,26 +247,26 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
                 "ms_bind_port_min": OSD_PORTS[0],
                 "ms_bind_port_max": OSD_PORTS[1],
                 "osd_memory_target": osd_memory(cloud, host) << 20,
-                # By default one slow operation is warned of for a day, however well all is since.
+                # By default a single slow operation raises a health warning for a whole day.
                 "bluestore_slow_ops_warn_lifetime": profile.slow_ops_warning_seconds,
-                # One that aborts, as when its disk fails, writes these out twice, and is missed only then: not 10,000.
+                # An OSD that aborts (disk failure) dumps these twice before peers see it exit. The default is 10,000.
                 "log_max_recent": 500,
-                **({**_SMALL, **_QUIET} if profile.small_ceph else {}),
+                **({**_LOW_MEMORY, **_LOW_CPU} if profile.small_ceph else {}),
             },
             "client": {
                 "log_to_stderr": False,
                 "log_to_file": False,
-                # Only then librbd reads ahead. A BIOS reads a kernel in 400 pieces, one after another, and spins for
-                # each on the cores that a lab's OSDs need for it: a probe's reads took 0.18 s, and the boot 108 s.
+                # librbd only reads ahead with writeback. A BIOS loads a kernel in 400 sequential reads and busy-waits
+                # for each on the cores that a lab's OSDs need: a probe's reads took 0.18 s and the boot 108 s.
                 **({"rbd_cache_policy": "writeback"} if profile.rbd_writeback and "compute" in host.roles else {}),
             },
         }
     )
 
 
-# With these and what `allocator` says an OSD takes 70 to 115 MB after drills, and not 278 to 333 (measured).
-_SMALL: Mapping[str, IniValue] = {
-    # At each start an OSD measures for 8 s what its disk can do, and then does not believe it: six have one disk here.
+# With these and `allocator`, an OSD uses 70 to 115 MB after drills instead of 278 to 333 MB (measured).
+_LOW_MEMORY: Mapping[str, IniValue] = {
+    # The benchmark takes 8 s at each start, and its result is then discarded: six OSDs share one disk here.
     "osd_mclock_skip_benchmark": True,
     "bluestore_cache_autotune": False,
     "bluestore_cache_size": 64 << 20,
@@ -280,13 +279,13 @@ _SMALL: Mapping[str, IniValue] = {
 }
 
 
-# A lab's six OSDs share two cores, on which their threads only wake each other.
-_QUIET: Mapping[str, IniValue] = {
+# A lab's six OSDs share two cores, where more threads only add wake-ups.
+_LOW_CPU: Mapping[str, IniValue] = {
     "osd_op_num_shards": 1,
     "osd_op_num_threads_per_shard": 2,
     "ms_async_op_threads": 1,
     "bluestore_cache_trim_interval": 1,
-    # Else four levels more are written out, to be kept in memory for a crash.
+    # By default four more levels are formatted for the in-memory crash log.
     "debug_osd": "1/1",
 }
 
@@ -297,8 +296,8 @@ def _location(host: Host) -> Mapping[str, IniValue]:
 
 
 def allocator(cloud: Cloud) -> tuple[str, str]:
-    """Of a unit. What a daemon keeps of the memory that it has freed: Debian's threads may have 128 MiB of it. In a lab
-    the rest is given back at once: storage hosts grew by a half in an hour of drills."""
+    """Unit directive that limits how much freed memory tcmalloc caches; Debian allows 128 MiB. In a lab the rest is
+    released at once, or storage hosts grow by half in an hour of drills."""
     if cloud.profile.small_ceph:
         return "Environment", "TCMALLOC_MAX_TOTAL_THREAD_CACHE_BYTES=4194304 TCMALLOC_AGGRESSIVE_DECOMMIT=1"
     return "Environment", "TCMALLOC_MAX_TOTAL_THREAD_CACHE_BYTES=33554432"
@@ -307,8 +306,8 @@ def allocator(cloud: Cloud) -> tuple[str, str]:
 def daemon_unit(
     cloud: Cloud, kind: str, description: str, prepare: str | None = None, environment: str | None = None
 ) -> str:
-    """A template unit of our own: Debian's gives up after a few restarts, and hangs on targets that are not enabled."""
-    # Clients wait while the other OSDs peer, in a lab on the cores on which this one would load meanwhile.
+    """A template unit to replace Debian's, which gives up after a few restarts and depends on disabled targets."""
+    # Clients block while the other OSDs peer. In a lab, a restarting OSD would compete with them for the CPU.
     pause = cloud.profile.osd_restart_seconds if kind == "ceph-osd" else 1
     return unit(
         f"{description} %i",
@@ -316,7 +315,7 @@ def daemon_unit(
         service=[
             allocator(cloud),
             *([("Environment", environment)] if environment else []),
-            SOCKETS,
+            CREATE_RUN_DIR,
             *([("ExecStartPre", prepare)] if prepare else []),
             ("ExecStart", f"/usr/bin/{kind} -f --cluster ceph --id %i --setuser ceph --setgroup ceph"),
             ("ExecReload", "/bin/kill -HUP $MAINPID"),
@@ -335,17 +334,17 @@ def daemon_unit(
 
 
 def socket(daemon: str) -> str:
-    """Where a daemon of the host answers, by its own configuration's default; such as `mon.s1`."""
+    """Default path of the admin socket of a daemon such as `mon.s1`."""
     return f"/run/ceph/ceph-{daemon}.asok"
 
 
-def answers(awaits: str, prefix: str, key: str, values: Iterable[str], daemons: Iterable[str]) -> Command:
-    """Holds when each of these daemons of the host says one of `values` at `key` when asked for `prefix`."""
+def daemon_check(awaits: str, prefix: str, key: str, values: Iterable[str], daemons: Iterable[str]) -> Command:
+    """A check that each daemon's reply to the admin socket command `prefix` has one of `values` at `key`."""
     argv = ("python3", "-IS", "-", prefix, key, ",".join(values), *(socket(daemon) for daemon in daemons))
     return Command(awaits=awaits, argv=argv, stdin=on_host("ceph_health.py"))
 
 
-# --- what the cluster itself holds ---
+# --- cluster maps ---
 
 
 def provide(
@@ -356,7 +355,7 @@ def provide(
     pools: Iterable[Pool] = (),
     users: Mapping[str, Mapping[str, str]],
 ) -> Step:
-    """The pools of a service, and its users: entity -> what it may do, by kind of daemon (`mon`, `osd`, `mgr`)."""
+    """The step that creates a service's pools and users. `users`: entity -> capabilities by daemon type."""
     chosen, pools = options(cloud), tuple(pools)
     pgs = _pgs(cloud, pools)
     wanted = {
@@ -377,13 +376,13 @@ def provide(
 
 
 def ensure(cloud: Cloud, name: str, wanted: Mapping[str, object]) -> Step:
-    """What must be so in the cluster's own maps; see `onhost/ceph_ensure.py`."""
+    """A step that converges the cluster maps to `wanted`; see `onhost/ceph_ensure.py`."""
 
-    def does(what: str, timeout: float, *, batch: bool = False) -> Command:
+    def command(mode: str, timeout: float, *, batch: bool = False) -> Command:
         source = on_host("ceph_ensure.py")
         return Command(
-            awaits="what it asks of Ceph to be so",
-            argv=("python3", "-c", source, what),
+            awaits="Ceph's maps to match the desired state",
+            argv=("python3", "-c", source, mode),
             stdin=json.dumps(wanted),
             timeout=timeout,
             secret="users" in wanted or "osds" in wanted,
@@ -394,8 +393,8 @@ def ensure(cloud: Cloud, name: str, wanted: Mapping[str, object]) -> Step:
         name=name,
         host=cloud.services["ceph"].hosts[0].name,
         when="before",
-        done=does("check", 15, batch=True),
-        run=does("apply", 90),
+        done=command("check", 15, batch=True),
+        run=command("apply", 90),
     )
 
 
@@ -404,7 +403,7 @@ def _rule(chosen: CephOptions) -> str:
 
 
 def _pgs(cloud: Cloud, pools: tuple[Pool, ...]) -> Mapping[str, Mapping[str, object]]:
-    """Pool -> what `osd pool create` is told of its placement groups."""
+    """Pool -> the PG arguments of `osd pool create`."""
     if not cloud.profile.pg_autoscaler:
         return {pool.name: {"pg_num": pool.lab_pgs} for pool in pools}
     every = {pool.name: pool for pool in (*pools, *ceph_pools.of(cloud))}

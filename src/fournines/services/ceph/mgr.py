@@ -1,4 +1,4 @@
-"""Ceph's managers: one works, another one stands by. Without one data flows on, only counting and balancing stop."""
+"""Ceph managers, one active and one standby. Without a manager I/O continues; only statistics and balancing stop."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ from fournines.state import Vault
 
 _UNIT = "/etc/systemd/system/ceph-mgr@.service"
 _MODULES = f"{LIBRARY}/ceph-mgr-modules"
-# Debian 13's Python cannot load bcrypt's Rust twice in one process, as each module would: without a stand-in every
-# module fails. Only the dashboard and restful use it, and they are not here.
+# Debian 13's Python cannot load bcrypt's Rust extension twice in one process, so without a stub every manager module
+# fails. Only the dashboard and restful modules use bcrypt, and they are not enabled.
 _PYTHON = f"{LIBRARY}/ceph-mgr-python"
-_USED = (
+_MODULE_FILES = (
     *("mgr_module.py", "mgr_util.py", "object_format.py"),
     *("balancer", "crash", "devicehealth", "orchestrator", "pg_autoscaler", "progress", "rbd_support", "status"),
     *("telemetry", "volumes"),
@@ -30,11 +30,11 @@ _USED = (
 
 
 class CephMgr(Service):
-    """Facts: as `_patches.facts` has them."""
+    """Facts: see `digests.facts`."""
 
     name = "ceph-mgr"
     roles = ("storage",)
-    # Which one works is their own business.
+    # Ceph itself elects the active manager.
     strategies = (ACTIVE_ACTIVE,)
     designs = (EXTERNAL,)
     needs = (Needs("ceph", "majority"),)
@@ -58,14 +58,14 @@ class CephMgr(Service):
         yield Directory(path=_PYTHON)
         yield File(path=f"{_PYTHON}/bcrypt.py", content=on_host("ceph_mgr_bcrypt.py"))
         yield Directory(path=_MODULES)
-        for name in _USED:
+        for name in _MODULE_FILES:
             yield Link(path=f"{_MODULES}/{name}", target=f"/usr/share/ceph/mgr/{name}")
         content = ceph.daemon_unit(cloud, "ceph-mgr", "Ceph's manager", environment=f"PYTHONPATH={_PYTHON}")
         yield File(path=_UNIT, content=content)
         yield Unit(name=f"ceph-mgr@{host.name}.service", reads=(CONF, _UNIT, f"{_PYTHON}/bcrypt.py"))
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return ceph.answers("its Ceph manager to run", "version", "release", ("reef",), [f"mgr.{host.name}"])
+        return ceph.daemon_check("its Ceph manager to run", "version", "release", ("reef",), [f"mgr.{host.name}"])
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         return digests.facts(self.name, cloud, host)
@@ -76,5 +76,5 @@ class CephMgr(Service):
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         caps = {"mon": "allow profile mgr", "osd": "allow *", "mds": "allow *"}
         managers = {f"mgr.{host.name}": caps for host in cloud.services[self.name].hosts}
-        # It would make this pool by itself, with copies in any hosts, two of them perhaps in one rack.
+        # The manager would create this pool with the default rule, which may put two replicas in one rack.
         yield ceph.provide(cloud, vault, self.name, pools=[pools.MGR], users=managers)

@@ -1,8 +1,8 @@
-"""Ceph's mons: the map of the cluster, kept by a majority. The cluster's own choices (copies, failure domain) are here.
+"""Ceph monitors. The cluster-wide options (replicas, failure domain) belong to this service.
 
-A mon makes its store by itself from keys and a first map that the vault determines (`onhost/ceph_mon_store.py`), so
-mons need no one of them to be the first; a mon that is added later joins those that there are, and one whose host left
-the spec is forgotten by them.
+Each monitor creates its own store from keys and an initial monmap derived from the vault (`onhost/ceph_mon_store.py`),
+so there is no bootstrap node. A monitor added later joins the existing ones, and one whose host left the cloud file is
+removed from the monmap.
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ _ALL = {"mon": "allow *", "osd": "allow *", "mds": "allow *", "mgr": "allow *"}
 
 
 class Ceph(Service):
-    """Facts: state (of this mon), leader (host), quorum (hosts), health, warnings (list), pgs (state -> number),
-    bytes, used (raw ones), fits (whether all copies still fit when the largest failure domain has died; null: there
-    are no more domains than copies, so a dead one's are not made anew), clients (its number -> who it is), noout (hosts
-    whose OSDs stay in the cluster however long they are down; null: not known)."""
+    """Facts: state (of this monitor), leader (host), quorum (hosts), health, warnings (list), pgs (state -> count),
+    bytes and used (raw capacity), fits (whether all replicas fit after losing the largest failure domain; null: there
+    is no spare domain to recover into), clients (session name -> entity), noout (hosts with that flag; null: unknown).
+    """
 
     name = "ceph"
     roles = ("storage",)
@@ -50,7 +50,7 @@ class Ceph(Service):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.conf_files(cloud, host, vault)
         yield from ceph.admin_files(vault)
-        yield File(path=_KEYRING, content=_first_keys(vault), owner="ceph", group="ceph", mode=0o600, secret=True)
+        yield File(path=_KEYRING, content=_initial_keyring(vault), owner="ceph", group="ceph", mode=0o600, secret=True)
         network = ceph.network(cloud)
         mons = {mon.name: f"v2:{mon.addresses[network]}:{ceph.MON_PORT}" for mon in cloud.services[self.name].hosts}
         yield File(path=_STORE_CONF, content=ini({"store": {"fsid": ceph.fsid(vault)}, "mons": mons}))
@@ -61,7 +61,7 @@ class Ceph(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         awaits = "its mon to be in the quorum"
-        return ceph.answers(awaits, "mon_status", "state", ("leader", "peon"), [f"mon.{host.name}"])
+        return ceph.daemon_check(awaits, "mon_status", "state", ("leader", "peon"), [f"mon.{host.name}"])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         hosts = [host.name for host in cloud.services[self.name].hosts]
@@ -71,7 +71,7 @@ class Ceph(Service):
             return Command(awaits=awaits, argv=("python3", "-c", source, *words), timeout=timeout)
 
         for name in hosts:
-            awaits = "the other mons to know it"
+            awaits = "it to be in the monmap"
             yield Step(
                 name="let mons return that were forgotten",
                 host=name,
@@ -79,7 +79,7 @@ class Ceph(Service):
                 done=program(awaits, "welcome", name),
                 run=program(awaits, "renew", name, timeout=120),
             )
-        awaits = "mons that left the spec to be forgotten"
+        awaits = "removed mons to leave the monmap"
         yield Step(
             name="forget mons that left the spec",
             host=hosts[0],
@@ -90,60 +90,63 @@ class Ceph(Service):
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
-            awaits="Ceph's own view",
+            awaits="Ceph's status",
             argv=("python3", "-c", on_host("ceph_facts.py"), ceph.socket(f"mon.{host.name}")),
             timeout=10,
         )
 
-    def quorum(self, said: Said) -> tuple[int, str]:
-        """Mons of the largest quorum that one of them speaks of."""
-        there = max([len(facts.get("quorum") or ()) for facts in said.values()], default=0)
-        return there, f"{there} of {len(said)} mons"
+    def quorum(self, reports: Said) -> tuple[int, str]:
+        """The size of the largest quorum that any monitor reports."""
+        size = max([len(facts.get("quorum") or ()) for facts in reports.values()], default=0)
+        return size, f"{size} of {len(reports)} mons"
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        """Health, what is degraded, room and whether it lasts, and who waits for what."""
-        told = next((each for each in facts[self.name].values() if each.get("health")), None)
-        if told is None:
-            why = next((each["error"] for each in facts[self.name].values() if each.get("error")), "no mon says it")
-            yield Remark(f"ceph: nobody knows how it is: {why}", trouble=True)
+        """Health, health checks, capacity, dead disks and slow requests."""
+        status = next((each for each in facts[self.name].values() if each.get("health")), None)
+        if status is None:
+            errors = (each["error"] for each in facts[self.name].values() if each.get("error"))
+            why = next(errors, "no mon reports it")
+            yield Remark(f"ceph: health unknown: {why}", trouble=True, code="CEPH-HEALTH-UNKNOWN")
             return
-        pgs = ", ".join(f"{number} {state}" for state, number in sorted(told["pgs"].items()))
-        yield Remark(f"ceph: {told['health']}; placement groups: {pgs or 'none yet'}")
-        for warning in told["warnings"]:
-            # Of a host in maintenance: wanted, and told as that.
-            wanted = bool(told.get("noout")) and warning.startswith("OSD_FLAGS:")
-            yield Remark(f"ceph: {warning}", trouble=not wanted)
-        if told["bytes"]:
-            kind, lasts = ceph.options(cloud).failure_domain, told["fits"]
-            # By default no mon marks a whole rack out (mon_osd_down_out_subtree_limit).
-            yours = "; you decide then whether they are made again (ceph osd out)" if kind == "rack" else ""
+        pgs = ", ".join(f"{number} {state}" for state, number in sorted(status["pgs"].items()))
+        yield Remark(f"ceph: {status['health']}; placement groups: {pgs or 'none yet'}", code="CEPH-HEALTH")
+        for warning in status["warnings"]:
+            # A host in maintenance has noout set on purpose, and is reported as being in maintenance.
+            expected = bool(status.get("noout")) and warning.startswith("OSD_FLAGS:")
+            yield Remark(f"ceph: {warning}", trouble=not expected, code="CEPH-HEALTH-CHECK")
+        if status["bytes"]:
+            kind, fits = ceph.options(cloud).failure_domain, status["fits"]
+            # By default monitors never mark a whole rack out (mon_osd_down_out_subtree_limit).
+            manual = "; recovery then needs ceph osd out" if kind == "rack" else ""
             after = {
-                True: f"all copies still fit when a {kind} dies{yours}",
-                False: f"when a {kind} dies, its copies do NOT fit on the others: add disks",
-                None: f"no {kind} to spare: the copies of a dead one are not made again until it is back",
+                True: f"all replicas still fit if a {kind} fails{manual}",
+                False: f"if a {kind} fails, its replicas do NOT fit on the others: add disks",
+                None: f"no {kind} to spare: data stays degraded while a {kind} is down",
             }
-            room = f"ceph: {told['used'] / 2**30:.1f} of {told['bytes'] / 2**30:.1f} GiB used; {after[lasts]}"
-            yield Remark(room, trouble=lasts is False)
-        for host, said in facts.get("ceph-osd", {}).items():
-            for number, path in sorted(said.get("dead", {}).items()):
-                remedy = "in the cloud file, put another disk in its place, by another name, or take it out"
-                yield Remark(f"ceph: {host}: {path} of osd.{number} is dead: {remedy}", trouble=True)
-        # Each mon knows those that have come to it.
+            usage = f"ceph: {status['used'] / 2**30:.1f} of {status['bytes'] / 2**30:.1f} GiB used; {after[fits]}"
+            yield Remark(usage, trouble=fits is False, code="CEPH-RECOVERY-NO-SPACE" if fits is False else "CEPH-USAGE")
+        for host, reports in facts.get("ceph-osd", {}).items():
+            for number, path in sorted(reports.get("dead", {}).items()):
+                remedy = "in the cloud file, replace it with a disk under a new name, or remove it"
+                yield Remark(
+                    f"ceph: {host}: {path} of osd.{number} is dead: {remedy}", trouble=True, code="CEPH-DISK-DEAD"
+                )
+        # Each monitor knows only its own sessions.
         clients = {
             number: name for each in facts[self.name].values() for number, name in each.get("clients", {}).items()
         }
-        yield from _sufferers(cloud, facts.get("ceph-osd", {}), clients)
+        yield from _slow_requests(cloud, facts.get("ceph-osd", {}), clients)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         if not cloud.services[self.name].hosts:
-            # Somebody else's.
+            # An external Ceph.
             return
         chosen = ceph.options(cloud)
         hosts = cloud.having("storage")
         for host in hosts:
             if chosen.failure_domain == "rack" and host.rack is None:
-                told = f"hosts.{host.name}: needs a rack: copies are spread over racks (services.ceph.failure_domain)"
-                yield Complaint(("hosts", host.name), told)
+                text = f"hosts.{host.name}: needs a rack: copies are spread over racks (services.ceph.failure_domain)"
+                yield Complaint(("hosts", host.name), text)
         domains = {host.rack if chosen.failure_domain == "rack" else host.name for host in hosts} - {None}
         if len(domains) < chosen.size:
             yield Complaint(
@@ -151,40 +154,40 @@ class Ceph(Service):
                 f"services.ceph.size: {chosen.size} copies in {chosen.size} different {chosen.failure_domain}s, and "
                 f"{len(domains)} {chosen.failure_domain}{'s have' if len(domains) != 1 else ' has'} the role storage",
             )
-        yield from _off_network(cloud)
+        yield from _missing_network(cloud)
 
 
-def _sufferers(cloud: Cloud, said: Said, clients: Mapping[str, str]) -> Iterable[Remark]:
-    """Clients whose requests an OSD has had for long: who they are and where."""
+def _slow_requests(cloud: Cloud, reports: Said, clients: Mapping[str, str]) -> Iterable[Remark]:
+    """One status line for each client with slow requests on an OSD."""
     names: dict[str, str] = {str(address): host.name for host in cloud.hosts for address in host.addresses.values()}
     waits: dict[tuple[str, str], list[float]] = {}
-    for facts in said.values():
+    for facts in reports.values():
         for op in facts.get("slow") or ():
             number, address = str(op["client"]), str(op["address"])
             who = clients.get(number, number), names.get(address, address)
             waits.setdefault(who, []).append(float(op["seconds"]))
     for (client, host), seconds in sorted(waits.items()):
-        text = f"ceph: {client} on {host} waits for {len(seconds)} requests, the oldest for {max(seconds):.0f} s"
-        yield Remark(text, trouble=True)
+        text = f"ceph: {client} on {host} has {len(seconds)} slow requests, the oldest blocked for {max(seconds):.0f} s"
+        yield Remark(text, trouble=True, code="CEPH-SLOW-REQUESTS")
 
 
-def _off_network(cloud: Cloud) -> Iterable[Complaint]:
+def _missing_network(cloud: Cloud) -> Iterable[Complaint]:
     name = ceph.network(cloud)
     for host in cloud.hosts:
-        meets = host.roles & {"control", "compute", "storage"}
-        if meets and name not in host.addresses:
-            told = f"hosts.{host.name}.networks.{name} is required: there Ceph's daemons and clients meet"
-            yield Complaint(("hosts", host.name, "networks"), told)
+        uses_ceph = host.roles & {"control", "compute", "storage"}
+        if uses_ceph and name not in host.addresses:
+            text = f"hosts.{host.name}.networks.{name} is required: it is Ceph's public network"
+            yield Complaint(("hosts", host.name, "networks"), text)
 
 
-def _first_keys(vault: Vault) -> str:
-    """What the first map of users has: mons themselves, and the administrator. Each other one is made later."""
+def _initial_keyring(vault: Vault) -> str:
+    """The initial keyring: the monitors' key and the admin's. All other users are created later."""
     entities: Mapping[str, Mapping[str, str]] = {"mon.": {"mon": "allow *"}, "client.admin": _ALL}
     return ini(
         {
             entity: {
                 "key": ceph.cephx(vault, entity),
-                **{f"caps {kind}": f'"{may}"' for kind, may in caps.items()},
+                **{f"caps {kind}": f'"{cap}"' for kind, cap in caps.items()},
             }
             for entity, caps in entities.items()
         }

@@ -1,7 +1,7 @@
-"""Ceph's OSDs: one a disk. Each makes its store on its disk by itself, if that is empty (`onhost/ceph_osd_store.py`).
+"""Ceph OSDs, one for each disk. An OSD formats its own disk if that is empty (`onhost/ceph_osd_store.py`).
 
-A disk that leaves the spec is emptied first: its OSD takes no more data, its copies are made elsewhere, and only then
-it ends and is forgotten. That is refused where the copies would not fit, or where too few failure domains are left.
+A disk removed from the cloud file is drained first: its OSD is marked out, its data is backfilled elsewhere, and only
+then is it stopped and purged. The removal is refused if the data would not fit or too few failure domains would remain.
 """
 
 from __future__ import annotations
@@ -25,24 +25,24 @@ from fournines.state import Vault
 _STORE = f"{LIBRARY}/ceph_osd_store.py"
 _WANTED = "/etc/ceph/fournines-osds.json"
 _UNIT = "/etc/systemd/system/ceph-osd@.service"
-_DRAIN_BOUND = 7 * 86400.0
-"""Seconds. A large disk takes days, at the speed that clients leave."""
+_DRAIN_TIMEOUT = 7 * 86400.0
+"""Seconds. Backfill yields to client I/O, so a large disk takes days."""
 
 
 class CephOsd(Service):
-    """Facts: up, down (OSDs of the host, by number), dead (disks of the latter that are not there or cannot be read:
-    number -> path), slow (what clients wait for: [{client, address, seconds, what}]).
+    """Facts: up and down (ids of the host's OSDs), dead (missing or unreadable disks of down OSDs: id -> path), slow
+    (slow client requests: [{client, address, seconds, what}]).
 
-    Healthy is also a host with a dead disk: no waiting brings that back, and Ceph makes its copies elsewhere."""
+    A host with a dead disk counts as healthy: waiting would not help, and Ceph recovers the data elsewhere."""
 
     name = "ceph-osd"
     roles = ("storage",)
     strategies = (REPLICATED,)
     designs = (EXTERNAL,)
-    # Its mgr makes maps of pools and counts; blocks are read and written without.
+    # The manager is needed for pool changes and statistics, but not for I/O.
     needs = (Needs("ceph", "majority"), Needs("ceph-mgr", "any", changes=True))
     ports = (Port(ceph.OSD_PORTS[0], last=ceph.OSD_PORTS[1], reach="links"),)
-    # strace: by it drills have a disk fail or be slow (`drills/faults/_disk.py`).
+    # Drills use strace to inject disk errors and latency (`drills/faults/_disk.py`).
     packages = ("ceph-osd", "strace")
     log_units = ("ceph-osd@*.service",)
 
@@ -50,7 +50,7 @@ class CephOsd(Service):
         return "O"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        own = _on(cloud, host, vault)
+        own = _osds_on(cloud, host, vault)
         for osd in own:
             yield from _disks(osd)
         # With the kernel's 65,536 the fifteenth OSD of a host may not start. Debian's package raises it too, but only
@@ -73,24 +73,24 @@ class CephOsd(Service):
                 secret=True,
             )
             wanted = {"uuid": osd.uuid, "block": osd.disk.path, "block.db": osd.disk.db}
-            yield File(path=_notes(osd), content=json.dumps(wanted) + "\n")
+            yield File(path=_device_file(osd), content=json.dumps(wanted) + "\n")
             yield Unit(name=osd.unit, reads=(CONF, _UNIT), disks=_paths(osd))
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return self._ask("its OSDs to be active", "health")
+        return self._query("its OSDs to be active", "health")
 
     def spared(self, cloud: Cloud, host: Host) -> Spared | None:
-        """A dead disk's copies take hours to be made anew, and all are healthy meanwhile. With one more host away
-        clients would wait for what has too few of them."""
+        """Requires `osd ok-to-stop`. Recovery from a dead disk takes hours, during which every host is healthy, but
+        stopping another host could take PGs below `min_size` and block clients."""
         if not self.spread(cloud).spare:
             return None
         source = on_host("ceph_maintain.py")
         argv = ("python3", "-c", source, "spared", host.name)
-        check = Command(awaits="enough copies of everything on other hosts", argv=argv, timeout=20)
+        check = Command(awaits="enough replicas on other hosts (osd ok-to-stop)", argv=argv, timeout=20)
         return Spared(host=cloud.services["ceph"].hosts[0].name, check=check, must=True)
 
     def spread(self, cloud: Cloud) -> Spread:
-        """Copies lie in different failure domains: some stand still where more than those are lost at a time."""
+        """Some PGs block once more than `size - min_size` failure domains are down at the same time."""
         chosen = ceph.options(cloud)
         return Spread(chosen.failure_domain, chosen.size - chosen.min_size, chosen.size)
 
@@ -98,11 +98,11 @@ class CephOsd(Service):
         return (disk.name for disk in host.disks)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return self._ask("its OSDs' own view", "facts")
+        return self._query("its OSDs' status", "facts")
 
-    def _ask(self, awaits: str, what: str) -> Command:
+    def _query(self, awaits: str, mode: str) -> Command:
         source = on_host("ceph_osd_facts.py")
-        return Command(awaits=awaits, argv=("python3", "-ISc", source, what, _WANTED), timeout=10)
+        return Command(awaits=awaits, argv=("python3", "-ISc", source, mode, _WANTED), timeout=10)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         found = ceph.osds(cloud, vault)
@@ -121,13 +121,13 @@ class CephOsd(Service):
         yield Obstacle(
             host=mon,
             found=Command(awaits="", argv=("python3", "-c", source, "stranded", wanted, hosts), timeout=20),
-            remedy="empty it while the others let it in: put it back into the file; on "
-            f"{mon}: ceph osd out $(ceph osd ls-tree HOST); when nines status says that all placement groups are "
-            "active+clean, take it out of the file. If it is dead: switch it off",
+            remedy="drain it first: put it back into the cloud file and run on "
+            f"{mon}: ceph osd out $(ceph osd ls-tree HOST); remove it when nines status shows all placement groups "
+            "active+clean. If the host is dead, power it off",
         )
 
 
-def _on(cloud: Cloud, host: Host, vault: Vault) -> list[Osd]:
+def _osds_on(cloud: Cloud, host: Host, vault: Vault) -> list[Osd]:
     return [osd for osd in ceph.osds(cloud, vault) if osd.host == host]
 
 
@@ -135,8 +135,8 @@ def _folder(osd: Osd) -> str:
     return f"/var/lib/ceph/osd/ceph-{osd.id}"
 
 
-def _notes(osd: Osd) -> str:
-    """What its own program reads: where its store is."""
+def _device_file(osd: Osd) -> str:
+    """The file from which `ceph_osd_store.py` reads the OSD's UUID and devices."""
     return f"{_folder(osd)}/fournines.json"
 
 
@@ -152,7 +152,7 @@ def _disks(osd: Osd) -> Iterable[Disk]:
         serial=disk.serial,
         ours=ours,
         called=disk.serial or f"{osd.host.name}:{disk.path}",
-        had=_notes(osd),
+        had=_device_file(osd),
         wipe=disk.wipe,
     )
     if disk.db:
@@ -162,13 +162,13 @@ def _disks(osd: Osd) -> Iterable[Disk]:
             serial=None,
             ours=ours,
             called=f"{osd.host.name}:{disk.db}",
-            had=_notes(osd),
+            had=_device_file(osd),
             wipe=disk.wipe_db,
         )
 
 
 def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
-    """What is left of disks that the spec no longer has: emptied, ended, forgotten, in that order."""
+    """The steps that drain, stop and purge the OSDs of disks that were removed from the cloud file."""
     wanted = sorted(osd.id for osd in found)
     chosen = ceph.options(cloud)
     mon = cloud.services["ceph"].hosts[0].name
@@ -177,7 +177,7 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
 
     def program(name: str, *words: str, timeout: float = 20) -> Command:
         return Command(
-            awaits="disks that left the spec to be empty and forgotten",
+            awaits="the OSDs of removed disks to be drained and purged",
             argv=("python3", "-c", on_host(name), *words),
             timeout=timeout,
         )
@@ -186,15 +186,15 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
         name="empty disks that left the spec",
         host=mon,
         done=program("ceph_retire.py", "drained", own, *domain),
-        run=program("ceph_retire.py", "drain", own, *domain, timeout=_DRAIN_BOUND),
+        run=program("ceph_retire.py", "drain", own, *domain, timeout=_DRAIN_TIMEOUT),
     )
     for host in cloud.services["ceph-osd"].hosts:
         yield Step(
-            # A name each: one host at a time.
+            # Distinct names make the hosts go one at a time.
             name=f"end the OSDs of disks that left {host.name}",
             host=host.name,
             done=program("ceph_osd_end.py", "ended", own),
-            run=program("ceph_osd_end.py", "end", own, timeout=_DRAIN_BOUND),
+            run=program("ceph_osd_end.py", "end", own, timeout=_DRAIN_TIMEOUT),
         )
     yield Step(
         name="forget disks that left the spec",

@@ -1,4 +1,4 @@
-"""How many placement groups (PGs) each Ceph pool gets, from the OSDs there are. Pure functions."""
+"""How many placement groups (PGs) each Ceph pool gets, given the OSDs. Pure functions."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass
 TARGET_PER_OSD = 100
 """Ceph's default `mon_target_pg_per_osd`."""
 _METADATA_PGS = 4
-_MOST = 32768
+_MAX_PGS = 32768
 """Half of Ceph's default `mon_max_pool_pg_num`."""
 
 Domain = Sequence[Sequence[float]]
@@ -26,7 +26,7 @@ class Pool:
     lab_pgs: int = 4
     """Its fixed `pg_num` where the autoscaler is off."""
     keeps_own_rule: bool = False
-    """It is left alone if the operator gave it another CRUSH rule, as for a class of devices."""
+    """Leave the pool alone if the operator gave it another CRUSH rule, e.g. for a device class."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ def sized(pools: Iterable[Pool], domains: Sequence[Domain], copies: int) -> Mapp
         pool = min(growing, key=lambda each: (count[each.name] / each.share, -each.share, each.name))
         now = count[pool.name]
         overtakes = any(other.share > pool.share and count[other.name] <= now for other in pools)
-        if now > left or now >= _MOST or overtakes:
+        if now > left or now >= _MAX_PGS or overtakes:
             growing.remove(pool)
         else:
             left -= now
@@ -67,22 +67,24 @@ def sized(pools: Iterable[Pool], domains: Sequence[Domain], copies: int) -> Mapp
 
 
 def fullest(domains: Sequence[Domain], copies: int) -> float:
-    """An upper bound of the part of all PGs that one OSD expects, with any one disk, host or domain marked out."""
+    """An upper bound on the expected share of all PGs on one OSD, with any one disk, host or domain marked out."""
     totals = [sum(map(sum, domain)) for domain in domains]
     worst = 0.0
     for index, domain in enumerate(domains):
         own, others = totals[index], sorted(totals[:index] + totals[index + 1 :], reverse=True)
         largest = max(map(max, domain))
-        # Without a domain to spare, the copies of a lost one are not made again.
+        # Without a spare domain, the replicas of a lost one are not recovered.
         cases = [(own, others[1:] if len(domains) > copies else others)]
         if rest := own - (max(map(sum, domain)) if len(domain) > 1 else largest):
             cases.append((rest, others))
-        worst = max(worst, *(_chosen(left, rivals, copies) * min(1, largest / left) for left, rivals in cases))
+        worst = max(
+            worst, *(_selection_probability(left, rivals, copies) * min(1, largest / left) for left, rivals in cases)
+        )
     return worst
 
 
-def _chosen(own: float, others: Sequence[float], copies: int) -> float:
-    """The chance at most that CRUSH puts a copy into a domain: when it draws the largest of the others first."""
+def _selection_probability(own: float, others: Sequence[float], copies: int) -> float:
+    """Upper bound on the probability that CRUSH puts a replica in a domain: it draws the largest others first."""
     missed = 1.0
     for drawn in range(copies):
         missed *= 1 - own / (own + sum(others[drawn:]))

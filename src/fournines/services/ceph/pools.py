@@ -21,11 +21,11 @@ STANDARD = (MGR, IMAGES, VMS, VOLUMES, BACKUPS, *RADOSGW)
 
 
 def of(cloud: Cloud) -> tuple[Pool, ...]:
-    """All that need room, also those of a service that the cloud may get later."""
+    """All pools to budget PGs for, including those of services that the cloud may add later."""
     return (*STANDARD, *of_backends(cloud))
 
 
 def of_backends(cloud: Cloud) -> tuple[Pool, ...]:
-    """Those that only further RBD backends of Cinder use."""
+    """The pools that only additional RBD backends of Cinder use."""
     names = {each.pool for each in cinder_backends.in_own_ceph(cloud).values()} - {pool.name for pool in STANDARD}
     return tuple(Pool(name, share=4, keeps_own_rule=True) for name in sorted(names))

@@ -1,9 +1,9 @@
-"""RADOS Gateway: S3 and Swift on Ceph, on every storage host behind the VIP. Users are Keystone's, their S3 keys its
-EC2 credentials.
+"""RADOS Gateway (RGW): S3 and Swift on every storage host, behind the VIP. Users come from Keystone, and S3 keys are
+Keystone's EC2 credentials.
 
-A gateway keeps nothing: all that it knows lies in its pools, made ahead of it, so that it may read the cluster's maps
-and touch no pool but those. Keystone answers for an S3 key (`/v3/s3tokens`) to administrators and services alone; the
-gateway's own user is both in its project. What Keystone said of a key holds for five minutes, of a token until its end.
+A gateway is stateless. Its pools are created in advance, so it needs only read access to the cluster maps and no access
+to other pools. Keystone validates S3 keys (`/v3/s3tokens`) only for admins and services; the gateway's user has both
+roles in its project. RGW caches a validated key for five minutes, and a token until it expires.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from fournines.state import Vault
 
 PORT = 7480
 _CONF = "/etc/ceph/radosgw.conf"
-_PASSWORD = "/etc/ceph/radosgw.keystone"  # noqa: S105 - where it lies
+_PASSWORD = "/etc/ceph/radosgw.keystone"  # noqa: S105 - a path
 UNIT = "ceph-radosgw.service"
 _UNIT = f"/etc/systemd/system/{UNIT}"
 _SOCKET = "/run/ceph/radosgw.asok"
@@ -35,16 +35,16 @@ _SOCKET = "/run/ceph/radosgw.asok"
 
 class RadosgwOptions(Options):
     threads: int | None = Field(default=None, ge=16)
-    """Of a gateway. Default 512; 64 in a lab."""
+    """Thread pool size of each gateway. Default 512; 64 in a lab."""
     requests: int = Field(default=1024, ge=16)
-    """Taken at a time by one gateway."""
+    """Maximum concurrent requests of each gateway."""
     project_gigabytes: int = Field(default=ceph.PROJECT_GIGABYTES, ge=1)
-    """What a project may store. Gateways note it with a project's first request, and keep to it: `radosgw-admin quota`
-    changes it later."""
+    """Object storage quota of a project. It is fixed at the project's first request; change it later with
+    `radosgw-admin quota`."""
 
 
 class Radosgw(Service):
-    """Facts: requests (since its start), failed (of those), active (being served now)."""
+    """Facts: requests (since the daemon started), failed (of those), active (in progress)."""
 
     name = "radosgw"
     roles = ("storage",)
@@ -59,18 +59,18 @@ class Radosgw(Service):
             "object-store",
             also=(("s3", ""),),
             published=8080,
-            # It answers this without asking Ceph, and so may be asked often: a dead one is out within two seconds.
+            # This check does not touch Ceph, so it can be frequent: a dead gateway is ejected within two seconds.
             check="GET /swift/healthcheck",
             check_every_s=0.5,
-            # Parts of a large object are put together in silence.
+            # Completing a large multipart upload sends no data for a long time.
             idle_s=300,
-            # Its clients keep pools, and send again.
+            # Object storage clients pool connections and retry.
             keep_alive=True,
         ),
     )
     packages = ("radosgw", *ceph.CLIENT_PACKAGES)
     options = RadosgwOptions
-    # Made of an old script for init, on every host that has the package.
+    # Generated from a SysV init script on every host that has the package.
     masked = ("radosgw.service",)
     log_units = (UNIT,)
 
@@ -87,17 +87,17 @@ class Radosgw(Service):
         return self._options(cloud).requests
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        # The buckets of a key that nobody has: it must ask Keystone, and then Ceph, to say so. That the signature is
-        # wrong it says of every key when Keystone does not accept the gateway's own token, which it keeps as it is.
-        nobody = "AWSAccessKeyId=nobody&Expires=4102444800&Signature=none"
-        url = f"http://{host.management}:{PORT}/?{nobody}"
-        # Keystone is slow where cores are few, and a connection to it that hangs is given up after 10 s.
-        awaits = "the gateway to ask Keystone and Ceph"
+        # Lists the buckets of an unknown key: to answer InvalidAccessKeyId, RGW must query Keystone and then Ceph. If
+        # Keystone rejects the gateway's own token, which RGW does not renew, every key gets a signature error instead.
+        unknown_key = "AWSAccessKeyId=nobody&Expires=4102444800&Signature=none"
+        url = f"http://{host.management}:{PORT}/?{unknown_key}"
+        # Keystone is slow with few cores, and RGW times out a hung connection to it after 10 s.
+        awaits = "the gateway to reach Keystone and Ceph"
         return Http(awaits=awaits, url=url, status=(403,), says="InvalidAccessKeyId", timeout=15)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
-            awaits="the gateway's own view",
+            awaits="the gateway's counters",
             argv=("python3", "-IS", "-", _SOCKET),
             stdin=on_host("radosgw_facts.py"),
             timeout=7,
@@ -115,28 +115,28 @@ class Radosgw(Service):
 
 
 def _user(host: Host) -> str:
-    """Its name in Ceph, without `client.`."""
+    """The gateway's Ceph user, without `client.`."""
     return f"rgw.{host.name}"
 
 
 def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> str:
-    """The host's ceph.conf and more, apart from that one: it has one content a host, whoever reads it."""
+    """The host's ceph.conf plus the gateway's section. A separate file, because all services share ceph.conf."""
     small = cloud.profile.small_ceph
     own = {
         "keyring": ceph.keyring_path(_user(host)),
         "admin_socket": _SOCKET,
         "log_to_stderr": True,
-        # Else each request and check of the load balancer is two lines in the journal.
+        # Otherwise each request and each health check logs two lines.
         "debug_rgw": "0/0" if small else "0/5",
         "debug_rgw_access": "0/0" if small else "0/5",
         "rgw_frontends": f"beast endpoint={host.management}:{PORT}",
         "rgw_thread_pool_size": options.threads or cloud.profile.radosgw_threads,
         "rgw_max_concurrent_requests": options.requests,
-        # Where Swift's objects that expire are noted. Each gateway locks and reads all of these every ten minutes: with
-        # 127, three of a lab kept its OSDs busy with 0.7 of a core, for ten seconds beside a host that booted.
+        # Shards of Swift's object expiry index. Each gateway locks and reads all of them every ten minutes: with 127,
+        # a lab's three gateways cost its OSDs 0.7 of a core, for ten seconds while a host was booting.
         "rgw_objexp_hints_num_shards": 7 if small else 127,
         "rgw_enable_apis": "s3, swift",
-        # HAProxy says by which protocol, and for whom, a request came.
+        # HAProxy forwards the original protocol and client address.
         "rgw_trust_forwarded_https": True,
         "rgw_remote_addr_param": "HTTP_X_FORWARDED_FOR",
         "rgw_keystone_url": cloud.url("keystone").removesuffix("/v3"),
@@ -146,16 +146,16 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         "rgw_keystone_admin_domain": "Default",
         "rgw_keystone_admin_project": "service",
         "rgw_keystone_verify_ssl": True,
-        # Not `reader`: this version knows no role that may only read.
+        # Not `reader`: this version has no read-only role.
         "rgw_keystone_accepted_roles": "admin, member",
         "rgw_keystone_token_cache_size": 1000 if small else 10_000,
-        # Each project has names of buckets of its own.
+        # Each project has its own bucket namespace.
         "rgw_keystone_implicit_tenants": True,
         "rgw_s3_auth_use_keystone": True,
         "rgw_user_default_quota_max_size": options.project_gigabytes << 30,
         "rgw_swift_account_in_url": True,
         "rgw_swift_versioning_enabled": True,
-        # A Keystone that says nothing more, as while the VIP moves, is given up after this and not after 300 s.
+        # Time out a stalled Keystone connection, as during a VIP failover, after this instead of 300 s.
         "rgw_curl_low_speed_time": 10,
     }
     return f"{ceph.host_conf(cloud, host, vault)}\n{ini({f'client.{_user(host)}': own})}"
@@ -170,7 +170,7 @@ def _unit(cloud: Cloud, host: Host) -> str:
         service=[
             ("Type", "exec"),
             ceph.allocator(cloud),
-            ceph.SOCKETS,
+            ceph.CREATE_RUN_DIR,
             ("ExecStartPre", f"{drain} close {where}"),
             (
                 "ExecStart",
@@ -178,7 +178,7 @@ def _unit(cloud: Cloud, host: Host) -> str:
                 " --setuser ceph --setgroup ceph",
             ),
             ("ExecStartPost", f"{drain} open {where}"),
-            # It ends requests in their middle by itself.
+            # RGW itself would abort requests in progress.
             ("ExecStop", f"{drain} drain {where}"),
             ("LimitNOFILE", "1048576"),
             ("TasksMax", "infinity"),
@@ -186,7 +186,7 @@ def _unit(cloud: Cloud, host: Host) -> str:
             ("ProtectHome", "true"),
             ("ProtectSystem", "full"),
             ("TimeoutStartSec", "120"),
-            # Each for itself: draining, which bounds itself, and then ending.
+            # Applies separately to the drain, which has its own timeout, and to the shutdown.
             ("TimeoutStopSec", "40"),
             ("KillMode", "mixed"),
             ("Restart", "always"),
@@ -196,16 +196,24 @@ def _unit(cloud: Cloud, host: Host) -> str:
 
 
 def _zone(host: Host) -> Step:
-    """The zone that gateways make when there is none: two at a time might make two."""
-    # Without the daemon's socket, which they would take for their own.
-    who = ("--conf", _CONF, "--name", f"client.{_user(host)}", "--admin_socket=")
+    """Create the default zone from one host: gateways that start concurrently might create two."""
+    # No admin socket, or these tools would take over the daemon's.
+    identity = ("--conf", _CONF, "--name", f"client.{_user(host)}", "--admin_socket=")
     return Step(
         name="make the gateways' zone",
         host=host.name,
         when="before",
         done=Command(
             awaits="the gateways' zone",
-            argv=("rados", *who, "--client_mount_timeout=5", "--pool", ".rgw.root", "stat", "zonegroups_names.default"),
+            argv=(
+                "rados",
+                *identity,
+                "--client_mount_timeout=5",
+                "--pool",
+                ".rgw.root",
+                "stat",
+                "zonegroups_names.default",
+            ),
         ),
-        run=Command(awaits="", argv=("radosgw-admin", *who, "metadata", "list", "user"), timeout=120),
+        run=Command(awaits="", argv=("radosgw-admin", *identity, "metadata", "list", "user"), timeout=120),
     )

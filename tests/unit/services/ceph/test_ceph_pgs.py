@@ -31,7 +31,7 @@ def cluster(rng):
 
 
 def busiest(domains, copies, rng, draws):
-    """The part of all PGs on the fullest OSD, by drawing domains as CRUSH does."""
+    """The share of all PGs on the fullest OSD, by drawing domains as CRUSH does."""
     weights, hits = [sum(map(sum, domain)) for domain in domains], Counter()
     for _ in range(draws):
         left = list(weights)
@@ -77,27 +77,27 @@ def test_the_smallest_domain_counts_when_each_holds_a_copy():
     assert fullest([[[1]], [[1] * 12], [[1] * 12]], 3) == 1
 
 
-def asked(cloud, vault):
-    """Pool -> arguments of its creation, of all services."""
+def requested_pools(cloud, vault):
+    """Pool -> its creation arguments, across all services."""
     steps = [step for name in cloud.services for step in catalogue()[name].steps(cloud, vault)]
     wanted = [json.loads(step.run.stdin) for step in steps if step.name.startswith("make the pools")]
     return {name: pool["create"] for each in wanted for name, pool in each["pools"].items()}
 
 
 def test_every_pool_of_every_service_is_counted(cloud, vault):
-    pools = asked(replace(cloud, provider="ssh"), vault)
+    pools = requested_pools(replace(cloud, provider="ssh"), vault)
     assert {*pools} == {pool.name for pool in ceph_pools.STANDARD}
     assert sum(each["pg_num"] for each in pools.values()) == 99
 
 
 def test_the_lab_keeps_its_small_pools(cloud, vault):
-    pools = asked(cloud, vault)
+    pools = requested_pools(cloud, vault)
     larger = {"volumes": 8, "vms": 8, "default.rgw.buckets.data": 16}
     assert pools == {name: {"pg_num": larger.get(name, 4)} for name in pools}
 
 
 class Mons:
-    """With these pools, and room for so many more PGs."""
+    """Fake monitors with these pools, and room for `room` more PGs."""
 
     def __init__(self, pools=(), room=0):
         self.pools, self.room, self.created = list(pools), room, []
@@ -105,7 +105,7 @@ class Mons:
     def must(self, prefix, **_):
         return self.pools if prefix == "osd pool ls" else [{"rule_name": "replicated_host", "rule_id": 1}]
 
-    def ask(self, prefix, given, **words):
+    def ask(self, prefix, inbuf, **words):
         if words["pg_num"] > self.room:
             return -errno.ERANGE, None, "exceeds the mon_max_pg_per_osd value of 250"
         self.created.append(words)
@@ -136,7 +136,7 @@ def test_a_new_pool_takes_the_room_that_older_ones_left():
     assert mons.created == [{"pg_num": 8, "pg_num_min": 8, "pg_num_max": 64}]
 
 
-def test_a_refusal_is_told_in_the_words_of_ceph():
+def test_a_failed_command_reports_cephs_error():
     with pytest.raises(SystemExit, match=r"vms: .*ERANGE: exceeds the mon_max_pg_per_osd value of 250"):
         ceph_ensure.run(Mons(), "vms", CREATE, b"")
 
@@ -152,7 +152,7 @@ def test_a_refusal_is_told_in_the_words_of_ceph():
         (32, 12, (), 1792),
     ],
 )
-def test_osds_take_what_their_host_has_room_for(cloud, vault, gigabytes, disks, roles, megabytes):
+def test_osd_memory_target_fits_the_host(cloud, vault, gigabytes, disks, roles, megabytes):
     metal, host = replace(cloud, provider="ssh"), cloud.host("s1")
     host = replace(host, memory_gigabytes=gigabytes, disks=host.disks[:1] * disks, roles={"storage", *roles})
     assert f"osd_memory_target = {megabytes << 20}\n" in ceph.host_conf(metal, host, vault)

@@ -1,4 +1,4 @@
-"""A rack that has another name in the cloud file stays the same place to Ceph."""
+"""A rack that is renamed in the cloud file keeps its CRUSH bucket."""
 
 from __future__ import annotations
 
@@ -34,16 +34,18 @@ class Tree:
         ({"s1": "r1", "s2": "r1", "s3": "r2"}, []),
         ({"s1": "east", "s2": "east", "s3": "r2"}, [("r1", "east")]),
         ({"s1": "east", "s2": "east", "s3": "west"}, [("r1", "east"), ("r2", "west")]),
-        # Two become one: the second one's hosts enter it.
+        # Two racks merge: the hosts of the second move into the first one's bucket.
         ({"s1": "hall", "s2": "hall", "s3": "hall"}, [("r1", "hall")]),
-        # Not another name: hosts that were carried elsewhere.
+        # Not renames: these hosts moved to other racks.
         ({"s1": "east", "s2": "r1", "s3": "r2"}, []),
         ({"s1": "r2", "s2": "r2", "s3": "r2"}, []),
         ({"s1": "r2", "s2": "r2", "s3": "r1"}, []),
         ({}, []),
     ],
 )
-def test_it_is_renamed(wanted: dict[str, str], renamed: list[tuple[str, str]]) -> None:
+def test_a_bucket_is_renamed_only_when_all_its_hosts_follow(
+    wanted: dict[str, str], renamed: list[tuple[str, str]]
+) -> None:
     tree: Any = Tree()
     commands = [command for _, _, command, _ in ceph_ensure.racks(tree, wanted)]
     assert [(command["srcname"], command["dstname"]) for command in commands] == renamed

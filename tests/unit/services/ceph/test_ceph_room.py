@@ -1,4 +1,4 @@
-"""Whether copies still fit when a failure domain is lost: as `nines status` and as `nines check` see it."""
+"""Whether the replicas fit after losing a failure domain, according to `nines status` and `nines check`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fournines.design.checks.ceph import NEARFULL, room
-from fournines.services.ceph.onhost.ceph_facts import lasts
+from fournines.services.ceph.onhost.ceph_facts import replicas_fit
 
 
 @given(
@@ -15,33 +15,33 @@ from fournines.services.ceph.onhost.ceph_facts import lasts
     copies=st.integers(1, 4),
     share=st.integers(0, 1500).map(lambda thousandths: thousandths / 1000),  # a cluster holds whole bytes
 )
-def test_what_runs_says_what_the_design_says(sizes: list[float], copies: int, share: float) -> None:
+def test_status_agrees_with_the_design_check(sizes: list[float], copies: int, share: float) -> None:
     rest = [NEARFULL * size for size in sorted(sizes)[:-1]]
-    said = lasts(sizes, copies, used=share * sum(rest))
+    fits = replicas_fit(sizes, copies, used=share * sum(rest))
     if len(rest) < copies:
-        assert said is None
+        assert fits is None
         return
     most = room(rest, copies) * copies
     if abs(share * sum(rest) - most) > 1e-6 * most:
-        assert said == (share * sum(rest) < most)
+        assert fits == (share * sum(rest) < most)
 
 
 @pytest.mark.parametrize(
-    ("sizes", "used", "said"),
+    ("sizes", "used", "fits"),
     [
         ([100, 100, 100, 100], 254, True),
         ([100, 100, 100, 100], 256, False),
-        # Half of what is left is in one domain, which holds one copy of each object at most.
+        # One domain has most of the remaining space, but holds at most one replica of each object.
         ([600, 600, 100, 100], 500, False),
         ([600, 600, 100, 100], 254, True),
         ([100, 100, 100], 1, None),
-        # A third of it three times is less, in the arithmetic of machines.
+        # In floating point, three thirds of this add up to less than the whole.
         ([161, 219, 219, 219], 0.101 * 509.15, True),
     ],
 )
-def test_three_copies(sizes: list[float], used: float, said: bool | None) -> None:
-    assert lasts(sizes, 3, used) is said
+def test_three_copies(sizes: list[float], used: float, fits: bool | None) -> None:
+    assert replicas_fit(sizes, 3, used) is fits
 
 
 def test_a_cluster_without_a_pool_has_room() -> None:
-    assert lasts([1, 1], 0, 0) is True
+    assert replicas_fit([1, 1], 0, 0) is True

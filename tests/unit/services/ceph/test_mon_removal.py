@@ -1,4 +1,4 @@
-"""Mons whose host left the spec, and one whose host is back: a majority of those that are counted always works."""
+"""Removing monitors from the monmap and letting them rejoin, without ever losing quorum."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fournines.services.ceph.onhost import ceph_mon_retire
 
 
 class Mons:
-    """A cluster's mons; `ok-to-rm` as Ceph's Monitor decides it."""
+    """Fake monitors; `ok-to-rm` follows Ceph's rule."""
 
     def __init__(self, known: str, working: str) -> None:
         self.known, self.working = known.split(), working.split()
@@ -34,7 +34,7 @@ class Mons:
         if prefix == "mon rm":
             self.known.remove(words["name"])
             self.removed.append(words["name"])
-            assert self.majority(self.known), "no majority is left"
+            assert self.majority(self.known), "quorum was lost"
             return None
         mons = [{"name": name} for name in self.known]
         return {"mon dump": {"mons": mons}, "quorum_status": {"quorum_names": self.working}}[prefix]
@@ -49,17 +49,17 @@ class Mons:
     [
         ("s1 s2 s3", "s1 s2 s3", "s1,s2,s3", ""),
         ("s1 s2 s3", "s1 s2", "s1,s2,s3", ""),
-        # s3 died, and s4 is there instead.
+        # s3 died and s4 replaces it.
         ("s1 s2 s3 s4", "s1 s2 s4", "s1,s2,s4", "s3"),
         # All replaced at once: the dead first.
         ("s1 s2 s3 s4 s5 s6", "s1 s2 s4 s5 s6", "s4,s5,s6", "s3 s1 s2"),
         # Without s3, which still works, s1 would be alone.
         ("s1 s2 s3", "s1 s3", "s1,s2", ""),
-        # Nobody answers: their restart, which comes next, may mend that.
+        # No quorum. The restart that follows may restore it.
         ("s1 s2 s3 s4", "s1 s2", "s1,s2,s4", ""),
     ],
 )
-def test_those_that_left_are_forgotten(
+def test_unwanted_monitors_are_removed_while_quorum_holds(
     monkeypatch: pytest.MonkeyPatch, known: str, working: str, wanted: str, removed: str
 ) -> None:
     mons = Mons(known, working)
@@ -71,8 +71,8 @@ def test_those_that_left_are_forgotten(
     assert ceph_mon_retire.main("forgotten", wanted) == 0
 
 
-def test_one_that_is_back_makes_itself_a_new_store(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
-    """Only when the others say that they do not know it."""
+def test_a_returning_monitor_needs_a_new_store(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
+    """Only if a quorum confirms that it is not in the monmap."""
     monkeypatch.setattr(ceph_mon_retire, "HOME", str(tmp_path))
     monkeypatch.setattr(ceph_mon_retire, "SOCKETS", str(tmp_path))
     monkeypatch.setattr(ceph_mon_retire, "Cluster", Mons("s1 s2 s4", "s1 s2"))
@@ -83,4 +83,4 @@ def test_one_that_is_back_makes_itself_a_new_store(monkeypatch: pytest.MonkeyPat
     assert ceph_mon_retire.main("welcome", "s3") == 1
     assert ceph_mon_retire.main("welcome", "s4") == 0
     monkeypatch.setattr(ceph_mon_retire, "Cluster", Mons("s1 s2 s4", "s1"))
-    assert ceph_mon_retire.main("welcome", "s3") == 0, "no majority says so"
+    assert ceph_mon_retire.main("welcome", "s3") == 0, "no quorum confirms the removal"

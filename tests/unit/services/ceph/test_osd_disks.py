@@ -1,4 +1,4 @@
-"""Disks that die, and disks that leave: who is asked how it is, and what is made empty."""
+"""Dead and removed disks: which OSDs count for health, and which disks are wiped."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ Health = Callable[[dict[int, list[str]]], tuple[int, Any]]
 
 @pytest.fixture
 def osd_0(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """One that runs and is active."""
+    """The admin socket of an active OSD."""
     monkeypatch.setattr(ceph_osd_facts, "SOCKETS", str(tmp_path))
     answer = json.dumps({"state": "active"}).encode()
     with socket.socket(socket.AF_UNIX) as server:
@@ -51,35 +51,34 @@ def osd_0(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 @pytest.fixture
 def health(osd_0: None, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Health:
-    def ask(wanted: dict[int, list[str]]) -> tuple[int, Any]:
+    def check(wanted: dict[int, list[str]]) -> tuple[int, Any]:
         file = tmp_path / "wanted.json"
         file.write_text(json.dumps(wanted))
         return ceph_osd_facts.main("health", str(file)), json.loads(capsys.readouterr().out)
 
-    return ask
+    return check
 
 
-def test_only_osds_that_the_spec_has_are_judged(health: Health, tmp_path: Path) -> None:
+def test_health_covers_only_the_wanted_osds(health: Health, tmp_path: Path) -> None:
     (tmp_path / "disk").write_bytes(OURS)
     disk = str(tmp_path / "disk")
     assert health({0: [disk]}) == (0, {"up": [0], "down": [], "dead": {}, "slow": []})
     assert health({0: [disk], 1: [disk]}) == (1, {"up": [0], "down": [1], "dead": {}, "slow": []})
 
 
-def test_a_dead_disk_is_told_and_waited_for_by_nobody(health: Health, tmp_path: Path) -> None:
+def test_a_dead_disk_is_reported_but_does_not_fail_health(health: Health, tmp_path: Path) -> None:
     (tmp_path / "disk").write_bytes(OURS)
     disk, gone = str(tmp_path / "disk"), str(tmp_path / "gone")
     assert health({0: [disk], 1: [disk, gone]}) == (0, {"up": [0], "down": [1], "dead": {"1": gone}, "slow": []})
 
 
-def test_status_tells_of_a_dead_disk(cloud: Cloud) -> None:
+def test_status_reports_a_dead_disk(cloud: Cloud) -> None:
     mon: dict[str, Any] = {"health": "HEALTH_WARN", "pgs": {}, "warnings": [], "bytes": 0}
     osds: dict[str, Any] = {"s1": {"dead": {}}, "s2": {"dead": {"3": "/dev/bay1"}}}
-    told = [
-        each for each in catalogue()["ceph"].remarks(cloud, {"ceph": {"s1": mon}, "ceph-osd": osds}) if each.trouble
-    ]
-    (text,) = (each.text for each in told)
-    assert text.startswith("ceph: s2: /dev/bay1 of osd.3 is dead: in the cloud file, put another disk in its place")
+    remarks = catalogue()["ceph"].remarks(cloud, {"ceph": {"s1": mon}, "ceph-osd": osds})
+    (remark,) = (each for each in remarks if each.trouble)
+    assert remark.code == "CEPH-DISK-DEAD"
+    assert all(value in remark.text for value in ("s2", "/dev/bay1", "osd.3"))
 
 
 def test_a_host_that_is_not_set_up_yet_is_not_healthy(osd_0: None, tmp_path: Path) -> None:
@@ -87,16 +86,16 @@ def test_a_host_that_is_not_set_up_yet_is_not_healthy(osd_0: None, tmp_path: Pat
 
 
 @pytest.mark.parametrize(("now", "left"), [(OURS, False), (OTHERS, True), (b"payroll", True)])
-def test_a_disk_that_left_is_made_empty_unless_another_is_in_its_place(tmp_path: Path, now: bytes, left: bool) -> None:
+def test_a_removed_disk_is_wiped_unless_it_was_replaced(tmp_path: Path, now: bytes, left: bool) -> None:
     slot, link = tmp_path / "slot", tmp_path / "block"
     slot.write_bytes(now + bytes(2 << 20))
     link.symlink_to(slot)
-    ceph_osd_end.free(str(link), UUID)
+    ceph_osd_end.wipe_label(str(link), UUID)
     assert slot.read_bytes().startswith(now) == left
     assert slot.stat().st_size == len(now) + (2 << 20)
 
 
-def test_a_disk_that_is_gone_holds_nobody_up(tmp_path: Path) -> None:
+def test_wiping_a_missing_disk_is_no_error(tmp_path: Path) -> None:
     (tmp_path / "block").symlink_to(tmp_path / "gone")
-    ceph_osd_end.free(str(tmp_path / "block"), UUID)
+    ceph_osd_end.wipe_label(str(tmp_path / "block"), UUID)
     assert not (tmp_path / "gone").exists()

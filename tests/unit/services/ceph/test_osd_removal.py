@@ -1,4 +1,4 @@
-"""OSDs of a host that left the spec, and still runs."""
+"""OSDs of a host that was removed from the cloud file but still runs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fournines.services.ceph.onhost import ceph_retire
 
 
 class Osds:
-    """A cluster's map of OSDs, which forgets none that is up."""
+    """A fake OSD map that refuses to purge an OSD that is up."""
 
     def __init__(self) -> None:
         self.up = {0: True, 1: True, 2: False}
@@ -35,13 +35,13 @@ class Osds:
 class Leaving(Osds):
     """s1 has osd.0, s4 has osd.1, and s5, which is off, osd.2."""
 
-    def __init__(self, *, emptied: bool) -> None:
+    def __init__(self, *, drained: bool) -> None:
         super().__init__()
-        self.emptied = emptied
+        self.drained = drained
 
     def must(self, prefix: str, **words: Any) -> Any:
         if prefix == "osd dump":
-            return {"osds": [{"osd": osd, "up": up, "in": not self.emptied or osd == 0} for osd, up in self.up.items()]}
+            return {"osds": [{"osd": osd, "up": up, "in": not self.drained or osd == 0} for osd, up in self.up.items()]}
         if prefix == "osd tree":
             hosts = [
                 {"id": -2 - osd, "name": f"s{(1, 4, 5)[osd]}", "type": "host", "children": [osd]} for osd in self.up
@@ -56,22 +56,22 @@ class Leaving(Osds):
 
 
 @pytest.mark.parametrize(
-    ("emptied", "hosts", "found"),
+    ("drained", "hosts", "found"),
     [(False, "s1", True), (True, "s1", False), (False, "s1,s4", False)],
-    ids=["a host with data", "an empty one", "only its disk left"],
+    ids=["host with data", "drained host", "only a disk was removed"],
 )
-def test_a_host_that_runs_is_emptied_while_others_let_it_in(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], emptied: bool, hosts: str, found: bool
+def test_a_running_host_must_be_drained_before_removal(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], drained: bool, hosts: str, found: bool
 ) -> None:
-    monkeypatch.setattr(ceph_retire, "Cluster", lambda: Leaving(emptied=emptied))
+    monkeypatch.setattr(ceph_retire, "Cluster", lambda: Leaving(drained=drained))
     monkeypatch.setattr(sys, "argv", ["ceph_retire.py", "stranded", "0", hosts])
     assert ceph_retire.main() == (0 if found else 1)
-    told = capsys.readouterr().out
-    assert ("s4" in told) == found
-    assert "s5" not in told
+    output = capsys.readouterr().out
+    assert ("s4" in output) == found
+    assert "s5" not in output
 
 
-def test_they_are_stopped_before_they_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_osds_are_stopped_before_they_are_purged(monkeypatch: pytest.MonkeyPatch) -> None:
     osds = Osds()
     monkeypatch.setattr(ceph_retire, "Cluster", lambda: osds)
     monkeypatch.setattr(sys, "argv", ["ceph_retire.py", "forget", "0", "host", "3"])

@@ -1,4 +1,4 @@
-"""An OSD's store: made on what is empty, found again, and never made anew over one that may be whole."""
+"""An OSD's store is created on empty disks, reused later, and never recreated over one that may be complete."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ OTHER = LABEL.replace(b"1111", b"9999")
 
 
 class Store:
-    """The disks of osd.3 and what is run for them."""
+    """The disks of osd.3, and fakes of Ceph's tools."""
 
     def __init__(self, root: Path) -> None:
         self.block, self.db, self.programs = root / "block", root / "db", root / "programs"
@@ -29,7 +29,7 @@ class Store:
         self.program("ceph-osd", f"touch {root}/made")
         self.made = root / "made"
 
-    def holds(self, block: bytes = b"", db: bytes = b"") -> None:
+    def write_disks(self, block: bytes = b"", db: bytes = b"") -> None:
         for path, head in ((self.block, block), (self.db, db)):
             path.write_bytes(head + b"data" if head else b"")
             os.truncate(path, 4 << 20)
@@ -39,8 +39,8 @@ class Store:
         path.write_text(f"#!/bin/sh\n{script}\n")
         path.chmod(0o755)
 
-    def says(self, **label: str) -> None:
-        """As ceph-bluestore-tool 18.2.7 does."""
+    def show_label(self, **label: str) -> None:
+        """Fake the output of ceph-bluestore-tool 18.2.7."""
         self.program("ceph-bluestore-tool", f"echo '{json.dumps({str(self.block): {'osd_uuid': UUID, **label}})}'")
 
     def heads(self) -> tuple[bool, bool]:
@@ -57,34 +57,34 @@ def store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Store:
     return made
 
 
-def test_it_is_made_on_empty_disks(store: Store) -> None:
-    store.holds()
+def test_a_store_is_created_on_empty_disks(store: Store) -> None:
+    store.write_disks()
     assert ceph_osd_store.main("3") == 0
     assert store.made.exists()
     assert os.readlink(store.folder / "block.db") == str(store.db)
 
 
-def test_a_complete_one_is_left_alone(store: Store) -> None:
-    store.holds(LABEL, LABEL)
-    store.says(mkfs_done="yes")
+def test_a_complete_store_is_left_alone(store: Store) -> None:
+    store.write_disks(LABEL, LABEL)
+    store.show_label(mkfs_done="yes")
     (store.folder / "whoami").write_text("3\n")
     assert ceph_osd_store.main("3") == 0
     assert (store.heads(), store.made.exists()) == ((True, True), False)
 
 
-def test_what_a_killed_run_left_is_made_anew(store: Store) -> None:
-    store.holds(LABEL, LABEL)
-    store.says()
+def test_an_interrupted_mkfs_is_redone(store: Store) -> None:
+    store.write_disks(LABEL, LABEL)
+    store.show_label()
     assert ceph_osd_store.main("3") == 0
     assert (store.heads(), store.made.exists()) == ((False, False), True)
 
 
 @pytest.mark.parametrize("failure", ["echo 'symbol lookup error' >&2; exit 127", "kill -9 $$"])
-def test_one_whose_label_cannot_be_read_is_not_touched(store: Store, failure: str) -> None:
-    """In the middle of an upgrade, or for want of memory."""
-    store.holds(LABEL, LABEL)
+def test_a_store_with_an_unreadable_label_is_not_touched(store: Store, failure: str) -> None:
+    """The tool can fail during an upgrade, or be OOM-killed."""
+    store.write_disks(LABEL, LABEL)
     store.program("ceph-bluestore-tool", failure)
-    with pytest.raises(SystemExit, match=r"its label cannot be read: not touched\. ceph-bluestore-tool show-label"):
+    with pytest.raises(SystemExit, match="ceph-bluestore-tool show-label"):
         ceph_osd_store.main("3")
     assert (store.heads(), store.made.exists()) == ((True, True), False)
 
@@ -92,25 +92,25 @@ def test_one_whose_label_cannot_be_read_is_not_touched(store: Store, failure: st
 @pytest.mark.parametrize(
     ("block", "db", "why"),
     [
-        (OTHER, b"", "block holds something else"),
-        (b"", OTHER, "db holds something else"),
-        (LABEL, OTHER, "db holds something else"),
-        # Another disk in the place of its own.
-        (b"", LABEL, "block is empty, and the OSD .* had a store"),
+        (OTHER, b"", "/block .* does not belong"),
+        (b"", OTHER, "/db .* does not belong"),
+        (LABEL, OTHER, "/db .* does not belong"),
+        # The data disk was replaced.
+        (b"", LABEL, "/block is empty"),
     ],
 )
-def test_what_is_not_its_own_is_not_touched(store: Store, block: bytes, db: bytes, why: str) -> None:
-    store.holds(block, db)
-    store.says()
+def test_foreign_or_mismatched_disks_are_not_touched(store: Store, block: bytes, db: bytes, why: str) -> None:
+    store.write_disks(block, db)
+    store.show_label()
     with pytest.raises(SystemExit, match=why):
         ceph_osd_store.main("3")
     assert (store.heads(), store.made.exists()) == ((bool(block), bool(db)), False)
 
 
-def test_a_disk_that_was_replaced_is_another_osd_s(store: Store) -> None:
-    """An empty OSD under the old one's name would be believed to have the newest writes."""
-    store.holds()
+def test_a_replaced_disk_does_not_inherit_the_osd(store: Store) -> None:
+    """An empty OSD with the old id would be trusted to have the newest writes."""
+    store.write_disks()
     (store.folder / "ready").write_text("ready\n")
-    with pytest.raises(SystemExit, match="give the new one a name of its own"):
+    with pytest.raises(SystemExit, match=r"/block is empty.*new name"):
         ceph_osd_store.main("3")
     assert not store.made.exists()

@@ -1,4 +1,4 @@
-"""What a gateway is told: its own configuration after the host's, and nothing secret in it."""
+"""RADOS Gateway's configuration, catalogue entries, Ceph user and facts."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from fournines.model.resources import File
 from fournines.services import catalogue
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.onhost import radosgw_facts
-from fournines.services.ceph.onhost.ceph_ask import ask
+from fournines.services.ceph.onhost.ceph_ask import admin_socket
 from fournines.state import Vault
 
 RADOSGW = catalogue()["radosgw"]
@@ -28,7 +28,7 @@ def files(cloud: Cloud, vault: Vault) -> dict[str, File]:
     return {each.path: each for each in RADOSGW.resources(cloud, host, vault) if isinstance(each, File)}
 
 
-def test_its_configuration_is_the_hosts_and_its_own(cloud: Cloud, vault: Vault, files: dict[str, File]) -> None:
+def test_the_configuration_extends_the_hosts_ceph_conf(cloud: Cloud, vault: Vault, files: dict[str, File]) -> None:
     host = cloud.services["radosgw"].hosts[0]
     conf = files["/etc/ceph/radosgw.conf"]
     assert conf.content.startswith(ceph.host_conf(cloud, host, vault))
@@ -39,7 +39,7 @@ def test_its_configuration_is_the_hosts_and_its_own(cloud: Cloud, vault: Vault, 
     assert own["rgw_keystone_url"] == f"https://{cloud.vip}:5000"
     assert files[own["rgw_keystone_admin_password_path"]].content == "PASSWORD(service radosgw)"
     assert own["keyring"] in files
-    assert not conf.secret, "a change of it can be shown"
+    assert not conf.secret, "its diff can be shown"
     unit = files["/etc/systemd/system/ceph-radosgw.service"].content
     assert "StartLimitIntervalSec=0" in unit
     assert f"--name client.rgw.{host.name} " in unit
@@ -53,7 +53,7 @@ def test_keystone_offers_gateways_no_http2(cloud: Cloud, vault: Vault) -> None:
     assert sum("alpn" in line for line in binds) == 1
 
 
-def test_the_catalogue_has_both_of_its_languages(cloud: Cloud, vault: Vault) -> None:
+def test_the_catalogue_lists_swift_and_s3(cloud: Cloud, vault: Vault) -> None:
     enter = next(step for step in catalogue()["keystone"].steps(cloud, vault) if "catalogue" in step.name)
     listed = [each for each in json.loads(enter.run.stdin)["services"] if each["user"] == "radosgw"]
     assert [(each["name"], each["type"], each["url"]) for each in listed] == [
@@ -62,7 +62,7 @@ def test_the_catalogue_has_both_of_its_languages(cloud: Cloud, vault: Vault) -> 
     ]
 
 
-def test_each_gateway_is_a_user_that_may_touch_the_gateways_pools_alone(cloud: Cloud, vault: Vault) -> None:
+def test_each_gateway_can_access_only_rgw_pools(cloud: Cloud, vault: Vault) -> None:
     step = next(iter(RADOSGW.steps(cloud, vault)))
     wanted = json.loads(step.run.stdin)
     assert set(wanted["users"]) == {f"client.rgw.{host.name}" for host in cloud.services["radosgw"].hosts}
@@ -72,15 +72,15 @@ def test_each_gateway_is_a_user_that_may_touch_the_gateways_pools_alone(cloud: C
 
 
 def test_facts(tmp_path: Path) -> None:
-    """By a socket that answers as a daemon's does."""
+    """Through a fake admin socket."""
     path = str(tmp_path / "asok")
     counters = {"rgw": {"req": 7, "failed_req": 2, "qactive": 1, "qlen": 0}, "objecter": {"op": 3}}
 
     def answer(server: socket.socket) -> None:
         client, _ = server.accept()
         with client:
-            asked = json.loads(client.recv(1000).rstrip(b"\0"))
-            data = json.dumps(counters if asked["prefix"] == "perf dump" else {}).encode()
+            request = json.loads(client.recv(1000).rstrip(b"\0"))
+            data = json.dumps(counters if request["prefix"] == "perf dump" else {}).encode()
             client.sendall(struct.pack(">I", len(data)) + data)
 
     with socket.socket(socket.AF_UNIX) as server:
@@ -88,5 +88,5 @@ def test_facts(tmp_path: Path) -> None:
         server.listen()
         thread = threading.Thread(target=answer, args=(server,))
         thread.start()
-        assert radosgw_facts.facts(ask(path, "perf dump")) == {"requests": 7, "failed": 2, "active": 1}
+        assert radosgw_facts.facts(admin_socket(path, "perf dump")) == {"requests": 7, "failed": 2, "active": 1}
         thread.join()

@@ -1,6 +1,4 @@
-"""Ceph asked from this host: one of its daemons here by the daemon's own socket, which answers without the cluster; or
-the cluster, as its administrator.
-"""
+"""Ceph clients: for a local daemon's admin socket, which works without quorum, and for the cluster, as admin."""
 
 import errno
 import importlib
@@ -9,8 +7,8 @@ import socket
 from typing import Any
 
 
-def ask(path: str, prefix: str) -> Any:
-    """One question to a daemon: JSON and a zero byte; the answer is its length in four bytes, then JSON."""
+def admin_socket(path: str, prefix: str) -> Any:
+    """Run one command. The request is JSON and a zero byte; the reply is a four-byte length and JSON."""
     with socket.socket(socket.AF_UNIX) as link:
         link.settimeout(5)
         link.connect(path)
@@ -21,16 +19,16 @@ def ask(path: str, prefix: str) -> Any:
     return json.loads(data[4:])
 
 
-def refusal(prefix: str, code: int, said: str) -> str:
-    """A refused command, worded as the `ceph` program does."""
-    return f"ceph {prefix}: Error {errno.errorcode.get(abs(code), code)}: {said}".removesuffix(": ")
+def error_text(prefix: str, code: int, message: str) -> str:
+    """The error of a failed command, formatted as by the `ceph` program."""
+    return f"ceph {prefix}: Error {errno.errorcode.get(abs(code), code)}: {message}".removesuffix(": ")
 
 
 class Cluster:
-    """A connection. Leaving it ends it: without that Python may crash on its way out."""
+    """A librados connection. Use it as a context manager: without a shutdown, Python may crash at exit."""
 
     def __init__(self, timeout: float = 8) -> None:
-        # Debian's own module, for its own Python.
+        # Only available to Debian's system Python.
         self._rados: Any = importlib.import_module("rados").Rados(conffile="/etc/ceph/ceph.conf")
         self._timeout = timeout
 
@@ -41,15 +39,15 @@ class Cluster:
     def __exit__(self, *_: object) -> None:
         self._rados.shutdown()
 
-    def ask(self, prefix: str, given: bytes = b"", mgr: bool = False, **words: Any) -> tuple[int, Any, str]:
-        """(0 or what went wrong, the answer, what was said)."""
+    def ask(self, prefix: str, inbuf: bytes = b"", mgr: bool = False, **words: Any) -> tuple[int, Any, str]:
+        """Run a command. Returns (0 or a negative errno, parsed output, status message)."""
         send = self._rados.mgr_command if mgr else self._rados.mon_command
-        code, out, said = send(json.dumps({"prefix": prefix, "format": "json", **words}), given, timeout=30)
-        return code, json.loads(out) if out.strip() else None, said
+        code, out, message = send(json.dumps({"prefix": prefix, "format": "json", **words}), inbuf, timeout=30)
+        return code, json.loads(out) if out.strip() else None, message
 
-    def must(self, prefix: str, given: bytes = b"", mgr: bool = False, **words: Any) -> Any:
-        """The answer. Ends the program, saying why, when there is none."""
-        code, answer, said = self.ask(prefix, given, mgr, **words)
+    def must(self, prefix: str, inbuf: bytes = b"", mgr: bool = False, **words: Any) -> Any:
+        """Run a command and return its output. Exits with Ceph's error if it fails."""
+        code, answer, message = self.ask(prefix, inbuf, mgr, **words)
         if code:
-            raise SystemExit(refusal(prefix, code, said))
+            raise SystemExit(error_text(prefix, code, message))
         return answer

@@ -1,9 +1,9 @@
-"""Users, OSDs, the rule and pools in Ceph's maps as they are wanted, by one connection.
+"""Converges Ceph's users, OSDs, racks, CRUSH rule and pools to a desired state, over one connection.
 
-ceph_ensure.py apply   makes so what the JSON on standard input wants
-               check   reads an array of such, and prints one of [all is so, what is not]
+ceph_ensure.py apply   applies the desired state, a JSON object on standard input
+               check   reads an array of such objects, and prints [converged, differences] for each
 
-users   entity -> {key, caps: kind of daemon -> what it may do}
+users   entity -> {key, caps: daemon type -> capability}
 osds    [{id, uuid, key}]
 racks   host -> its rack
 rule    [name, failure domain]
@@ -20,37 +20,37 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster, refusal
+from fournines.services.ceph.onhost.ceph_ask import Cluster, error_text
 
 OUR_RULES = ("replicated_host", "replicated_rack")
 Command = dict[str, Any]
-Lacking = Iterator[tuple[str, str, Command, bytes]]
-"""Of whom something is not so, what, and the command that makes it so, with its input."""
+Changes = Iterator[tuple[str, str, Command, bytes]]
+"""(object name, description, command, the command's input) for each change."""
 
 
-def users(cluster: Cluster, wanted: dict[str, Any]) -> Lacking:
+def users(cluster: Cluster, wanted: dict[str, Any]) -> Changes:
     have = {each["entity"]: each for each in cluster.must("auth ls")["auth_dump"]}
     for entity, user in wanted.items():
         now = have.get(entity)
         if now is None or now["key"] != user["key"] or now["caps"] != user["caps"]:
-            caps = "".join(f'\tcaps {kind} = "{may}"\n' for kind, may in user["caps"].items())
-            given = f"[{entity}]\n\tkey = {user['key']}\n{caps}".encode()
-            yield entity, "user", {"prefix": "auth import"}, given
+            caps = "".join(f'\tcaps {kind} = "{cap}"\n' for kind, cap in user["caps"].items())
+            inbuf = f"[{entity}]\n\tkey = {user['key']}\n{caps}".encode()
+            yield entity, "user", {"prefix": "auth import"}, inbuf
 
 
-def osds(cluster: Cluster, wanted: list[Any]) -> Lacking:
+def osds(cluster: Cluster, wanted: list[Any]) -> Changes:
     have = {each["osd"]: each["uuid"] for each in cluster.must("osd dump")["osds"]}
     for osd in wanted:
         if osd["id"] not in have:
             command = {"prefix": "osd new", "uuid": osd["uuid"], "id": osd["id"]}
             yield f"osd.{osd['id']}", "OSD", command, json.dumps({"cephx_secret": osd["key"]}).encode()
         elif have[osd["id"]] != osd["uuid"]:
-            raise SystemExit(f"osd.{osd['id']} is another disk's: {have[osd['id']]}, not {osd['uuid']}")
+            raise SystemExit(f"osd.{osd['id']} belongs to another disk: UUID {have[osd['id']]}, not {osd['uuid']}")
 
 
-def racks(cluster: Cluster, wanted: dict[str, str]) -> Lacking:
-    """A rack of another name has its old one's hosts. OSDs enter theirs when they start: a new one, which is another
-    place to Ceph, so that nearly all data would move."""
+def racks(cluster: Cluster, wanted: dict[str, str]) -> Changes:
+    """Rename the CRUSH bucket of a rack whose hosts all have the same new rack name. Otherwise the OSDs would move to
+    a new bucket at their next start, and nearly all data would be rebalanced."""
     nodes = {node["id"]: node for node in cluster.must("osd tree")["nodes"]}
     have = {
         node["name"]: [nodes[each]["name"] for each in node["children"]]
@@ -62,17 +62,17 @@ def racks(cluster: Cluster, wanted: dict[str, str]) -> Lacking:
         new = {wanted.get(host) for host in hosts}
         if len(new) == 1 and (name := new.pop()) and old not in wanted.values() and name not in names:
             names.add(name)
-            yield old, f"now called {name}", {"prefix": "osd crush rename-bucket", "srcname": old, "dstname": name}, b""
+            yield old, f"renamed to {name}", {"prefix": "osd crush rename-bucket", "srcname": old, "dstname": name}, b""
 
 
-def rule(cluster: Cluster, wanted: list[str]) -> Lacking:
+def rule(cluster: Cluster, wanted: list[str]) -> Changes:
     name, domain = wanted
     if name not in cluster.must("osd crush rule ls"):
         command = {"prefix": "osd crush rule create-replicated", "name": name, "root": "default", "type": domain}
         yield name, "rule", command, b""
 
 
-def pools(cluster: Cluster, wanted: dict[str, Any], rule_name: str) -> Lacking:
+def pools(cluster: Cluster, wanted: dict[str, Any], rule_name: str) -> Changes:
     have = {each["pool_name"]: each for each in cluster.must("osd pool ls", detail="detail")}
     rules = {each["rule_name"]: each["rule_id"] for each in cluster.must("osd crush rule dump")}
     for name, pool in wanted.items():
@@ -81,7 +81,7 @@ def pools(cluster: Cluster, wanted: dict[str, Any], rule_name: str) -> Lacking:
             continue
         if now is None:
             create: Command = {"prefix": "osd pool create", "pool": name, "pool_type": "replicated", "rule": rule_name}
-            # Else Ceph makes none whose name begins with a dot, as one of the gateways' does, and calls that good.
+            # Otherwise Ceph reports success but creates no pool whose name starts with a dot, such as .rgw.root.
             create["yes_i_really_mean_it"] = True
             yield name, "pool", {**create, **pool["create"], "size": pool["size"]}, b""
             now = {
@@ -98,17 +98,17 @@ def pools(cluster: Cluster, wanted: dict[str, Any], rule_name: str) -> Lacking:
             if is_now != value:
                 new = rule_name if key == "crush_rule" else str(value)
                 yield name, f"{key} {new}", {"prefix": "osd pool set", "pool": name, "var": key, "val": new}, b""
-        most = pool["create"].get("pg_num_max", 0)
-        if 0 < now.get("options", {}).get("pg_num_max", 0) < most:
-            higher = {"prefix": "osd pool set", "pool": name, "var": "pg_num_max", "val": str(most)}
-            yield name, f"pg_num_max {most}", higher, b""
+        pg_num_max = pool["create"].get("pg_num_max", 0)
+        if 0 < now.get("options", {}).get("pg_num_max", 0) < pg_num_max:
+            higher = {"prefix": "osd pool set", "pool": name, "var": "pg_num_max", "val": str(pg_num_max)}
+            yield name, f"pg_num_max {pg_num_max}", higher, b""
         if pool["application"] not in now["application_metadata"]:
             enable = {"prefix": "osd pool application enable", "pool": name, "app": pool["application"]}
             yield name, pool["application"], {**enable, "yes_i_really_mean_it": True}, b""
 
 
-def lacking(cluster: Cluster, wanted: dict[str, Any]) -> Iterator[Lacking]:
-    """One after the other: pools need the rule."""
+def changes(cluster: Cluster, wanted: dict[str, Any]) -> Iterator[Changes]:
+    """Groups of changes, to be applied in order: pools need the rule."""
     yield users(cluster, wanted.get("users", {}))
     yield osds(cluster, wanted.get("osds", []))
     if wanted.get("racks"):
@@ -120,34 +120,34 @@ def lacking(cluster: Cluster, wanted: dict[str, Any]) -> Iterator[Lacking]:
 
 def check(cluster: Cluster, wanted: dict[str, Any]) -> tuple[bool, str]:
     try:
-        left = [f"{who}: {what}" for each in lacking(cluster, wanted) for who, what, _, _ in each]
+        left = [f"{target}: {what}" for each in changes(cluster, wanted) for target, what, _, _ in each]
     except SystemExit as error:
         return False, str(error)
     return not left, "\n".join(left)
 
 
-def run(cluster: Cluster, who: str, command: Command, given: bytes) -> None:
-    """Ends the program with Ceph's own words when it refuses. Older pools may have left less room below
-    `mon_max_pg_per_osd` than was planned with: a new pool then starts smaller."""
-    code, _, said = cluster.ask(given=given, **command)
+def run(cluster: Cluster, target: str, command: Command, inbuf: bytes) -> None:
+    """Run a change, or exit with Ceph's error. If older pools left less room below `mon_max_pg_per_osd` than planned,
+    a new pool is retried with half the PGs."""
+    code, _, message = cluster.ask(inbuf=inbuf, **command)
     if code == -errno.ERANGE and command.get("pg_num", 1) > 1:
         half = {key: command[key] // 2 for key in ("pg_num", "pg_num_min") if key in command}
-        print(f"{who}: {said}; trying pg_num {half['pg_num']}")
-        run(cluster, who, {**command, **half}, given)
+        print(f"{target}: {message}; trying pg_num {half['pg_num']}")
+        run(cluster, target, {**command, **half}, inbuf)
     elif code:
-        raise SystemExit(f"{who}: {refusal(command['prefix'], code, said)}")
+        raise SystemExit(f"{target}: {error_text(command['prefix'], code, message)}")
 
 
 def apply(cluster: Cluster, wanted: dict[str, Any]) -> None:
-    """Each command waits until the mons have agreed (a quarter of a second), so all pools are made at once."""
+    """Each command waits for a Paxos commit (a quarter of a second), so different objects are changed in parallel."""
 
-    def make(of_one: Iterable[tuple[str, str, Command, bytes]]) -> None:
-        for who, what, command, given in of_one:
-            print(f"{who}: {what}")
-            run(cluster, who, command, given)
+    def make(group: Iterable[tuple[str, str, Command, bytes]]) -> None:
+        for target, what, command, inbuf in group:
+            print(f"{target}: {what}")
+            run(cluster, target, command, inbuf)
 
     with ThreadPoolExecutor(8) as threads:
-        for each in lacking(cluster, wanted):
+        for each in changes(cluster, wanted):
             list(threads.map(make, [list(own) for _, own in itertools.groupby(each, key=lambda item: item[0])]))
 
 

@@ -1,4 +1,4 @@
-"""Prints what this host's mon and the cluster know, as one JSON object; keys in `fournines.services.ceph.mon.Ceph`.
+"""Prints the status of the local monitor and the cluster as JSON; keys in `fournines.services.ceph.mon.Ceph`.
 
 ceph_facts.py SOCKET
 """
@@ -8,24 +8,24 @@ import sys
 from collections import defaultdict
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster, ask
+from fournines.services.ceph.onhost.ceph_ask import Cluster, admin_socket
 
-FULL = 0.85
+NEARFULL = 0.85
 
 
 def main() -> None:
     facts: dict[str, Any] = {"state": None, "leader": None, "quorum": [], "health": None, "warnings": [], "pgs": {}}
     facts.update(bytes=None, used=None, fits=None, clients={}, noout=None, error=None)
     try:
-        status = ask(sys.argv[1], "mon_status")
+        status = admin_socket(sys.argv[1], "mon_status")
         facts["state"] = status["state"]
         names = {mon["rank"]: mon["name"] for mon in status["monmap"]["mons"]}
         facts["quorum"] = [names[rank] for rank in status["quorum"]]
         if facts["quorum"]:
             cluster_facts(facts)
-            for session in ask(sys.argv[1], "sessions"):
+            for session in admin_socket(sys.argv[1], "sessions"):
                 facts["clients"][session["name"]] = session["entity_name"]
-    except (Exception, SystemExit) as error:  # whatever it is, the rest is worth telling
+    except (Exception, SystemExit) as error:  # still report the facts gathered so far
         facts["error"] = f"{type(error).__name__}: {error}"[:300]
     print(json.dumps(facts))
 
@@ -45,7 +45,7 @@ def cluster_facts(facts: dict[str, Any]) -> None:
 
 
 def fits(cluster: Cluster, used: int) -> bool | None:
-    """By CRUSH weights, which are in TiB."""
+    """`replicas_fit` for this cluster, sized by CRUSH weights, which are in TiB."""
     rules = [rule for rule in cluster.must("osd crush rule dump") if rule["rule_name"].startswith("replicated_")]
     domain = "rack" if any(rule["rule_name"] == "replicated_rack" for rule in rules) else "host"
     nodes = {node["id"]: node for node in cluster.must("osd tree")["nodes"]}
@@ -62,16 +62,16 @@ def fits(cluster: Cluster, used: int) -> bool | None:
         if node["type"] == "root":
             walk(node, "")
     copies = max((int(pool["size"]) for pool in cluster.must("osd pool ls", detail="detail")), default=0)
-    return lasts(list(weights.values()), copies, used)
+    return replicas_fit(list(weights.values()), copies, used)
 
 
-def lasts(sizes: list[float], copies: int, used: float) -> bool | None:
-    """Whether so many copies of everything, `used` bytes in all, fit into the failure domains but the largest: each
-    holds one copy at most. None: there are not enough of them to make copies in."""
+def replicas_fit(sizes: list[float], copies: int, used: float) -> bool | None:
+    """Whether the data, `used` raw bytes, fits after losing the largest failure domain. Each domain holds at most one
+    replica. None: there is no spare domain to recover into."""
     if len(sizes) <= copies:
         return None
-    # Not divided by `copies`: thirds do not add up to a whole.
-    return sum(min(FULL * size * copies, used) for size in sorted(sizes)[:-1]) >= used * copies
+    # Not divided by `copies`, to avoid rounding errors.
+    return sum(min(NEARFULL * size * copies, used) for size in sorted(sizes)[:-1]) >= used * copies
 
 
 if __name__ == "__main__":

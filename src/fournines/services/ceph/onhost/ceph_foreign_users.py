@@ -1,6 +1,6 @@
 """Prints the Ceph users that exist with another key than the cloud's, and exits 0 if there is one.
 
-ceph_foreign_users.py ENTITY=SHA256...   with the digest of the key that the cloud would give it
+ceph_foreign_users.py ENTITY=SHA256...   SHA256 is the digest of the key that the cloud would give that user
 """
 
 import hashlib

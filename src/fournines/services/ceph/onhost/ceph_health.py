@@ -1,11 +1,11 @@
-"""Do daemons of Ceph on this host say what they should? By their own sockets, without the cluster.
+"""Exits 0 if each local daemon's reply to the admin socket command PREFIX has one of the VALUEs at KEY.
 
 ceph_health.py PREFIX KEY VALUE[,VALUE...] SOCKET...
 """
 
 import sys
 
-from fournines.services.ceph.onhost.ceph_ask import ask
+from fournines.services.ceph.onhost.ceph_ask import admin_socket
 
 
 def main() -> int:
@@ -13,7 +13,7 @@ def main() -> int:
     bad = 0
     for path in paths:
         try:
-            seen = str(ask(path, prefix).get(key))
+            seen = str(admin_socket(path, prefix).get(key))
         except (OSError, ValueError) as error:
             seen = str(error)
         good = seen in values.split(",")

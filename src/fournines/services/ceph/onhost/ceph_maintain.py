@@ -1,10 +1,12 @@
-"""A storage host out of service: whether Ceph can spare its daemons, the flag that keeps its OSDs in the cluster while
-they are down, and whether all copies are whole again.
+"""Ceph's part in the maintenance of a storage host. Runs on another host, which has the admin key.
 
-ceph_maintain.py spare|out|back|whole HOST, on another host that has the administrator's key. Prints, as JSON: the
-reasons why it cannot be spared, or what is not whole; empty lists else.
+ceph_maintain.py spare HOST    lists the reasons why its OSDs and monitor are not ok-to-stop
+                 spared HOST   the same for its OSDs only; exits 1 if there is a reason
+                 out HOST      sets noout on the host
+                 back HOST     unsets noout
+                 whole HOST    lists the PG states other than active+clean
 
-ceph_maintain.py spared HOST asks for its OSDs alone, and exits 1 where there is a reason.
+Prints a JSON list, which is empty if there is nothing to report.
 """
 
 import json
@@ -15,40 +17,40 @@ from fournines.services.ceph.onhost.ceph_ask import Cluster
 
 
 def osds(nodes: "list[dict[str, Any]]", host: str) -> "list[int]":
-    """Of that host, in the tree of the cluster."""
+    """Ids of the host's OSDs, from the nodes of `osd tree`."""
     return sorted(
         child for node in nodes if node["type"] == "host" and node["name"] == host for child in node["children"]
     )
 
 
-def spare_osds(cluster: Cluster, host: str) -> "list[str]":
-    """In Ceph's words, why its OSDs may not stop."""
+def osd_stop_blockers(cluster: Cluster, host: str) -> "list[str]":
+    """Ceph's reasons why the host's OSDs must not stop."""
     own = osds(cluster.must("osd tree")["nodes"], host)
     if not own:
         return []
-    code, _, said = cluster.ask("osd ok-to-stop", mgr=True, ids=[str(osd) for osd in own])
-    return [said or f"osd ok-to-stop: {code}"] if code else []
+    code, _, message = cluster.ask("osd ok-to-stop", mgr=True, ids=[str(osd) for osd in own])
+    return [message or f"osd ok-to-stop: {code}"] if code else []
 
 
 def spare(cluster: Cluster, host: str) -> "list[str]":
-    """The same of all its daemons."""
-    reasons = spare_osds(cluster, host)
+    """Ceph's reasons why the host's OSDs and monitor must not stop."""
+    reasons = osd_stop_blockers(cluster, host)
     if host in [mon["name"] for mon in cluster.must("mon dump")["mons"]]:
-        code, _, said = cluster.ask("mon ok-to-stop", ids=[host])
+        code, _, message = cluster.ask("mon ok-to-stop", ids=[host])
         if code:
-            reasons.append(said or f"mon ok-to-stop: {code}")
+            reasons.append(message or f"mon ok-to-stop: {code}")
     return reasons
 
 
 def whole(cluster: Cluster, host: str) -> "list[str]":
-    """Placement groups that are not, counted by state. None while another host's OSD is down: with that host's they may
-    never be whole."""
+    """Counts of the PGs that are not active+clean, by state. Empty while an OSD of another host is down, because the
+    PGs may then never become clean."""
     nodes = cluster.must("osd tree")["nodes"]
     own = osds(nodes, host)
     if any(node["type"] == "osd" and node["status"] == "down" and node["id"] not in own for node in nodes):
         return []
     states = cluster.must("status")["pgmap"].get("pgs_by_state", [])
-    # A scrub is no fault.
+    # Scrubbing counts as clean.
     return [
         f"{each['count']} {each['state_name']}"
         for each in states
@@ -56,19 +58,19 @@ def whole(cluster: Cluster, host: str) -> "list[str]":
     ]
 
 
-def main(what: str, host: str) -> int:
+def main(mode: str, host: str) -> int:
     found: list[str] = []
     with Cluster() as cluster:
-        if what == "spare":
+        if mode == "spare":
             found = spare(cluster, host)
-        elif what == "spared":
-            found = spare_osds(cluster, host)
-        elif what == "whole":
+        elif mode == "spared":
+            found = osd_stop_blockers(cluster, host)
+        elif mode == "whole":
             found = whole(cluster, host)
         else:
-            cluster.must("osd set-group" if what == "out" else "osd unset-group", flags="noout", who=[host])
+            cluster.must("osd set-group" if mode == "out" else "osd unset-group", flags="noout", who=[host])
     print(json.dumps(found))
-    return 1 if what == "spared" and found else 0
+    return 1 if mode == "spared" and found else 0
 
 
 if __name__ == "__main__":

@@ -1,71 +1,70 @@
-"""Mons that left the spec are taken out of the cluster's map, or its majority would count them for ever. One that is
-back in the spec may join again.
+"""Removes monitors that left the cloud file from the monmap, where they would count towards quorum forever, and lets a
+removed monitor rejoin.
 
-ceph_mon_retire.py forgotten|forget WANTED[,WANTED...]
-                   welcome|renew NAME                    on that mon's host
+ceph_mon_retire.py forgotten|forget WANTED[,WANTED...]   check, or remove all other monitors
+                   welcome|renew NAME                    check, or recreate its store; on that monitor's host
 
-All on hosts with the administrator's key. Where no majority answers nothing is to be done yet: mons come first.
+Needs the admin key. Without quorum there is nothing to do yet: the monitors must come up first.
 """
 
 import os
 import subprocess
 import sys
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster, ask
+from fournines.services.ceph.onhost.ceph_ask import Cluster, admin_socket
 
 HOME = "/var/lib/ceph/mon"
 SOCKETS = "/run/ceph"
 
 
-def known(cluster: Cluster) -> "set[str]":
-    """The mons of the map."""
+def monmap_names(cluster: Cluster) -> "set[str]":
     return {mon["name"] for mon in cluster.must("mon dump")["mons"]}
 
 
-def leaving(cluster: Cluster, wanted: "set[str]") -> "list[str]":
-    """Those that are not wanted and can be spared now, the dead first: without each the rest still has a majority."""
-    working = set(cluster.must("quorum_status")["quorum_names"])
-    found = sorted(known(cluster) - wanted, key=lambda name: (name in working, name))
+def removable(cluster: Cluster, wanted: "set[str]") -> "list[str]":
+    """Unwanted monitors that can be removed without losing quorum, those out of quorum first."""
+    in_quorum = set(cluster.must("quorum_status")["quorum_names"])
+    found = sorted(monmap_names(cluster) - wanted, key=lambda name: (name in in_quorum, name))
     return [name for name in found if cluster.ask("mon ok-to-rm", id=name)[0] == 0]
 
 
-def welcome(name: str) -> bool:
-    """Whether its store is no hindrance: one that the others have forgotten ends itself for as long as it has that."""
+def can_join(name: str) -> bool:
+    """Whether the monitor's store is usable. A monitor removed from the monmap exits as long as it has its old one."""
     try:
-        if ask(f"{SOCKETS}/ceph-mon.{name}.asok", "mon_status")["state"] != "probing":
+        if admin_socket(f"{SOCKETS}/ceph-mon.{name}.asok", "mon_status")["state"] != "probing":
             return True
     except (OSError, ValueError, KeyError):
         pass
     if not os.path.exists(f"{HOME}/ceph-{name}/done"):
         return True
     with Cluster(timeout=4) as cluster:
-        return name in known(cluster)
+        return name in monmap_names(cluster)
 
 
-def renew(name: str) -> None:
-    """At its start it makes itself a store where there is no complete one."""
+def recreate_store(name: str) -> None:
+    """Mark the store incomplete and restart the monitor, which then creates a new one."""
     unit = f"ceph-mon@{name}.service"
     subprocess.run(["systemctl", "stop", unit], check=True)
     os.unlink(f"{HOME}/ceph-{name}/done")
     subprocess.run(["systemctl", "start", unit], check=True)
 
 
-def main(what: str, names: str) -> int:
-    if what == "renew":
-        renew(names)
+def main(mode: str, names: str) -> int:
+    if mode == "renew":
+        recreate_store(names)
         return 0
     try:
-        if what == "welcome":
-            return 0 if welcome(names) else 1
+        if mode == "welcome":
+            return 0 if can_join(names) else 1
         wanted = set(names.split(","))
         with Cluster(timeout=4) as cluster:
-            while left := leaving(cluster, wanted):
-                print("in the map and not in the spec:", *left, flush=True)
-                if what == "forgotten":
+            while left := removable(cluster, wanted):
+                print("in the monmap but not in the cloud file:", *left, flush=True)
+                if mode == "forgotten":
                     return 1
                 cluster.must("mon rm", name=left[0])
-    except (Exception, SystemExit) as error:  # rados has its own
-        print(f"nobody tells: {error}")
+    except (Exception, SystemExit) as error:  # rados has its own exception types
+        print(f"cannot query the mons: {error}")
     return 0
 
 

@@ -1,4 +1,4 @@
-"""Makes this host's mon its store, once; a store that a killed run left half made is made anew.
+"""Creates the local monitor's store unless it exists. An incomplete store from an interrupted run is recreated.
 
 ceph_mon_store.py NAME CONFIGURATION KEYRING
 """
@@ -14,7 +14,7 @@ import tempfile
 def main() -> int:
     name, configuration, keyring = sys.argv[1:]
     store = f"/var/lib/ceph/mon/ceph-{name}"
-    # `systemd` and `done` are what Ceph's own tools look for.
+    # Ceph's own tools look for the markers `systemd` and `done`.
     if os.path.exists(f"{store}/done"):
         return 0
     wanted = configparser.ConfigParser(delimiters=("=",))
@@ -28,8 +28,8 @@ def main() -> int:
         monmap = f"{folder}/monmap"
         mons = [word for mon, address in wanted["mons"].items() for word in ("--addv", mon, f"[{address}]")]
         subprocess.run(["monmaptool", "--create", "--fsid", wanted["store"]["fsid"], *mons, monmap], check=True)
-        made = ["ceph-mon", "--mkfs", "-i", name, "--monmap", monmap, "--keyring", keyring]
-        subprocess.run([*made, "--setuser", "ceph", "--setgroup", "ceph"], check=True)
+        mkfs = ["ceph-mon", "--mkfs", "-i", name, "--monmap", monmap, "--keyring", keyring]
+        subprocess.run([*mkfs, "--setuser", "ceph", "--setgroup", "ceph"], check=True)
     for mark in ("systemd", "done"):
         with open(f"{store}/{mark}", "w", encoding="ascii") as file:
             os.fsync(file.fileno())

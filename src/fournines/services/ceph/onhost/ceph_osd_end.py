@@ -1,8 +1,8 @@
-"""Ends the OSDs on this host that are none of those wanted, and makes their disks free for another use.
+"""Stops and removes this host's OSDs other than the given ones, and wipes their disks' labels for reuse.
 
-ceph_osd_end.py ended|end NUMBER[,NUMBER...]
+ceph_osd_end.py ended|end NUMBER[,NUMBER...]   check, or remove
 
-One that runs and still stores a placement group is not ended: copies may be made from it.
+Waits while a running OSD still stores a placement group: it may be the source of a backfill.
 """
 
 import json
@@ -13,21 +13,21 @@ import subprocess
 import sys
 import time
 
-from fournines.services.ceph.onhost.ceph_ask import ask
+from fournines.services.ceph.onhost.ceph_ask import admin_socket
 
 HOME = "/var/lib/ceph/osd"
 
 
-def stored(number: int) -> int:
-    """How many placement groups it has; none when it does not run."""
+def pg_count(number: int) -> int:
+    """The OSD's number of placement groups; 0 if it is not running."""
     try:
-        return int(ask(f"/run/ceph/ceph-osd.{number}.asok", "status")["num_pgs"])
+        return int(admin_socket(f"/run/ceph/ceph-osd.{number}.asok", "status")["num_pgs"])
     except (ConnectionError, FileNotFoundError):
         return 0
 
 
-def free(path: str, uuid: str) -> None:
-    """Make it empty, if it still is that OSD's: another disk may be in its place, and another OSD's store on it."""
+def wipe_label(path: str, uuid: str) -> None:
+    """Wipe the label if the disk still belongs to that OSD: it may have been replaced and given to another."""
     try:
         with open(path, "r+b") as disk:
             if disk.read(128).startswith(f"bluestore block device\n{uuid}\n".encode()):
@@ -38,35 +38,35 @@ def free(path: str, uuid: str) -> None:
     except FileNotFoundError:
         pass
     except OSError as error:
-        print(f"{os.path.realpath(path)} is left as it is: {error.strerror}")
+        print(f"{os.path.realpath(path)} was not wiped: {error.strerror}")
 
 
-def end(number: int) -> None:
-    while left := stored(number):
+def remove(number: int) -> None:
+    while left := pg_count(number):
         print(f"osd.{number} still stores {left} placement groups", flush=True)
         time.sleep(1)
     subprocess.run(["systemctl", "disable", "--now", f"ceph-osd@{number}.service"], check=True)
-    notes = f"{HOME}/ceph-{number}/fournines.json"
-    # Not there: a killed run was removing the folder.
-    if os.path.exists(notes):
-        with open(notes, encoding="utf-8") as file:
+    device_file = f"{HOME}/ceph-{number}/fournines.json"
+    # Missing if an interrupted run had begun to remove the folder.
+    if os.path.exists(device_file):
+        with open(device_file, encoding="utf-8") as file:
             uuid = json.load(file)["uuid"]
         for name in ("block", "block.db"):
-            free(f"{HOME}/ceph-{number}/{name}", uuid)
+            wipe_label(f"{HOME}/ceph-{number}/{name}", uuid)
     shutil.rmtree(f"{HOME}/ceph-{number}")
-    print(f"osd.{number} ended")
+    print(f"osd.{number} removed")
 
 
 def main() -> int:
-    what, numbers = sys.argv[1:]
+    mode, numbers = sys.argv[1:]
     wanted = {int(number) for number in numbers.split(",") if number}
     here = {int(found[1]) for name in os.listdir(HOME) if (found := re.fullmatch(r"ceph-([0-9]+)", name))}
     left = sorted(here - wanted)
-    if what == "ended":
-        print("still here:", left)
+    if mode == "ended":
+        print("OSDs not yet removed:", left)
         return 1 if left else 0
     for number in left:
-        end(number)
+        remove(number)
     return 0
 
 

@@ -1,7 +1,9 @@
-"""What the OSDs on this host know, as one JSON object; keys in `fournines.services.ceph.osd.CephOsd`.
+"""Prints the status of this host's OSDs as JSON; keys in `fournines.services.ceph.osd.CephOsd`.
 
-ceph_osd_facts.py facts|health WANTED; `health` exits 1 unless each of them is active whose disks live. WANTED is a
-file: number of an OSD -> its disks. Others on the host left the spec, and are about to end.
+ceph_osd_facts.py facts|health WANTED
+
+WANTED is a JSON file: OSD id -> its disks. Other OSDs on the host are being removed, and are ignored. `health` exits 1
+unless every OSD with readable disks is active.
 """
 
 import json
@@ -9,16 +11,16 @@ import re
 import sys
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import ask
+from fournines.services.ceph.onhost.ceph_ask import admin_socket
 
 SOCKETS = "/run/ceph"
 SLOW_S = 5.0
 
 
-def waiting(path: str) -> list[dict[str, Any]]:
-    """What clients have been waiting for."""
+def slow_requests(path: str) -> list[dict[str, Any]]:
+    """Client requests that have been in flight for at least SLOW_S."""
     found: list[dict[str, Any]] = []
-    for op in ask(path, "dump_ops_in_flight").get("ops", []):
+    for op in admin_socket(path, "dump_ops_in_flight").get("ops", []):
         client = op.get("type_data", {}).get("client_info")
         if client and float(op["age"]) >= SLOW_S:
             address = re.sub(r"^v[12]:", "", client["client_addr"]).split(":")[0]
@@ -28,7 +30,7 @@ def waiting(path: str) -> list[dict[str, Any]]:
 
 
 def dead(path: str) -> bool:
-    """Whether the disk is not there or cannot be read."""
+    """Whether the disk is missing or unreadable."""
     try:
         with open(path, "rb") as disk:
             return not disk.read(1)
@@ -38,8 +40,8 @@ def dead(path: str) -> bool:
 
 def main(what: str, file: str) -> int:
     try:
-        with open(file, encoding="utf-8") as told:
-            wanted: dict[str, list[str]] = json.load(told)
+        with open(file, encoding="utf-8") as stream:
+            wanted: dict[str, list[str]] = json.load(stream)
     except FileNotFoundError:
         wanted = {}
     up: list[int] = []
@@ -49,9 +51,9 @@ def main(what: str, file: str) -> int:
     for number, disks in wanted.items():
         path = f"{SOCKETS}/ceph-osd.{number}.asok"
         try:
-            active = ask(path, "status").get("state") == "active"
+            active = admin_socket(path, "status").get("state") == "active"
             if what == "facts":
-                slow += waiting(path)
+                slow += slow_requests(path)
         except (OSError, ValueError, KeyError):
             active = False
         (up if active else down).append(int(number))

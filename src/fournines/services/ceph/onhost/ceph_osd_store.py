@@ -1,7 +1,7 @@
-"""Makes an OSD its store on its disk, once, and finds it there again at each start.
+"""Creates an OSD's BlueStore on first start, and activates it on later starts.
 
-ceph_osd_store.py NUMBER, as root, before the OSD starts. A disk that holds anything else is left alone, and so is one
-of which it cannot be told whether its store is complete: exit 1.
+ceph_osd_store.py NUMBER, as root, before the OSD starts. Exits 1 without touching the disk if it holds anything else,
+or if it cannot be determined whether the store is complete.
 """
 
 import json
@@ -12,45 +12,45 @@ import sys
 
 HOME = "/var/lib/ceph/osd"
 HEAD = 1 << 20
-MADE = ("ready", "whoami", "mkfs_done", "ceph_fsid", "fsid", "type")
-"""What is in the OSD's folder of a store; the first one comes last."""
+MKFS_FILES = ("ready", "whoami", "mkfs_done", "ceph_fsid", "fsid", "type")
+"""Files that mkfs writes to the OSD's folder. `ready` is written last, so it is removed first."""
 
 
-def begun(path: str, uuid: str) -> bool:
-    """Whether there is a store of this OSD, complete or not; else it is empty. Anything else ends this."""
+def has_label(path: str, uuid: str) -> bool:
+    """True if the disk has this OSD's label, complete store or not; False if it is empty. Exits otherwise."""
     with open(path, "rb") as disk:
         head = disk.read(HEAD)
     if head.strip(b"\0") and not head.startswith(f"bluestore block device\n{uuid}\n".encode()):
-        sys.exit(f"{path} holds something else than the OSD {uuid}: not touched")
+        sys.exit(f"{path} holds data that does not belong to OSD {uuid}: not touched")
     return bool(head.strip(b"\0"))
 
 
 def complete(path: str) -> bool:
-    """Whether making the store there came to its end. Ends this when its label does not say so either way."""
+    """Whether mkfs finished on the disk. Exits if the label cannot be read."""
     command = ["ceph-bluestore-tool", "show-label", "--dev", path]
-    ran = subprocess.run(command, capture_output=True, text=True, check=False)
-    if ran.returncode:
-        said = ran.stderr.strip()[-500:] or f"exit {ran.returncode}"
-        sys.exit(f"{path} holds a store, and its label cannot be read: not touched. {' '.join(command)}: {said}")
-    return dict(next(iter(json.loads(ran.stdout).values()))).get("mkfs_done") == "yes"
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    if result.returncode:
+        message = result.stderr.strip()[-500:] or f"exit {result.returncode}"
+        sys.exit(f"{path} holds a store, and its label cannot be read: not touched. {' '.join(command)}: {message}")
+    return dict(next(iter(json.loads(result.stdout).values()))).get("mkfs_done") == "yes"
 
 
-def free(folder: str, block: str, db: "str | None", uuid: str) -> None:
-    """Make empty what a killed run of ours left."""
-    on_block, on_db = begun(block, uuid), bool(db) and begun(str(db), uuid)
+def wipe_incomplete(folder: str, block: str, db: "str | None", uuid: str) -> None:
+    """Wipe what an interrupted mkfs left."""
+    on_block, on_db = has_label(block, uuid), bool(db) and has_label(str(db), uuid)
     if not on_block and (on_db or os.path.exists(f"{folder}/ready")):
-        # The cluster counts on what this OSD had, and may take an empty one for it.
+        # The cluster relies on this OSD's data, and might accept an empty store as up to date.
         sys.exit(
-            f"{block} is empty, and the OSD {uuid} had a store: not made anew. If the disk was replaced, give the new "
-            "one a name of its own in the cloud file, in the place of the old one's"
+            f"{block} is empty, but OSD {uuid} had a store: not recreated. If the disk was replaced, give it a new "
+            "name in the cloud file and remove the old entry"
         )
-    for name in MADE:
+    for name in MKFS_FILES:
         if os.path.exists(f"{folder}/{name}"):
             os.unlink(f"{folder}/{name}")
     descriptor = os.open(folder, os.O_RDONLY)
     os.fsync(descriptor)
     os.close(descriptor)
-    # Its label is what is written first, and goes last.
+    # The block device's label is written first, so it is wiped last.
     for path in [str(db)] * on_db + [block] * on_block:
         with open(path, "r+b") as disk:
             disk.write(bytes(HEAD))
@@ -63,9 +63,9 @@ def main(number: str) -> int:
     with open(f"{folder}/fournines.json", encoding="utf-8") as file:
         wanted = json.load(file)
     links = {name: wanted[name] for name in ("block", "block.db") if wanted[name]}
-    there = begun(wanted["block"], wanted["uuid"]) and complete(wanted["block"])
-    if not there:
-        free(folder, wanted["block"], wanted["block.db"], wanted["uuid"])
+    formatted = has_label(wanted["block"], wanted["uuid"]) and complete(wanted["block"])
+    if not formatted:
+        wipe_incomplete(folder, wanted["block"], wanted["block.db"], wanted["uuid"])
     for name, path in links.items():
         shutil.chown(path, "ceph", "ceph")
         link = f"{folder}/{name}"
@@ -73,9 +73,9 @@ def main(number: str) -> int:
             if os.path.lexists(link):
                 os.unlink(link)
             os.symlink(path, link)
-    if there and os.path.exists(f"{folder}/whoami"):
+    if formatted and os.path.exists(f"{folder}/whoami"):
         return 0
-    if there:
+    if formatted:
         prime = ["ceph-bluestore-tool", "prime-osd-dir", "--dev", wanted["block"], "--path", folder, "--no-mon-config"]
         subprocess.run(prime, check=True)
         for name in {*os.listdir(folder)} - {"fournines.json", *links}:
@@ -83,7 +83,7 @@ def main(number: str) -> int:
     else:
         with open(f"{folder}/type", "w", encoding="ascii") as file:
             file.write("bluestore\n")
-        make = [
+        mkfs = [
             "ceph-osd",
             "--cluster",
             "ceph",
@@ -94,7 +94,7 @@ def main(number: str) -> int:
             "--osd-uuid",
             wanted["uuid"],
         ]
-        subprocess.run([*make, "--setuser", "ceph", "--setgroup", "ceph"], check=True)
+        subprocess.run([*mkfs, "--setuser", "ceph", "--setgroup", "ceph"], check=True)
     return 0
 
 

@@ -1,4 +1,4 @@
-"""What a RADOS Gateway says of itself, as one JSON object; keys in `fournines.services.ceph.radosgw.Radosgw`.
+"""Prints a RADOS Gateway's request counters as JSON; keys in `fournines.services.ceph.radosgw.Radosgw`.
 
 radosgw_facts.py SOCKET
 """
@@ -7,7 +7,7 @@ import json
 import sys
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import ask
+from fournines.services.ceph.onhost.ceph_ask import admin_socket
 
 
 def facts(counters: dict[str, Any]) -> dict[str, int]:
@@ -16,4 +16,4 @@ def facts(counters: dict[str, Any]) -> dict[str, int]:
 
 
 if __name__ == "__main__":
-    print(json.dumps(facts(ask(sys.argv[1], "perf dump"))))
+    print(json.dumps(facts(admin_socket(sys.argv[1], "perf dump"))))
