@@ -1,4 +1,4 @@
-"""What Nova 31 does with a guest that is evacuated, step by step in a time of its own, on hosts that die meanwhile."""
+"""A discrete-event simulation of how Nova 31 evacuates one guest, on hosts that may fail meanwhile."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from itertools import count, pairwise
 from random import Random
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import AskError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Nova
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
 
 Steps = Generator[float, None, None]
-"""Each waits for so many seconds."""
+"""A process; each value is a delay in seconds."""
 
 
 class Host(Watch):
-    """And its agent."""
+    """A compute host with its agent."""
 
     def __init__(self, name: str, world: World) -> None:
         super().__init__(name)
@@ -25,20 +25,20 @@ class Host(Watch):
         self.on = True
         self.barred = False
         self.process = self.defined = False
-        """Of the guest."""
+        """Whether the guest has a process, and a libvirt domain, on this host."""
         self.nova: float | None = 1.0
-        """When its nova-compute began."""
+        """Start time of its nova-compute."""
         self.queue: list[Callable[[], Steps]] = []
 
-    def look(self, timeout: float) -> None:
+    def poll(self, timeout: float) -> None:
         if not self.on:
             self.missed += 1
             return
         running = ["a"] if self.process else []
-        self.said = {"boot": "", "running": running, "off": ["a"] if self.defined and not running else []}
-        self.missed, self.fenced, self.began = 0, False, self.nova or 0.0
+        self.report = {"boot": "", "running": running, "off": ["a"] if self.defined and not running else []}
+        self.missed, self.fenced, self.nova_started = 0, False, self.nova or 0.0
 
-    def tell(self, verb: str, guests: list[str], secret: str) -> None:
+    def send(self, verb: str, guests: list[str], secret: str) -> None:
         assert (verb, guests) == ("end", ["a"])
         self.process = self.defined = False
 
@@ -47,7 +47,7 @@ class Host(Watch):
         self.nova = None
 
     def restart_nova(self) -> None:
-        """What it was doing nobody goes on with."""
+        """Work in progress is lost."""
         if self.nova:
             self.nova = None
             self.world.after(self.world.random.choice([2, 15]), self.start_nova)
@@ -63,7 +63,7 @@ class Host(Watch):
 
 
 class World(Nova):
-    """Runs on while it is asked."""
+    """Nova and the clock. Simulated time advances during each API call."""
 
     def __init__(self, seed: int) -> None:
         self.random = Random(seed)
@@ -72,11 +72,11 @@ class World(Nova):
         self.number = count()
         self.hosts = {name: Host(name, self) for name in ("g1", "g2", "g3")}
         self.records: list[dict[str, Any]] = []
-        self.done = ["create"]
+        self.actions = ["create"]
         self.stuck = False
-        """Its disk hangs."""
-        self.careless = self.random.choice([0, 0.3])
-        """How often a daemon's last word is lost."""
+        """The guest's disk hangs."""
+        self.drop_rate = self.random.choice([0, 0.3])
+        """Probability that a daemon drops an evacuation without recording it."""
         self.after(600, lambda: setattr(self, "careless", 0))
         self.server = {"id": "a", "OS-EXT-SRV-ATTR:host": "g1"}
         self.save(vm_state="active", task_state=None)
@@ -90,18 +90,18 @@ class World(Nova):
     def after(self, seconds: float, what: Callable[[], object]) -> None:
         heapq.heappush(self.due, (self.now + seconds, next(self.number), what))
 
-    def pass_by(self, seconds: float) -> None:
+    def advance(self, seconds: float) -> None:
         end = self.now + seconds
         while self.due and self.due[0][0] <= end:
             at, _, what = heapq.heappop(self.due)
             self.now = max(at, self.now)
             what()
             running = [name for name, host in self.hosts.items() if host.process]
-            assert len(running) < 2, f"it runs on {running}"
+            assert len(running) < 2, f"the guest runs on {running}"
         self.now = max(end, self.now)
 
     def run(self, steps: Steps, host: Host | None = None) -> None:
-        """By the nova-compute that runs there now, or a conductor."""
+        """Run the steps in the host's current nova-compute process, or in a conductor."""
         began = host and host.nova
 
         def step() -> None:
@@ -116,30 +116,30 @@ class World(Nova):
         self.server |= {f"OS-EXT-STS:{name}": value for name, value in states.items()}
         self.server["updated"] = datetime.fromtimestamp(self.now, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
-    def note(self, record: dict[str, Any], **more: str) -> None:
+    def update_record(self, record: dict[str, Any], **more: str) -> None:
         record |= more | {"updated_at": datetime.fromtimestamp(self.now, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")}
 
-    def conducted(self, source: str) -> Steps:
+    def conduct(self, source: str) -> Steps:
         yield self.random.choice([0.2, 2, 30])
-        if self.random.random() < self.careless:
+        if self.random.random() < self.drop_rate:
             return
         record = next(each for each in self.records if each["status"] == "accepted")
         fit = [host for name, host in self.hosts.items() if name != source and not host.barred]
         if not fit:
-            self.note(record, status="error")
+            self.update_record(record, status="error")
             self.save(vm_state="error", task_state=None)
             return
         host = self.random.choice(fit)
-        host.queue.append(lambda: self.rebuilt(host, record))
+        host.queue.append(lambda: self.rebuild(host, record))
         host.take()
 
-    def rebuilt(self, host: Host, record: dict[str, Any]) -> Steps:
+    def rebuild(self, host: Host, record: dict[str, Any]) -> Steps:
         chosen = self.random.choice
         yield chosen([0.1, 5])
-        self.note(record, status="pre-migrating", dest_compute=host.address)
+        self.update_record(record, status="pre-migrating", dest_compute=host.address)
         yield chosen([0.1, 3])
         if host.defined:
-            self.note(record, status="failed")
+            self.update_record(record, status="failed")
             self.save(vm_state="error", task_state=None)
             return
         tasks = ["rebuilding", "rebuild_block_device_mapping", "rebuild_spawning", None]
@@ -149,10 +149,10 @@ class World(Nova):
                     yield 5
                 host.process = host.defined = True
                 yield chosen([1, 10, 119])
-                if self.random.random() < self.careless:
+                if self.random.random() < self.drop_rate:
                     return
             if self.server["OS-EXT-STS:task_state"] != task:
-                self.note(record, status="failed")
+                self.update_record(record, status="failed")
                 self.save(vm_state="error")
                 return
             self.save(task_state=following)
@@ -160,46 +160,46 @@ class World(Nova):
         self.save(vm_state="active")
         self.server["OS-EXT-SRV-ATTR:host"] = host.address
         yield chosen([0.1, 1])
-        self.note(record, status="done")
+        self.update_record(record, status="done")
 
-    def slowly(self) -> None:
-        self.pass_by(self.random.choice([0.02, 0.1, 0.1, 3]))
+    def api_latency(self) -> None:
+        self.advance(self.random.choice([0.02, 0.1, 0.1, 3]))
 
     def guests(self, host: str) -> list[dict[str, Any]]:
-        self.slowly()
+        self.api_latency()
         return [dict(self.server)] if self.server["OS-EXT-SRV-ATTR:host"] == host else []
 
     def guest(self, guest: str) -> dict[str, Any]:
-        self.slowly()
+        self.api_latency()
         return dict(self.server)
 
-    def ask(self, method: str, path: str, body: object = None, version: str = "") -> dict[str, Any]:
-        self.slowly()
+    def request(self, method: str, path: str, body: object = None, version: str = "") -> dict[str, Any]:
+        self.api_latency()
         match path.replace("?", "/").replace("&", "/").split("/"):
             case ["", "os-migrations", source, _, status]:
                 wanted = {"source_compute": source.partition("=")[2], "status": status.partition("=")[2]}
                 return {"migrations": [dict(each) for each in self.records if wanted.items() <= each.items()]}
             case ["", "servers", "a", "os-instance-actions"]:
-                return {"instanceActions": [{"action": each} for each in self.done]}
+                return {"instanceActions": [{"action": each} for each in self.actions]}
             case ["", "servers", "a", "action"]:
                 assert isinstance(body, dict)
-                self.acted(body)  # pyright: ignore[reportUnknownArgumentType]
+                self.server_action(body)  # pyright: ignore[reportUnknownArgumentType]
                 return {}
             case _:
                 raise AssertionError(path)
 
-    def acted(self, body: dict[str, Any]) -> None:
+    def server_action(self, body: dict[str, Any]) -> None:
         source = str(self.server["OS-EXT-SRV-ATTR:host"])
         if "os-resetState" in body:
             self.save(vm_state=body["os-resetState"]["state"], task_state=None)
-            self.done.insert(0, "resetState")
+            self.actions.insert(0, "resetState")
             return
         if self.server["OS-EXT-STS:task_state"] or not self.hosts[source].barred:
-            raise AskError("conflict", 409)
+            raise ApiError("conflict", 409)
         assert "evacuate" in body
         self.save(task_state="rebuilding")
-        self.done.insert(0, "evacuate")
+        self.actions.insert(0, "evacuate")
         record = {"instance_uuid": "a", "source_compute": source, "dest_compute": None, "status": "accepted"}
         self.records.append(record)
-        self.note(record)
-        self.run(self.conducted(source))
+        self.update_record(record)
+        self.run(self.conduct(source))

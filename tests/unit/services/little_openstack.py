@@ -1,4 +1,4 @@
-"""Keystone, Nova, Masakari and a compute host's agent at one port, as far as instance HA asks them."""
+"""One fake HTTP server for the parts of Keystone, Nova, Masakari and the compute agent that instance HA uses."""
 
 from __future__ import annotations
 
@@ -28,26 +28,26 @@ class There(http.server.ThreadingHTTPServer):
         self.hosts: list[dict[str, Any]] = [dict(G1)]
         self.notifications: list[dict[str, Any]] = []
         self.guests: list[dict[str, Any]] = [dict(GUEST)]
-        self.left: list[dict[str, Any]] = []
-        """Listed once more for the host where they were."""
+        self.just_moved: list[dict[str, Any]] = []
+        """Guests that have moved but are still listed for their old host."""
         self.records: list[dict[str, Any]] = []
-        """Nova's, of evacuations."""
+        """Nova's migration records of evacuations."""
         self.services: list[dict[str, Any]] = []
-        self.sent: list[str] = []
+        self.migrating_to: list[str] = []
         """Hosts that guests are being live-migrated to."""
-        self.deeds: list[str] = ["create"]
-        """What was done with each guest, the latest first."""
+        self.actions: list[str] = ["create"]
+        """The instance actions of every guest, newest first."""
         self.before: Callable[[], object] = lambda: None
-        """Done before each answer."""
-        self.refuses = 0
-        """Status by which it answers whatever changes something; 1: it hangs up."""
-        self.cuts = False
-        """Its answers end in the middle, as when HAProxy loses who gives them."""
-        self.asked: list[tuple[str, str, Any]] = []
+        """Called before each GET."""
+        self.write_status = 0
+        """HTTP status for every write request; 1: close the connection instead."""
+        self.truncates = False
+        """Truncate responses, as when HAProxy loses its backend."""
+        self.writes: list[tuple[str, str, Any]] = []
         self.versions: list[str] = []
-        """By which that was asked."""
-        self.whole = False
-        """It was asked by a version of which Nova names also what it cannot tell of."""
+        """The microversion of each write request."""
+        self.lists_down_cells = False
+        """The current request uses the microversion that lists the services of down cells."""
 
     @property
     def config(self) -> dict[str, Any]:
@@ -56,14 +56,14 @@ class There(http.server.ThreadingHTTPServer):
         common |= {"refused": {}, "ceph": ["false"], "timeout": 1}
         return common | {"nova": url, "masakari": url, "hosts": {"g1": "127.0.0.1"}, "most": 2}
 
-    def noted(self, status: str, event: str = "STOPPED") -> None:
+    def add_notification(self, status: str, event: str = "STOPPED") -> None:
         self.notifications.append({"status": status, "payload": {"event": event}})
 
-    def told(self) -> list[Any]:
-        """Bodies of what was asked of it."""
-        return [body for _, _, body in self.asked]
+    def bodies(self) -> list[Any]:
+        """The bodies of all write requests."""
+        return [body for _, _, body in self.writes]
 
-    def got(self, path: str, query: dict[str, list[str]]) -> object:
+    def respond(self, path: str, query: dict[str, list[str]]) -> object:
         match path.strip("/").split("/"):
             case [""]:
                 return {}
@@ -74,16 +74,18 @@ class There(http.server.ThreadingHTTPServer):
             case ["notifications"]:
                 return {"notifications": [each for each in self.notifications if [each["status"]] == query["status"]]}
             case ["os-services"]:
-                return {"services": [each for each in self.services if each["status"] != "UNKNOWN" or self.whole]}
+                return {
+                    "services": [each for each in self.services if each["status"] != "UNKNOWN" or self.lists_down_cells]
+                }
             case ["os-migrations"]:
                 return {"migrations": [each for each in self.records if [each["status"]] == query["status"]]}
             case ["servers", "detail"]:
                 there = [each for each in self.guests if [each["OS-EXT-SRV-ATTR:host"]] == query["host"]]
-                return {"servers": there + self.left}
+                return {"servers": there + self.just_moved}
             case ["servers", _, "os-instance-actions"]:
-                return {"instanceActions": [{"action": each} for each in self.deeds]}
+                return {"instanceActions": [{"action": each} for each in self.actions]}
             case ["servers", _, "migrations"]:
-                return {"migrations": [{"dest_compute": each} for each in self.sent]}
+                return {"migrations": [{"dest_compute": each} for each in self.migrating_to]}
             case ["servers", name]:
                 return next(({"server": each} for each in self.guests if each["id"] == name), None)
             case _:
@@ -96,8 +98,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         self.server.before()
         url = urlparse(self.path)
-        self.server.whole = self.headers.get("OpenStack-API-Version") == "compute 2.69"
-        found = self.server.got(url.path, parse_qs(url.query))
+        self.server.lists_down_cells = self.headers.get("OpenStack-API-Version") == "compute 2.69"
+        found = self.server.respond(url.path, parse_qs(url.query))
         self.reply(404 if found is None else 200, found)
 
     def do_POST(self) -> None:
@@ -105,12 +107,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path == "/auth/tokens":
             self.reply(201, {})
             return
-        self.server.asked.append((self.command, self.path, body))
+        self.server.writes.append((self.command, self.path, body))
         self.server.versions.append(self.headers.get("OpenStack-API-Version") or "")
-        if self.server.refuses == 1:
+        if self.server.write_status == 1:
             self.close_connection = True
         else:
-            self.reply(self.server.refuses or 202, {})
+            self.reply(self.server.write_status or 202, {})
 
     def do_PUT(self) -> None:
         self.do_POST()
@@ -124,7 +126,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_header("X-Subject-Token", "token")
         self.send_header("Content-Length", str(len(data)))
         self.end_headers()
-        self.wfile.write(data[:-1] if self.server.cuts else data)
+        self.wfile.write(data[:-1] if self.server.truncates else data)
 
     def log_message(self, format: str, *args: object) -> None:
         pass

@@ -1,5 +1,5 @@
-"""A small server on each compute host: who runs there, who crashed; and the gate before Nova, which a host that was
-fenced passes when its guests are no longer being started elsewhere (`onhost/compute_agent.py`)."""
+"""A small server on each compute host that reports running and crashed guests (`onhost/compute_agent.py`). It also
+holds back nova-compute after a boot until no guest of the host is being evacuated."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fournines.state import Vault
 
 PORT = 9201
 ADMISSION = "compute-admission.service"
-"""Started when the cluster has admitted the host."""
+"""Becomes active when instance HA has admitted the host."""
 SECRET = "compute admission"  # noqa: S105 - its name in the vault
 _UNIT = "compute-agent.service"
 _PROGRAM = "/usr/local/lib/fournines/compute_agent.py"
@@ -27,8 +27,8 @@ _CONF = "/etc/fournines/compute-agent.json"
 
 
 class ComputeAgent(Service):
-    """Facts: boot, admitted, running (ids of the guests that have a process there, each as often as it has one),
-    crashed and off (ids), nova (seconds for which nova-compute has run)."""
+    """Facts: boot, admitted, running (guest ids, once for each QEMU process), crashed and off (guest ids), nova
+    (uptime of nova-compute in seconds)."""
 
     name = "compute-agent"
     part_of = "nova"
@@ -38,9 +38,9 @@ class ComputeAgent(Service):
     ports = (Port(PORT),)
     packages = ("python3-libvirt",)
     log_units = (_UNIT, ADMISSION)
-    # Else a host is fenced, with all its guests well, because this alone hangs.
+    # Otherwise a hung agent would get a host with healthy guests fenced.
     pulse = Pulse(f"{{management}}:{PORT}", "HEAD / HTTP/1.0\r\n\r\n")
-    # Of whoever has a guest there. The agent itself may be away for a moment, and guests run on.
+    # Affects only the guests of the failed host. A brief outage of the agent itself affects none.
     failover = Failover("guest_failover", of="each", killed="", fenced=True)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
@@ -50,28 +50,28 @@ class ComputeAgent(Service):
         config = {"address": str(host.management), "secret": vault.password(SECRET)}
         yield File(path=_CONF, content=json.dumps(config) + "\n", mode=0o600, secret=True)
         path = f"/etc/systemd/system/{_UNIT}"
-        yield File(path=path, content=_serving())
+        yield File(path=path, content=_agent_unit())
         yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
-        yield File(path=f"/etc/systemd/system/{ADMISSION}", content=_waiting())
+        yield File(path=f"/etc/systemd/system/{ADMISSION}", content=_admission_unit())
 
     def spread(self, cloud: Cloud) -> Spread:
-        """Each guest is on one of them, and others take it over."""
+        """Each guest runs on one host, and any other can take it over."""
         return replace(super().spread(cloud), copies=1)
 
     def health(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="its agent to answer", argv=("python3", "-ISc", _ASK, str(host.management)))
+        return Command(awaits="its compute agent to respond", argv=("python3", "-ISc", _QUERY, str(host.management)))
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="its guests", argv=("python3", "-ISc", _ASK, str(host.management)))
+        return Command(awaits="its guests", argv=("python3", "-ISc", _QUERY, str(host.management)))
 
 
-_ASK = f"""
+_QUERY = f"""
 import json, sys, urllib.request
 print(json.dumps(json.load(urllib.request.urlopen(f"http://{{sys.argv[1]}}:{PORT}/", timeout=5))))
 """
 
 
-def _serving() -> str:
+def _agent_unit() -> str:
     return unit(
         "What guests run on this host",
         unit=[("After", "network.target libvirtd.service"), ("StartLimitIntervalSec", "0")],
@@ -79,14 +79,14 @@ def _serving() -> str:
             ("ExecStart", f"/usr/bin/python3 {_PROGRAM} serve"),
             ("Restart", "always"),
             ("RestartSec", "1"),
-            # A host whose agent is silent is fenced.
+            # A host whose agent does not respond is fenced.
             ("OOMScoreAdjust", "-900"),
             ("Nice", "-5"),
         ],
     )
 
 
-def _waiting() -> str:
+def _admission_unit() -> str:
     return unit(
         "The cluster admits this host to run guests",
         unit=[("After", _UNIT)],

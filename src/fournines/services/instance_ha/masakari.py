@@ -1,14 +1,14 @@
-"""Masakari: its engine moves the guests of a lost host, in a cloud whose spec names it: `services: {masakari: {}}`.
+"""Masakari, which evacuates the guests of a failed host if the cloud file asks for it: `services: {masakari: {}}`.
 
-What it is told comes from instance HA (`instance_ha.py`), when the lost host's power is off, confirmed by its BMC, Ceph
-refuses its address and Nova holds it for down; its own monitors are not used. Of Debian 13's (19.0) the host monitor
-knows no Redfish: it confirms a host's death by `external/ipmi` alone, and else takes Pacemaker's word that a host
-is offline for it. It sees Corosync's members, or Pacemaker remotes, whose package conflicts with Pacemaker's own while
-one image has both kinds of hosts; or asks Consul, which Debian does not have. The instance monitor would start guests
-beside instance HA, which starts crashed ones already.
+Instance HA (`onhost/instance_ha.py`) sends the notification, once the host is confirmed off by its BMC, blocklisted in
+Ceph and forced down in Nova. Masakari's own monitors are not used. In Debian 13 (19.0) the host monitor has no Redfish
+support: it confirms power-off only through `external/ipmi`, and otherwise trusts Pacemaker's offline state. It also
+needs compute hosts to be Corosync members or Pacemaker remotes, whose package conflicts with Pacemaker's in the image
+that both kinds of hosts share; or it needs Consul, which Debian lacks. The instance monitor would compete with instance
+HA, which already restarts crashed guests.
 
-Its engine does not go on with what another one left, and may not: two of them that take up the same notification would
-evacuate a guest twice. A recovery whose engine died fails when it expires, and instance HA then moves who is left.
+An engine must not resume another engine's work: two engines processing one notification would evacuate a guest twice.
+A recovery whose engine died fails when it expires, and instance HA then evacuates the remaining guests.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ _SEGMENT = "fournines"
 
 class MasakariOptions(Options):
     api_processes: int | None = Field(default=None, ge=1)
-    """Each of them serves one request at a time, as Nova's: green threads. Default 2; 1 on small hosts and labs."""
+    """API processes; each serves one request at a time. Default 2; 1 on small hosts and in labs."""
     guests_at_a_time: int = Field(default=10, ge=1)
-    """So many guests of one lost host are moved at a time. As many as Nova's hosts build at once by default."""
+    """Concurrent evacuations for each failed host. The default equals Nova's `max_concurrent_builds`."""
     guest_bound_seconds: int = Field(default=300, ge=180, le=900)
-    """After which a guest's move has failed. Well above what Nova needs to give one up (its switch alone has 120 s)."""
+    """Timeout of one evacuation. It must be well above Nova's own timeouts (120 s for port plugging alone)."""
 
 
 class Masakari(OpenStack):
@@ -51,10 +51,10 @@ class Masakari(OpenStack):
         *NEEDS,
         BUS,
         Needs("nova", "any"),
-        # It only takes up hosts that Nova knows.
+        # A segment only accepts hosts that Nova knows.
         Needs("nova-compute", "any", soft=True, first=True, optional=True),
     )
-    # There is no health check in its pipeline; the list of its versions needs neither a token nor a database.
+    # Masakari's pipeline has no health check, but its version list needs neither a token nor the database.
     endpoints = (Endpoint("masakari", 15868, "/v1", "instance-ha"),)
     oslo = ("masakari.conf", "customized_recovery_flow_opts", *_oslo.DAEMONS)
     packages = ("masakari-api", "masakari-engine")
@@ -70,11 +70,11 @@ class Masakari(OpenStack):
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         if "instance-ha" not in cloud.services:
-            told = (
-                "services.masakari: moves guests between hosts with the role compute whose disks are on hosts with the "
-                "role storage, and this cloud lacks one of the two"
+            text = (
+                "services.masakari: needs hosts with the role compute and hosts with the role storage: evacuation "
+                "requires guest disks on Ceph"
             )
-            yield Complaint(("services", self.name), told)
+            yield Complaint(("services", self.name), text)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
         yield Api(
@@ -89,7 +89,7 @@ class Masakari(OpenStack):
         yield Worker(unit="masakari-engine", command=f"/usr/bin/masakari-engine --config-file={_CONF}")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        # Whether its API answers HAProxy asks all the time.
+        # HAProxy already checks the API continuously.
         return _oslo.hears(cloud, ["masakari-engine.service"])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
@@ -105,7 +105,7 @@ class Masakari(OpenStack):
                     "host": host.name,
                     "transport_url": _oslo.transport_url(cloud, vault, self.name),
                     "rpc_response_timeout": cloud.timers.rpc_response,
-                    # As whom it asks Nova.
+                    # Credentials for Nova.
                     "os_privileged_user_name": login["username"],
                     "os_privileged_user_password": login["password"],
                     "os_privileged_user_tenant": login["project_name"],
@@ -117,10 +117,10 @@ class Masakari(OpenStack):
                     "nova_catalog_admin_info": "compute:nova:internalURL",
                     **self._timing(cloud),
                 },
-                # Instance HA moves every guest; Masakari is not to leave any.
+                # Evacuate every guest, as instance HA does.
                 "host_failure": {"evacuate_all_instances": True, "ignore_instances_in_error_state": False},
-                # By default the first task disables the host's service, and waits 180 s for Nova to hold it for
-                # down: that is so before Masakari is told, and a reason that was given for disabling it stays.
+                # The default first task disables the compute service and waits 180 s for Nova to see it down. It is
+                # already forced down, and an existing disabled reason must be preserved.
                 "taskflow_driver_recovery_flows": {
                     "host_auto_failure_recovery_tasks": (
                         "pre:['no_op'],main:['prepare_HA_enabled_instances_task'],post:['evacuate_instances_task']"
@@ -136,24 +136,24 @@ class Masakari(OpenStack):
         }
 
     def _timing(self, cloud: Cloud) -> _oslo.Options:
-        """Nothing waits for a fixed time before a guest's move; what is bounded is bounded far above what it takes."""
+        """No fixed delay precedes an evacuation, and timeouts are far above normal durations."""
         options = self._options(cloud)
         return {
             # By default 3: the fourth guest would wait for the first one's boot.
             "host_failure_recovery_threads": options.guests_at_a_time,
-            # By default 90: after it Masakari calls a move failed that may still go on.
+            # By default 90, after which Masakari reports failure for an evacuation that may still be running.
             "wait_period_after_evacuation": options.guest_bound_seconds,
-            # How often each of them is asked for, with a new token every time; no guest waits for the answer.
+            # Polling interval for each guest. Every poll takes a new token, and no guest waits for the result.
             "verify_interval": 2,
-            # By default 180: a host that is lost twice within that would be left. It is told once of each loss anyway.
+            # By default 180, which would ignore a second failure within that time. Each failure is notified only once.
             "duplicate_notification_detection_interval": 1,
-            # Nobody takes up by itself what has failed, or was not begun: three engines would do so at once, and
-            # whether the host is still off is not for them to know.
+            # No automatic retry of failed or unstarted notifications: three engines would retry at once, and they
+            # cannot know whether the host is still off.
             "process_unfinished_notifications_interval": -1,
-            # Until then an engine may be at work, and its host's guests are left to it. By default a day.
+            # Until a notification expires, instance HA leaves the host's guests to the engine. By default a day.
             "notifications_expired_interval": 3600,
             "check_expired_notifications_interval": 60,
-            # By default they begin up to a minute late.
+            # By default periodic tasks start up to a minute late.
             "periodic_fuzzy_delay": 5,
         }
 
@@ -162,14 +162,14 @@ class Masakari(OpenStack):
 
 
 def _segment(cloud: Cloud, vault: Vault) -> Step:
-    """One failover segment of all compute hosts that Nova knows: where a guest goes is for Nova's scheduler to say."""
+    """One failover segment with all compute hosts that Nova knows. Nova's scheduler picks the destinations."""
     names = [host.name for host in cloud.having("compute")]
     listed = ", ".join(f"'{name}'" for name in ("", *names))
     ours = (
         "SELECT h.name FROM masakari.hosts h JOIN masakari.failover_segments s ON s.uuid = h.failover_segment_id"
         f" WHERE h.deleted = 0 AND s.deleted = 0 AND s.name = '{_SEGMENT}'"
     )
-    # No such segment, a known host that it lacks, one that it should not have.
+    # Finds a missing segment, a missing host, and a surplus host.
     queries = (
         f"SELECT 1 FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM masakari.failover_segments WHERE name = '{_SEGMENT}'"
         " AND deleted = 0 AND recovery_method = 'auto')",

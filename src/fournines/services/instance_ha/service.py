@@ -1,8 +1,8 @@
-"""Instance HA: guests of a compute host that died are started on another one, and those that crashed where they were.
+"""Instance HA: evacuates the guests of a failed compute host, and restarts crashed guests in place.
 
-One copy runs on the controllers, where Pacemaker puts it (`onhost/instance_ha.py`; its rules:
-`onhost/instance_ha_rule.py`). It fences through Pacemaker, so what confirms that a host is off is the same for guests
-as for the VIP. It also moves the guests, or has Masakari move them, in a cloud that has it (`masakari.py`).
+Pacemaker runs one copy on a controller (`onhost/instance_ha.py`; the rules are in `onhost/instance_ha_rule.py`). It
+fences through Pacemaker, so power-off is confirmed the same way for guests as for the VIP. It evacuates through Nova,
+or through Masakari if the cloud has it (`masakari.py`).
 """
 
 from __future__ import annotations
@@ -29,20 +29,20 @@ _UNIT = "instance-ha.service"
 _PROGRAM = "/usr/local/lib/fournines/instance_ha.py"
 _CONF = "/etc/fournines/instance-ha.json"
 _USER = "instance-ha"
-"""Of Ceph."""
+"""The Ceph user."""
 _NOVA = "nova"
 _CAPS = {"mon": "allow r, allow command 'osd blocklist'"}
 
 
 class InstanceHaOptions(Options):
     hosts_at_a_time: int = Field(default=2, ge=1)
-    """So many lost hosts are fenced and emptied at a time; others wait."""
+    """Maximum number of failed hosts that are fenced and evacuated concurrently."""
 
 
 class InstanceHa(Service):
-    """Facts: runs (on this controller); where it does: hosts (a list of what it saw of each compute host), problem,
-    waits (host -> why nothing is done about it yet), outages (silent host -> id of its outage), fence_errors (silent
-    host -> why it could not be fenced)."""
+    """Facts: runs (whether it is active on this controller). The active copy adds hosts (a list of `Compute`), problem,
+    waits (host -> why recovery is deferred), outages (unresponsive host -> outage id) and fence_errors (unresponsive
+    host -> why fencing failed)."""
 
     name = "instance-ha"
     part_of = _NOVA
@@ -52,9 +52,9 @@ class InstanceHa(Service):
         Needs("nova", "any"),
         Needs("keystone", "any"),
         *ceph.NEEDS,
-        # It waits for them, as long as it takes.
+        # It waits for the agents without a timeout.
         Needs("compute-agent", "any", soft=True, first=True),
-        # Deployed after the compute hosts that it is told of, which wait for this here.
+        # Masakari is deployed after the compute hosts, which in turn wait for instance HA.
         Needs("masakari", "any", soft=True, optional=True),
     )
     options = InstanceHaOptions
@@ -63,10 +63,10 @@ class InstanceHa(Service):
     log_units = (_UNIT,)
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
-        """Nowhere in a cloud without guests, nor where their disks are on their hosts: Nova would make them anew
-        elsewhere from their images, and delete the old ones when the host is back."""
-        there = {role for host in hosts for role in host.roles}
-        return super().placed(hosts) if {"compute", "storage"} <= there else ()
+        """Only with both compute and storage hosts. With local disks, Nova would rebuild evacuated guests from their
+        images and delete the original disks when the host returns."""
+        roles = {role for host in hosts for role in host.roles}
+        return super().placed(hosts) if {"compute", "storage"} <= roles else ()
 
     def fenced(self, cloud: Cloud) -> Iterable[Host]:
         return cloud.having("compute")
@@ -83,32 +83,37 @@ class InstanceHa(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         return Command(
-            awaits="Pacemaker to run it, and all compute hosts to be seen",
+            awaits="Pacemaker to run instance HA, and its first poll of compute hosts",
             argv=("python3", _PROGRAM, "check"),
             timeout=12,
         )
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="its own view", argv=("python3", _PROGRAM, "check"), timeout=12)
+        return Command(awaits="instance HA's status", argv=("python3", _PROGRAM, "check"), timeout=12)
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        for told in facts[self.name].values():
-            for host, why in told.get("fence_errors", {}).items():
+        for status in facts[self.name].values():
+            for host, why in status.get("fence_errors", {}).items():
                 yield Remark(
-                    f"guests: fencing {host} fails ({' '.join(why.split())}), so guests that are still there stay "
-                    f"down. Once you have verified that it is powered off: nines lost {host}",
+                    f"guests: fencing {host} failed ({' '.join(why.split())}), so its guests stay down. "
+                    f"Once you have verified that it is powered off: nines lost {host}",
                     trouble=True,
+                    code="INSTANCE-HA-FENCE-FAILED",
                 )
-            for seen in told.get("hosts", ()):
-                if seen["barred"]:
-                    # Before an upgrade is applied, the program there may not know of each.
-                    left = sum(len(seen.get(kind, ())) for kind in ("waiting", "tried", "moving", "unclear"))
-                    guests = f"{left} guests still to be moved" if left else "no guest is left there"
-                    how = "was confirmed off" if seen.get("confirmed") else "was fenced"
-                    off = f"; it stays off until nines power on {seen['name']}" if seen.get("fenced") else ""
-                    yield Remark(f"guests: {seen['name']} {how}; {guests}{off}", trouble=True)
-            for host, why in told.get("waits", {}).items():
-                yield Remark(f"guests: nothing is done about {host} yet: {why}", trouble=True)
+            for compute in status.get("hosts", ()):
+                if compute["barred"]:
+                    # Until an upgrade is applied, the installed program may not report every key.
+                    left = sum(len(compute.get(kind, ())) for kind in ("waiting", "tried", "moving", "unclear"))
+                    guests = f"{left} guests left to evacuate" if left else "no guests remain"
+                    how = "was confirmed off" if compute.get("confirmed") else "was fenced"
+                    off = f"; it stays off until nines power on {compute['name']}" if compute.get("fenced") else ""
+                    yield Remark(
+                        f"guests: {compute['name']} {how}; {guests}{off}", trouble=True, code="INSTANCE-HA-HOST-DOWN"
+                    )
+            for host, why in status.get("waits", {}).items():
+                yield Remark(
+                    f"guests: recovery of {host} is deferred: {why}", trouble=True, code="INSTANCE-HA-DEFERRED"
+                )
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield ceph.provide(cloud, vault, self.name, users={f"client.{_USER}": _CAPS})
@@ -118,8 +123,8 @@ class InstanceHa(Service):
         options = InstanceHaOptions.model_validate(cloud.services[self.name].options)
         login, timers = oslo.login(cloud, vault, _NOVA), cloud.timers
         hosts = cloud.having("compute")
-        # A host that has disks of Ceph as well is not refused as a whole: its OSDs would be.
-        refused = {
+        # A host that also runs OSDs is not blocklisted, because that would block its OSDs too.
+        blocklist = {
             host.name: [str(host.addresses[ceph.network(cloud)])] for host in hosts if "storage" not in host.roles
         }
         config = {
@@ -131,7 +136,7 @@ class InstanceHa(Service):
             "ca": login["cafile"],
             "secret": vault.password(SECRET),
             "hosts": {host.name: str(host.management) for host in hosts},
-            "refused": refused,
+            "refused": blocklist,
             "ceph": ["ceph", "--name", f"client.{_USER}", "--connect-timeout", "10"],
             "most": options.hosts_at_a_time,
             "interval": timers.guest_check_interval,
@@ -143,12 +148,12 @@ class InstanceHa(Service):
 
 
 def state() -> Command:
-    """Run on a controller: prints the service's facts, also while it is not healthy."""
-    return Command(awaits="its own view", argv=("sh", "-c", f"python3 {_PROGRAM} check || true"), timeout=20)
+    """For a controller: prints the service's facts, even while it is unhealthy."""
+    return Command(awaits="instance HA's status", argv=("sh", "-c", f"python3 {_PROGRAM} check || true"), timeout=20)
 
 
 def confirm(host: str, outage: str) -> Command:
-    """Run where it runs: that host counts as fenced, if it is still in that outage."""
+    """For the active controller: treats the host as fenced, provided that it is still in that outage."""
     return Command(awaits="", argv=("python3", _PROGRAM, "confirm", host, outage), timeout=20)
 
 

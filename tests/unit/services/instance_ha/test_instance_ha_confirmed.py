@@ -1,4 +1,4 @@
-"""Instance HA where a fence fails, and the operator confirms that the host is off."""
+"""Instance HA when fencing fails and the operator confirms that the host is off."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pytest
 
 from fournines.model import Cloud
 from fournines.model.resources import File
-from fournines.services import catalogue
+from fournines.services import Remark, catalogue
 from fournines.services.instance_ha.onhost import instance_ha, instance_ha_state
 from fournines.services.instance_ha.onhost.instance_ha_apis import Nova
 from fournines.services.instance_ha.onhost.instance_ha_rule import decide
@@ -23,7 +23,7 @@ HOSTS, FALL = ["g1", "g2", "g3"], 3
 
 
 class Cluster(Nova):
-    """The program, with a Nova, compute agents, and BMCs that are all dead."""
+    """The daemon with a fake Nova, fake compute agents, and BMCs that are all dead."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.silent: set[str] = set()
@@ -31,14 +31,14 @@ class Cluster(Nova):
         self.ran: list[str] = []
         monkeypatch.setattr("urllib.request.urlopen", self.agent)
         monkeypatch.setattr(instance_ha, "_run", self.run)
-        monkeypatch.setattr(instance_ha, "CALM_S", 0)
+        monkeypatch.setattr(instance_ha, "NOVA_CACHE_S", 0)
         self.start()
 
     def start(self) -> None:
         config = {"ca": None, "nova": "", "masakari": None, "secret": "", "hosts": {name: name for name in HOSTS}}
         config |= {"fall": FALL, "fence_timeout": 20, "ceph": ["ceph"], "refused": {name: [name] for name in HOSTS}}
         self.program = instance_ha.Program(config)
-        self.program.nova = self.program.moves.nova = self
+        self.program.nova = self.program.evacuations.nova = self
 
     def agent(self, url: str, timeout: float) -> io.StringIO:
         if any(f"//{name}:" in url for name in self.silent):
@@ -60,12 +60,12 @@ class Cluster(Nova):
         return []
 
     def rounds(self, count: int = 1) -> dict[str, str]:
-        """What it decides in the last of them."""
+        """Poll `count` times. Returns the actions of the last round."""
         for _ in range(count):
             for watch in self.program.hosts.values():
-                watch.look(1)
+                watch.poll(1)
             self.program.take_confirmations()
-        return {action.host: action.verb for action in decide(self.program.look(), 2)}
+        return {action.host: action.verb for action in decide(self.program.observe(), 2)}
 
     def lose(self, *names: str) -> dict[str, str]:
         """Host -> id of its outage."""
@@ -74,11 +74,11 @@ class Cluster(Nova):
         self.rounds(FALL)
         return self.program.outages()["outages"]
 
-    def remarks(self, cloud: Cloud) -> list[str]:
-        facts = {"hosts": [asdict(each) for each in self.program.look()], **self.program.outages()}
+    def remarks(self, cloud: Cloud) -> list[Remark]:
+        facts = {"hosts": [asdict(each) for each in self.program.observe()], **self.program.outages()}
         found = list(catalogue()["instance-ha"].remarks(cloud, {"instance-ha": {"c1": facts}}))
         assert all(each.trouble for each in found)
-        return [each.text for each in found]
+        return found
 
 
 @pytest.fixture
@@ -87,15 +87,16 @@ def cluster(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Cluster:
     return Cluster(monkeypatch)
 
 
-def test_a_confirmation_takes_the_place_of_a_fence_that_fails(cluster: Cluster, cloud: Cloud) -> None:
+def test_a_confirmation_replaces_a_failed_fence(cluster: Cluster, cloud: Cloud) -> None:
     outages = cluster.lose("g1")
     assert cluster.remarks(cloud) == []
     with pytest.raises(RuntimeError):
         cluster.program._fence("g1")
     assert (cluster.rounds(), cluster.down) == ({"g1": "fence"}, set())
     (remark,) = cluster.remarks(cloud)
-    assert "Timer expired" in remark
-    assert remark.endswith("nines lost g1")
+    assert remark.code == "INSTANCE-HA-FENCE-FAILED"
+    assert "Timer expired" in remark.text
+    assert remark.text.endswith("nines lost g1")
 
     instance_ha_state.confirm("g1", outages["g1"])
     assert cluster.rounds() == {"g1": "bar"}
@@ -103,10 +104,11 @@ def test_a_confirmation_takes_the_place_of_a_fence_that_fails(cluster: Cluster, 
     assert (cluster.ran, cluster.down) == (["ceph osd blocklist range add g1/32"], {"g1"})
     assert cluster.rounds(5) == {}, "it is not fenced again"
     (remark,) = cluster.remarks(cloud)
-    assert remark.endswith("nines power on g1")
+    assert remark.code == "INSTANCE-HA-HOST-DOWN"
+    assert remark.text.endswith("nines power on g1")
 
 
-def test_a_host_that_came_back_must_be_fenced_anew(cluster: Cluster) -> None:
+def test_a_host_that_came_back_must_be_fenced_again(cluster: Cluster) -> None:
     first = cluster.lose("g1")["g1"]
     instance_ha_state.confirm("g1", first)
     assert cluster.rounds() == {"g1": "bar"}
@@ -127,14 +129,14 @@ def test_a_confirmation_that_arrives_after_its_outage_is_void(cluster: Cluster, 
     assert cluster.rounds() == {"g1": "fence"}
 
 
-def test_a_host_that_answers_cannot_be_confirmed(cluster: Cluster) -> None:
+def test_a_responding_host_cannot_be_confirmed(cluster: Cluster) -> None:
     instance_ha_state.confirm("g1", "")
     assert cluster.rounds() == {}
     cluster.lose("g1")
     assert cluster.rounds() == {"g1": "fence"}
 
 
-def test_it_counts_where_most_hosts_are_silent_and_for_that_host_alone(cluster: Cluster) -> None:
+def test_a_confirmation_overrides_the_majority_rule_for_its_host_only(cluster: Cluster) -> None:
     outages = cluster.lose("g1", "g2")
     assert cluster.rounds() == {"g1": "wait", "g2": "wait"}
     instance_ha_state.confirm("g1", outages["g1"])
@@ -142,13 +144,12 @@ def test_it_counts_where_most_hosts_are_silent_and_for_that_host_alone(cluster: 
     assert cluster.rounds() == {"g1": "bar", "g2": "wait"}
 
 
-def test_the_program_as_it_is_installed_leaves_the_confirmation(
+def test_the_installed_program_records_a_confirmation(
     cluster: Cluster, cloud: Cloud, vault: Vault, tmp_path: Path
 ) -> None:
     files = catalogue()["instance-ha"].resources(cloud, cloud.host("c1"), vault)
     text = next(each.content for each in files if isinstance(each, File) and each.path.endswith("instance_ha.py"))
-    assert "from fournines" not in text
     (tmp_path / "program.py").write_text(text.replace("/run/instance-ha", str(tmp_path)))
     outage = cluster.lose("g1")["g1"]
-    subprocess.run([sys.executable, "-I", tmp_path / "program.py", "confirm", "g1", outage], check=True)
+    subprocess.run([sys.executable, "-IS", tmp_path / "program.py", "confirm", "g1", outage], check=True)
     assert cluster.rounds() == {"g1": "bar"}

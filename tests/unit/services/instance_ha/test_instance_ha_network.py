@@ -1,4 +1,4 @@
-"""Instance HA where the network between it and the compute hosts is at fault: it fences none of them."""
+"""Instance HA fences no compute host for a network fault."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from random import Random
 import pytest
 
 from fournines.services.instance_ha.onhost import instance_ha
-from fournines.services.instance_ha.onhost.instance_ha_apis import AskError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Nova
 from fournines.services.instance_ha.onhost.instance_ha_rule import decide
 
 HOSTS = [f"g{number}" for number in range(1, 9)]
 
 
 class Net(Nova):
-    """Nova, which has hosts without guests, and the time."""
+    """A fake clock, and a fake Nova whose hosts have no guests."""
 
     def __init__(self) -> None:
         self.now, self.reached = 1000.0, True
@@ -25,9 +25,9 @@ class Net(Nova):
 
     def services(self) -> dict[str, dict[str, object]]:
         if not self.reached:
-            raise AskError("no answer")
-        well = {"status": "enabled", "disabled_reason": None}
-        return {name: {**well, "forced_down": name in self.down} for name in HOSTS}
+            raise ApiError("no answer")
+        healthy = {"status": "enabled", "disabled_reason": None}
+        return {name: {**healthy, "forced_down": name in self.down} for name in HOSTS}
 
     def guests(self, host: str) -> list[dict[str, object]]:
         return []
@@ -39,20 +39,20 @@ class Watched:
         monkeypatch.setattr(instance_ha, "time", self.net)
         config = {"ca": None, "nova": "", "masakari": None, "secret": "", "hosts": dict.fromkeys(HOSTS, "")}
         self.program = instance_ha.Program({**config, "interval": 1, "timeout": 1, "fall": 6})
-        self.program.nova = self.program.moves.nova = self.net
+        self.program.nova = self.program.evacuations.nova = self.net
 
     def second(self, silent: set[str]) -> list[str]:
-        """Hosts that are fenced after the next look."""
+        """Advance by one poll. Returns the hosts to fence."""
         self.net.now += 1
         for name, watch in self.program.hosts.items():
             if name in silent:
                 watch.missed += 1
             else:
-                watch.missed, watch.said = 0, {"boot": "1", "admitted": True, "running": [], "crashed": [], "off": []}
-        returns = self.program.returns()
+                watch.missed, watch.report = 0, {"boot": "1", "admitted": True, "running": [], "crashed": [], "off": []}
+        reconnecting = self.program.reconnecting()
         try:
-            found = decide(self.program.look(), 2, returns=returns)
-        except AskError:
+            found = decide(self.program.observe(), 2, reconnecting=reconnecting)
+        except ApiError:
             return []
         return [action.host for action in found if action.verb == "fence"]
 
@@ -63,7 +63,7 @@ def watched(monkeypatch: pytest.MonkeyPatch) -> Watched:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_hosts_that_a_network_brings_back_one_by_one_are_not_fenced(seed: int, watched: Watched) -> None:
+def test_hosts_that_reconnect_one_by_one_are_not_fenced(seed: int, watched: Watched) -> None:
     random = Random(seed)
     watched.second(set())
     outage, watched.net.reached = random.choice([8, 40, 600]), random.random() < 0.5
@@ -73,13 +73,13 @@ def test_hosts_that_a_network_brings_back_one_by_one_are_not_fenced(seed: int, w
         assert watched.second({name for name in HOSTS if second < back[name]}) == []
 
 
-def test_one_that_does_not_come_back_with_it_is_fenced(watched: Watched) -> None:
+def test_a_host_that_stays_down_after_the_network_recovers_is_fenced(watched: Watched) -> None:
     for silent in (set[str](), *[{*HOSTS}] * 40, *[{"g1"}] * 5):
         assert watched.second(silent) == []
     assert watched.second({"g1"}) == ["g1"]
 
 
-def test_hosts_that_were_lost_long_ago_do_not_keep_one_from_being_fenced(watched: Watched) -> None:
+def test_earlier_failures_do_not_prevent_fencing(watched: Watched) -> None:
     watched.net.down = lost = {*HOSTS[3:]}
     for name in lost:
         watched.program.hosts[name].fenced = True

@@ -1,4 +1,4 @@
-"""Whatever happens while a guest is moved, it never runs on two hosts, and runs on one in the end."""
+"""Whatever fails during an evacuation, the guest never runs on two hosts, and eventually runs on one."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ def test_a_guest_runs_once(seed: int, monkeypatch: pytest.MonkeyPatch):
     world = World(seed)
     monkeypatch.setattr(instance_ha_moves, "time", world)
     hosts, chance = world.hosts, world.random
-    moves = instance_ha_moves.Moves(world, {**hosts}, "")
+    evacuations = instance_ha_moves.Evacuations(world, {**hosts}, "")
     end = world.now + 3000
     world.after(5, hosts["g1"].die)
     for _ in range(chance.choice([0, 1, 3])):
@@ -25,14 +25,14 @@ def test_a_guest_runs_once(seed: int, monkeypatch: pytest.MonkeyPatch):
         world.after(chance.choice([100, 1400]), lambda: setattr(world, "stuck", False))
     while world.now < end:
         for host in hosts.values():
-            host.look(1)
+            host.poll(1)
             if host.missed == 10:
-                host.said, host.fenced, host.barred = None, True, True
-        moves.look()
+                host.report, host.fenced, host.barred = None, True, True
+        evacuations.refresh()
         for name in [name for name, host in hosts.items() if host.barred]:
-            moves.stands(name)
-            moves.end_left(name)
-            moves.evacuate(name)
-        world.pass_by(1)
+            evacuations.guest_states(name)
+            evacuations.destroy_leftovers(name)
+            evacuations.evacuate(name)
+        world.advance(1)
     (running,) = (name for name, host in hosts.items() if host.process)
     assert running == world.server["OS-EXT-SRV-ATTR:host"]

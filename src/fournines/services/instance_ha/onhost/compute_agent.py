@@ -1,20 +1,20 @@
-"""Says for a compute host which guests run there, and lets Nova begin only when the cluster has admitted the host.
+"""Reports a compute host's guests, and holds back nova-compute until instance HA has admitted the host.
 
-    compute_agent.py serve     answers on port 9201; run by compute-agent.service
+    compute_agent.py serve     listens on port 9201; run by compute-agent.service
     compute_agent.py wait      returns when the host is admitted; run before nova-compute
 
-Port 9201 answers the controllers:
+The HTTP interface:
 
-    GET /          JSON, see `Said`
+    GET /          JSON, see `Report`
     HEAD /         204, for this host's `liveness.py`
-    POST /admit    {"boot": ..., "guests": [...], "proof": ...}: 204, or 403 when the proof is not by the cluster's
-                   secret, or of another boot. It is for one boot of the host: what says so lies in /run. `guests`
-                   are ids of those that Nova has here: folders of others, in which no disk lies, are removed. Nova
-                   leaves them behind when guests were evacuated, and then cannot migrate these here again.
-    POST /end      the same: these guests, which an interrupted evacuation left here, are ended and forgotten.
+    POST /admit    {"boot": ..., "guests": [...], "proof": ...}: 204, or 403 if the HMAC is wrong or for another boot.
+                   Admission lasts for one boot; its marker is in /run. `guests` are the ids that Nova has on this host.
+                   The instance folders of all others are removed unless they contain a disk: Nova leaves them behind
+                   after an evacuation, and then cannot migrate those guests back.
+    POST /end      the same body: destroys and undefines these guests, left here by an interrupted evacuation.
 
-A host that was fenced must not start its guests while they are being started elsewhere. It cannot know that, so it
-waits for who does (`instance_ha.py`).
+A fenced host must not start its guests while they are being started elsewhere. Only `instance_ha.py` knows whether
+that is the case.
 """
 
 from __future__ import annotations
@@ -43,21 +43,21 @@ STARTED = PROC / "1/stat"
 INSTANCES = Path("/var/lib/nova/instances")
 UUID = "-".join("[0-9a-f]" * length for length in (8, 4, 4, 4, 12))
 LINKS, TAP, UP = Path("/sys/class/net"), "tap????????-??", 1
-NOTES = frozenset({"console.log", "disk.info", "libvirt.xml", "unrescue.xml"})
-MOST = 1 << 20
+DISPOSABLE = frozenset({"console.log", "disk.info", "libvirt.xml", "unrescue.xml"})
+MAX_BODY = 1 << 20
 PORT = 9201
 
 
 @dataclass(frozen=True)
-class Said:
-    """What a compute host says of itself.
+class Report:
+    """The agent's response.
 
-    boot       differs after each start of the host
-    admitted   whether the cluster lets this boot run guests
-    running    ids of the guests that have a process here, in whatever state
-    crashed    ids of those whose process ended, though neither its guest nor anybody here asked for that
-    off        ids of all that libvirt knows here and that have no process
-    nova       seconds for which nova-compute has run; None: it does not
+    boot       differs after each boot of the host
+    admitted   whether this boot may run guests
+    running    ids of the guests that have a QEMU process here, in any state
+    crashed    ids of the guests whose process exited without a shutdown or destroy request
+    off        ids of all inactive libvirt domains
+    nova       uptime of nova-compute in seconds; None if it is not running
     """
 
     boot: str
@@ -69,22 +69,21 @@ class Said:
 
 
 def boot_id() -> str:
-    """Of this boot. A lab's hosts share a kernel, and have its boot id: when their first process began tells them
-    apart."""
+    """Includes the start time of PID 1, because a lab's hosts share one kernel and its boot id."""
     began = STARTED.read_text(encoding="utf-8").rpartition(")")[2].split()[19]
     return f"{BOOT.read_text(encoding='utf-8').strip()}-{began}"
 
 
 def proof(secret: str, boot: str, guests: Iterable[str], verb: str = "admit") -> str:
-    """By which a host knows who tells it. `instance_ha_hosts.py` makes it alike."""
+    """The HMAC that authenticates a command. Must match `proof` in `instance_ha_hosts.py`."""
     return hmac.new(secret.encode(), " ".join([verb, boot, *guests]).encode(), "sha256").hexdigest()
 
 
 def sweep(folder: Path, guests: Iterable[str]) -> list[str]:
-    """Remove what was left of guests that are elsewhere: folders named by an id, in which nothing but notes lies."""
+    """Remove the instance folders of all but `guests`, if they contain only logs and metadata. Returns their ids."""
     kept, removed = set(guests), list[str]()
     for each in sorted(folder.glob(UUID)):
-        if each.name in kept or not each.is_dir() or not NOTES.issuperset(os.listdir(each)):
+        if each.name in kept or not each.is_dir() or not DISPOSABLE.issuperset(os.listdir(each)):
             continue
         shutil.rmtree(each)
         removed.append(each.name)
@@ -101,10 +100,10 @@ def guests(processes: Iterable[list[str]]) -> list[str]:
 
 
 def processes(proc: Path = PROC) -> dict[Path, list[str]]:
-    """Folder of each -> its command line."""
+    """Each process's folder in /proc -> its command line."""
     found: dict[Path, list[str]] = {}
     for folder in proc.glob("[0-9]*"):
-        # It may have ended by now.
+        # The process may have exited.
         with suppress(OSError):
             text = (folder / "cmdline").read_bytes().decode(errors="replace")
             found[folder] = text.rstrip("\0").split("\0")
@@ -112,7 +111,7 @@ def processes(proc: Path = PROC) -> dict[Path, list[str]]:
 
 
 def nova_age(found: Mapping[Path, list[str]], proc: Path = PROC) -> float | None:
-    """Seconds for which nova-compute has run. Of several processes the oldest counts: others are its children."""
+    """Uptime of nova-compute in seconds: that of its oldest process, as the others are its children."""
     began: list[float] = []
     for folder, words in found.items():
         if any(word.rpartition("/")[2] == "nova-compute" for word in words[:2]):
@@ -123,25 +122,25 @@ def nova_age(found: Mapping[Path, list[str]], proc: Path = PROC) -> float | None
     return up - min(began) if began else None
 
 
-def end(guest: str) -> None:
-    """Its process, and what libvirt knows of it. Its disk is elsewhere."""
+def destroy(guest: str) -> None:
+    """Destroy and undefine the libvirt domain. The guest's disk is in Ceph and is not affected."""
     kept = ("--managed-save", "--snapshots-metadata", "--checkpoints-metadata", "--nvram")
     for command in (["destroy", guest], ["undefine", guest, *kept]):
-        # There may be only one of the two.
+        # Either may fail: the domain may be inactive or transient.
         with suppress(subprocess.TimeoutExpired):
             subprocess.run(["virsh", "-q", *command], check=False, timeout=20)
 
 
 class Crashes:
-    """Ids of guests that crashed, and of all without a process, as libvirt said last. It is asked in a thread: it may
-    hang, with all its guests well, and a host that does not answer is fenced."""
+    """Caches the ids of crashed and of all inactive domains. libvirt is polled in a thread because it can hang while
+    the guests are healthy, and a host whose agent does not respond is fenced."""
 
     def __init__(self) -> None:
         self.found: list[str] = []
         self.off: list[str] = []
 
     def follow(self) -> None:
-        # Debian's, on the hosts.
+        # Only available to Debian's system Python.
         libvirt: Any = importlib.import_module("libvirt")
         connection: Any = None
         while True:
@@ -156,9 +155,9 @@ class Crashes:
             time.sleep(1)
 
 
-def wake(links: Path = LINKS) -> list[str]:
-    """Put up the links of guests that are down, and name them: libvirt leaves that of a guest which was migrated here
-    down where Open vSwitch runs in userspace (libvirt 11.3, seen), and the guest is then never heard of again."""
+def bring_up_taps(links: Path = LINKS) -> list[str]:
+    """Bring up tap devices that are down, and return their names. With a userspace Open vSwitch, libvirt (seen in 11.3)
+    leaves the tap of an incoming migration down, and the guest loses its network for good."""
     down = [
         folder.name
         for folder in sorted(links.glob(TAP))
@@ -169,12 +168,12 @@ def wake(links: Path = LINKS) -> list[str]:
     return down
 
 
-def keep_awake() -> None:
+def keep_taps_up() -> None:
     while True:
-        # It may go at any moment.
+        # A tap device can disappear at any moment.
         with suppress(OSError):
-            if woken := wake():
-                print(f"put up {', '.join(woken)}", flush=True)
+            if taps := bring_up_taps():
+                print(f"set link up: {', '.join(taps)}", flush=True)
         time.sleep(0.2)
 
 
@@ -185,16 +184,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         boot, found, crashes = boot_id(), processes(), self.crashes
-        said = Said(boot, admitted(boot), guests(found.values()), crashes.found, crashes.off, nova_age(found))
-        self._answer(200, json.dumps(asdict(said)).encode())
+        report = Report(boot, admitted(boot), guests(found.values()), crashes.found, crashes.off, nova_age(found))
+        self._respond(200, json.dumps(asdict(report)).encode())
 
     def do_HEAD(self) -> None:
-        self._answer(204, b"")
+        self._respond(204, b"")
 
     def do_POST(self) -> None:
         boot, verb = boot_id(), self.path.removeprefix("/")
         try:
-            given = json.loads(self.rfile.read(min(int(self.headers.get("Content-Length") or 0), MOST)))
+            given = json.loads(self.rfile.read(min(int(self.headers.get("Content-Length") or 0), MAX_BODY)))
             here = [str(each) for each in given["guests"]]
             good = given["boot"] == boot and hmac.compare_digest(
                 str(given["proof"]), proof(self.secret, boot, here, verb)
@@ -202,26 +201,26 @@ class Handler(http.server.BaseHTTPRequestHandler):
         except (ValueError, KeyError, TypeError):
             here, good = [], False
         if verb not in ("admit", "end") or not good:
-            self._answer(403, b"")
+            self._respond(403, b"")
             return
         if verb == "admit":
             if swept := sweep(INSTANCES, [*here, *guests(processes().values())]):
-                print(f"removed what was left here of {', '.join(swept)}", flush=True)
+                print(f"removed stale instance folders: {', '.join(swept)}", flush=True)
             ADMITTED.write_text(boot, encoding="utf-8")
         else:
             for guest in here:
-                print(f"ending {guest}, which an evacuation left here", flush=True)
-                end(guest)
-        self._answer(204, b"")
+                print(f"destroying {guest}, left here by an interrupted evacuation", flush=True)
+                destroy(guest)
+        self._respond(204, b"")
 
-    def _answer(self, status: int, body: bytes) -> None:
+    def _respond(self, status: int, body: bytes) -> None:
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
     def log_message(self, format: str, *args: object) -> None:
-        """Once a second it is asked."""
+        """No access log: the agent is polled every second."""
 
 
 def admitted(boot: str) -> bool:
@@ -235,13 +234,13 @@ def main() -> None:
     if sys.argv[1] == "wait":
         boot = boot_id()
         if not admitted(boot):
-            print("waiting until the cluster admits this host", flush=True)
+            print("waiting for instance HA to admit this host", flush=True)
         while not admitted(boot):
             time.sleep(0.2)
         return
     config = json.loads(CONFIG.read_text(encoding="utf-8"))
     Handler.secret = config["secret"]
-    threading.Thread(target=keep_awake, daemon=True).start()
+    threading.Thread(target=keep_taps_up, daemon=True).start()
     threading.Thread(target=Handler.crashes.follow, daemon=True).start()
     http.server.ThreadingHTTPServer((config["address"], PORT), Handler).serve_forever()
 

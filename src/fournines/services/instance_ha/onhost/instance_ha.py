@@ -1,17 +1,15 @@
-"""Brings guests back whose compute host is gone, and those that crashed. Pacemaker runs one copy in the cluster.
+"""Evacuates the guests of failed compute hosts and restarts crashed guests. Pacemaker runs one copy in the cluster.
 
-    instance_ha_{rule,apis,hosts,guests,moves,state}.py + instance_ha.py run|check|confirm HOST OUTAGE
+    instance_ha.py run                   the daemon, run by instance-ha.service
+                   check                 prints the latest state; exits 0 if it is polling here or runs elsewhere
+                   confirm HOST OUTAGE   the operator found HOST powered off during that outage (`nines lost`)
 
-    run      by instance-ha.service
-    check    exit 0: on this host it either runs and looks, or is not to run; prints what it last saw
-    confirm  tells the running copy that the operator found HOST powered off during that outage (`nines lost`)
+The daemon polls every compute host once a second, and `decide` chooses the actions. With Masakari, `move` sends a
+notification to its engine; guests that the engine leaves behind are then evacuated from here.
 
-It asks every compute host once a second; `decide` says what is to be done. Where the cloud has Masakari, `move` means
-that its engine is told to; what that leaves behind in the end is moved from here.
-
-All that must outlive this program is kept by others: by Nova's `forced_down` its next copy knows whom it must not let
-in without more ado. Killed in the middle, that copy fences again, which costs a host that is off nothing, and goes on.
-An operator's confirmation ends with this copy: the next cannot know whether the host was back in between.
+The daemon has no durable state. Nova's `forced_down` shows a successor which hosts need checks before admission. After
+an interruption the successor fences again, which is harmless for a host that is off, and continues. An operator's
+confirmation is lost with the process, because a successor cannot know whether the host was up in between.
 """
 
 import json
@@ -28,131 +26,131 @@ from dataclasses import asdict, dataclass, field
 from itertools import repeat
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import AskError, Masakari, Nova, Turn
+from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Masakari, Nova, RecoveryState
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
-from fournines.services.instance_ha.onhost.instance_ha_moves import MOVABLE, Moves, say
+from fournines.services.instance_ha.onhost.instance_ha_moves import MOVABLE, Evacuations, log
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED, Action, Compute, counted, decide
 from fournines.services.instance_ha.onhost.instance_ha_state import STATE, check, confirm, take_confirmation, write_json
 
 CONFIG = "/etc/fournines/instance-ha.json"
-BARRED_S = 30 * 86400
-"""For which Ceph refuses a host that nobody admits."""
-CALM_S = 5.0
-"""Nova is not asked more often than this while every host is well, or away with nothing left to be done for it."""
-DOUBT = 2
-"""Answers on end that did not come, after which a host may be about to fall silent."""
-RETRY_S, SELDOM_S = 20.0, 1280.0
-"""Between the first two starts of a guest that crashes, then twice as long each time; and at most."""
-RAN_S = 60.0
-"""One that has run for longer than this and twice its last wait begins anew."""
+BLOCKLIST_S = 30 * 86400
+"""Expiry of a blocklist entry, if the host is never admitted again."""
+NOVA_CACHE_S = 5.0
+"""Minimum interval of Nova queries while every host is healthy, or down with nothing left to do."""
+SUSPECT_POLLS = 2
+"""Consecutive missed polls after which a host is suspect."""
+RETRY_S, MAX_RETRY_S = 20.0, 1280.0
+"""Initial and maximum delay of the exponential backoff between restarts of a crashing guest."""
+STABLE_S = 60.0
+"""The backoff resets once a guest has run for this long plus twice its last delay."""
 
 
 @dataclass
 class Program:
-    """Everything with effects."""
+    """The control loop, with all side effects."""
 
     config: dict[str, Any]
     nova: Nova = field(init=False)
     hosts: dict[str, Watch] = field(init=False)
     busy: set[str] = field(default_factory=set[str])
-    """Hosts that something is done to in a thread."""
-    moves: Moves = field(init=False)
-    tried: dict[str, float] = field(default_factory=dict[str, float])
-    """Host -> when Masakari was last told of it."""
+    """Hosts for which a background action is running."""
+    evacuations: Evacuations = field(init=False)
+    notified_at: dict[str, float] = field(default_factory=dict[str, float])
+    """Host -> time of its last notification to Masakari."""
     starts: dict[str, tuple[int, float]] = field(default_factory=dict[str, tuple[int, float]])
-    """Guest that crashed -> how often it was started for that, and when this was looked at last."""
-    beats: dict[str, str] = field(default_factory=dict[str, str])
-    """Host that was admitted, but is not yet well -> when Nova had last heard of its nova-compute before."""
-    told: dict[str, str] = field(default_factory=dict[str, str])
+    """Crashed guest -> (number of restarts, time of the last attempt)."""
+    heartbeats: dict[str, str] = field(default_factory=dict[str, str])
+    """Admitted host that has not yet recovered -> its last nova-compute heartbeat before admission."""
+    logged: dict[str, str] = field(default_factory=dict[str, str])
     masakari: Masakari | None = None
-    turns: dict[str, Turn] = field(default_factory=dict[str, Turn])
-    """Barred host with guests -> where Masakari is with it."""
+    recoveries: dict[str, RecoveryState] = field(default_factory=dict[str, RecoveryState])
+    """Barred host with guests -> the state of Masakari's recovery."""
     unknown: dict[str, str] = field(default_factory=dict[str, str])
-    """Such a host of which that is not known -> why."""
-    spent: set[str] = field(default_factory=set[str])
-    """Hosts that Masakari may still have for lost."""
-    rearmed: float = -CALM_S
-    trouble: str = ""
-    """With doing so."""
+    """Barred host -> why the state of its evacuation is unknown."""
+    to_rearm: set[str] = field(default_factory=set[str])
+    """Hosts that Masakari may still have `on_maintenance`."""
+    rearmed_at: float = -NOVA_CACHE_S
+    masakari_error: str = ""
+    """The error of the last attempt to clear `on_maintenance`."""
     seen: list[Compute] = field(default_factory=list[Compute])
-    asked: float = -CALM_S
-    parted: float = -math.inf
-    """When most hosts were silent last."""
+    queried_at: float = -NOVA_CACHE_S
+    majority_lost_at: float = -math.inf
+    """When a majority of hosts was last unresponsive."""
 
     def __post_init__(self) -> None:
         self.nova = Nova(self.config, self.config["nova"])
         if url := self.config["masakari"]:
             self.masakari = Masakari(self.config, url)
-            self.spent = set(self.config["hosts"])
+            self.to_rearm = set(self.config["hosts"])
         self.hosts = {name: Watch(address) for name, address in self.config["hosts"].items()}
-        self.moves = Moves(self.nova, self.hosts, self.config["secret"])
+        self.evacuations = Evacuations(self.nova, self.hosts, self.config["secret"])
 
     def forever(self) -> None:
         interval = float(self.config["interval"])
         with ThreadPoolExecutor(min(64, len(self.hosts))) as pool:
             while True:
                 began = time.monotonic()
-                list(pool.map(Watch.look, self.hosts.values(), repeat(float(self.config["timeout"]))))
+                list(pool.map(Watch.poll, self.hosts.values(), repeat(float(self.config["timeout"]))))
                 self.take_confirmations()
-                returns = self.returns()
+                reconnecting = self.reconnecting()
                 problem = ""
                 actions: list[Action] = []
                 computes: list[Compute] = []
                 try:
-                    computes = self.look()
-                    actions = decide(computes, int(self.config["most"]), returns=returns)
+                    computes = self.observe()
+                    actions = decide(computes, int(self.config["most"]), reconnecting=reconnecting)
                     problem = self.carry_out_all(actions, {each.name: each for each in computes})
                     self._start_crashed()
-                except (AskError, RuntimeError) as error:
+                except (ApiError, RuntimeError) as error:
                     problem = str(error)
                 self.rearm()
-                self._tell(actions, problem)
+                self._log_changes(actions, problem)
                 waits = {action.host: action.why for action in actions if action.verb == "wait"} | self.unknown
-                told = {"hosts": [asdict(each) for each in computes], "problem": problem, "waits": waits}
-                write_json(STATE, {**told, **self.outages()})
+                state = {"hosts": [asdict(each) for each in computes], "problem": problem, "waits": waits}
+                write_json(STATE, {**state, **self.outages()})
                 time.sleep(max(0.0, began + interval - time.monotonic()))
 
     def outages(self) -> dict[str, dict[str, str]]:
-        """For the state file: of each silent host the id of its outage, and why it is not fenced."""
+        """For the state file: each unresponsive host's outage id and fencing error."""
         silent = {name: watch for name, watch in self.hosts.items() if watch.missed >= int(self.config["fall"])}
         failed = {name: watch.fence_error for name, watch in silent.items() if watch.fence_error and not watch.fenced}
         return {"outages": {name: watch.outage for name, watch in silent.items()}, "fence_errors": failed}
 
     def take_confirmations(self) -> None:
-        """Each is used once, and only for the outage that it names."""
+        """A confirmation is used once, and only for the outage that it names."""
         for name, watch in self.hosts.items():
             outage = take_confirmation(name) if watch.missed >= int(self.config["fall"]) else ""
             if outage and outage == watch.outage and not watch.fenced:
-                say(f"{name}: the operator confirmed that its power is off")
+                log(f"{name}: confirmed off by the operator")
                 watch.confirmed = True
-                self._is_off(name)
+                self._mark_off(name)
 
-    def returns(self) -> bool:
-        """Whether most hosts were silent a moment ago; also while Nova, which the same network may have cut off, does
-        not say who is to be there. The last ones are given as long as one that falls silent."""
+    def reconnecting(self) -> bool:
+        """Whether a majority of hosts was recently unresponsive. The last hosts to reconnect get the usual failure
+        detection time. Works without Nova, which the same network fault may have cut off."""
         now = time.monotonic()
-        there = [self.hosts[each.name] for each in counted(self.seen)] if self.seen else [*self.hosts.values()]
-        if 2 * sum(watch.missed >= DOUBT for watch in there) > len(there):
-            self.parted = now
-        patience = int(self.config["fall"]) * max(float(self.config["interval"]), float(self.config["timeout"]))
-        return now - self.parted < patience
+        watches = [self.hosts[each.name] for each in counted(self.seen)] if self.seen else [*self.hosts.values()]
+        if 2 * sum(watch.missed >= SUSPECT_POLLS for watch in watches) > len(watches):
+            self.majority_lost_at = now
+        grace = int(self.config["fall"]) * max(float(self.config["interval"]), float(self.config["timeout"]))
+        return now - self.majority_lost_at < grace
 
-    def look(self) -> list[Compute]:
-        """Raises AskError. A host that was neither heard nor missed often enough does not count yet; nor does a silent
-        one of which Nova never knew, for it has no guests."""
+    def observe(self) -> list[Compute]:
+        """The current state of the hosts. Omits those that have neither responded nor timed out yet, and unresponsive
+        ones that Nova never knew, which have no guests. Raises ApiError."""
         fall = int(self.config["fall"])
-        calm = len(self.seen) == len(self.hosts) and all(
+        settled = len(self.seen) == len(self.hosts) and all(
             _settled(each, self.hosts[each.name], fall) for each in self.seen
         )
-        if calm and time.monotonic() - self.asked < CALM_S:
+        if settled and time.monotonic() - self.queried_at < NOVA_CACHE_S:
             return self.seen
-        self.asked = time.monotonic()
+        self.queried_at = time.monotonic()
         services = self.nova.services()
-        self.moves.look()
+        self.evacuations.refresh()
         self.seen = [
             self.compute(name, watch, services.get(name))
             for name, watch in self.hosts.items()
-            if (watch.missed >= fall or watch.said is not None) and (watch.missed < fall or name in services)
+            if (watch.missed >= fall or watch.report is not None) and (watch.missed < fall or name in services)
         ]
         return self.seen
 
@@ -162,24 +160,24 @@ class Program:
             return Compute(name, answers=False, fencing=True, barred=barred)
         self.unknown.pop(name, None)
         answers = watch.missed < int(self.config["fall"])
-        doubtful = answers and watch.missed >= DOUBT
-        said = (watch.said or {}) if answers else {}
+        doubtful = answers and watch.missed >= SUSPECT_POLLS
+        report = (watch.report or {}) if answers else {}
         reason = (service or {}).get("disabled_reason") or ""
         marked = bool(service and service["status"] == "disabled" and reason.startswith(MAINTAINED))
-        maintained = marked and (answers or not self._missed(name, barred))
-        admitted = bool(said.get("admitted"))
+        maintained = marked and (answers or not self._has_guests_to_recover(name, barred))
+        admitted = bool(report.get("admitted"))
         if answers and admitted and not barred:
-            self.beats.pop(name, None)
+            self.heartbeats.pop(name, None)
             return Compute(name, answers, doubtful, maintained=maintained)
-        stands, why = self.moves.stands(name) if barred else ({}, "")
-        if self.masakari and any(stands.values()):
-            self.turns[name] = self._turn(self.masakari, name)
-            if self.turns[name] == "busy":
-                # All of them are in its hands, those too whose turn has not come.
-                stands, why = {"moving": [each for found in stands.values() for each in found]}, ""
+        states, why = self.evacuations.guest_states(name) if barred else ({}, "")
+        if self.masakari and any(states.values()):
+            self.recoveries[name] = self._recovery_state(self.masakari, name)
+            if self.recoveries[name] == "busy":
+                # Masakari owns all the guests, including those still in its queue.
+                states, why = {"moving": [each for found in states.values() for each in found]}, ""
         if why:
             self.unknown.setdefault(name, why)
-        free, tried = stands.get("free", ()), self.moves.tries.get(name, {})
+        free, tried = states.get("free", ()), self.evacuations.tries.get(name, {})
         return Compute(
             name,
             answers,
@@ -192,64 +190,64 @@ class Program:
             maintained=maintained,
             waiting=tuple(each for each in free if each not in tried),
             tried=tuple(each for each in free if each in tried),
-            moving=tuple(stands.get("moving", ())),
-            unclear=(*stands.get("unclear", ()), *stands.get("left", ())),
-            # Once admitted it may start one that was on its way here when it was lost.
-            strays=() if name in self.beats else self._strays(name, said.get("running", ())),
+            moving=tuple(states.get("moving", ())),
+            unclear=(*states.get("unclear", ()), *states.get("left", ())),
+            # Once admitted, the host may start a guest that was moving to it when it failed.
+            strays=() if name in self.heartbeats else self._strays(name, report.get("running", ())),
         )
 
     def _strays(self, host: str, running: Iterable[str]) -> tuple[str, ...]:
-        """A guest that was deleted is nowhere else: Nova does that without its host while it holds that for down."""
+        """Running guests that Nova has on another host. Not deleted ones: Nova deletes locally if a host is down."""
         own = {each["id"] for each in self.nova.guests(host)} if running else set[str]()
         return tuple(each for each in running if each not in own and self.nova.host_of(each) not in (None, host))
 
-    def _missed(self, host: str, barred: bool) -> bool:
-        """Whether a host in maintenance that is silent has guests that somebody misses. Those that did not run stay
-        when it is drained, and are moved only where it was lost."""
+    def _has_guests_to_recover(self, host: str, barred: bool) -> bool:
+        """Whether an unresponsive host in maintenance still has guests to recover. A drain leaves stopped guests
+        behind, so they count only once the host is barred."""
         states = MOVABLE if barred else ("active",)
         return any(each["OS-EXT-STS:vm_state"] in states for each in self.nova.guests(host))
 
-    def _turn(self, masakari: Masakari, host: str) -> Turn:
-        """Where it cannot be asked, it may be at work."""
+    def _recovery_state(self, masakari: Masakari, host: str) -> RecoveryState:
+        """An unreachable Masakari counts as busy."""
         try:
-            turn = masakari.turn(host)
-        except AskError as error:
-            self.unknown[host] = f"Masakari cannot be asked: {error}"
+            recovery = masakari.recovery_state(host)
+        except ApiError as error:
+            self.unknown[host] = f"cannot query Masakari: {error}"
             return "busy"
         self.unknown.pop(host, None)
-        return turn
+        return recovery
 
     def carry_out_all(self, actions: Iterable[Action], hosts: dict[str, Compute]) -> str:
-        """What went wrong last: trouble with one host is not another's."""
+        """Returns the last error. A failure on one host does not hold up the others."""
         problem = ""
         for host in hosts.values():
             if host.unclear and (not host.admitted if host.answers else host.fenced):
-                self.moves.end_left(host.name)
+                self.evacuations.destroy_leftovers(host.name)
         for action in actions:
             try:
                 self.carry_out(action, hosts[action.host])
-            except (AskError, RuntimeError) as error:
+            except (ApiError, RuntimeError) as error:
                 problem = f"{action.host}: {error}"
         return problem
 
     def carry_out(self, action: Action, host: Compute) -> None:
         if action.verb == "fence":
-            self._aside(action.host, self._fence)
+            self._in_background(action.host, self._fence)
         elif action.verb == "bar":
-            self._aside(action.host, self._bar)
+            self._in_background(action.host, self._bar)
         elif action.verb == "move":
             self._move(host)
         elif action.verb == "admit":
             self._admit(host)
 
-    def _aside(self, host: str, what: Callable[[str], None]) -> None:
-        """In a thread: a BMC takes its time, and other hosts do not wait for it."""
+    def _in_background(self, host: str, action: Callable[[str], None]) -> None:
+        """Run the action in a thread, so that a slow BMC does not delay other hosts."""
 
         def run() -> None:
             try:
-                what(host)
-            except (AskError, RuntimeError) as error:
-                say(f"{host}: {error}")
+                action(host)
+            except (ApiError, RuntimeError) as error:
+                log(f"{host}: {error}")
                 time.sleep(2)
             finally:
                 self.busy.discard(host)
@@ -258,167 +256,170 @@ class Program:
         threading.Thread(target=run, daemon=True).start()
 
     def _fence(self, host: str) -> None:
-        """Raises RuntimeError, AskError."""
+        """Raises RuntimeError, ApiError."""
         began = time.monotonic()
-        say(f"{host}: fencing it")
+        log(f"{host}: fencing")
         timeout = int(self.config["fence_timeout"])
         watch = self.hosts[host]
         watch.in_vain = True
         try:
-            # Always off, whatever `stonith-action` says: a host that failed is not given guests again unattended.
+            # Always power off, regardless of `stonith-action`: a failed host must not get guests again unattended.
             _run(["stonith_admin", "--fence", host, "--timeout", str(timeout)], timeout + 10)
         except RuntimeError as error:
             watch.fence_error = str(error)
             raise
-        self._is_off(host)
-        say(f"{host}: its power is off, after {time.monotonic() - began:.1f} s")
+        self._mark_off(host)
+        log(f"{host}: powered off after {time.monotonic() - began:.1f} s")
         self._bar(host)
 
-    def _is_off(self, host: str) -> None:
+    def _mark_off(self, host: str) -> None:
         watch = self.hosts[host]
-        # What it said when it was alive does not count any more.
-        watch.said, watch.missed, watch.fenced, watch.in_vain = None, int(self.config["fall"]), True, False
-        self.moves.tries.pop(host, None)
-        self.beats.pop(host, None)
+        # The agent's last report is obsolete.
+        watch.report, watch.missed, watch.fenced, watch.in_vain = None, int(self.config["fall"]), True, False
+        self.evacuations.tries.pop(host, None)
+        self.heartbeats.pop(host, None)
 
     def _bar(self, host: str) -> None:
-        """Raises RuntimeError, AskError."""
+        """Blocklist the host in Ceph, then force it down in Nova. Raises RuntimeError, ApiError."""
         for address in self.config["refused"].get(host, ()):
-            _run([*self.config["ceph"], "osd", "blocklist", "range", "add", f"{address}/32", str(BARRED_S)], 20)
+            _run([*self.config["ceph"], "osd", "blocklist", "range", "add", f"{address}/32", str(BLOCKLIST_S)], 20)
         service = self.nova.services().get(host)
         if service:
             self.nova.force_down(service["id"], True)
-        say(f"{host}: Ceph and Nova refuse it")
+        log(f"{host}: blocklisted in Ceph and forced down in Nova")
 
     def _move(self, host: Compute) -> None:
-        if self.masakari and self.turns[host.name] == "due":
-            self._hand_over(self.masakari, host)
+        if self.masakari and self.recoveries[host.name] == "due":
+            self._notify_masakari(self.masakari, host)
         else:
-            self.moves.evacuate(host.name)
+            self.evacuations.evacuate(host.name)
 
-    def _hand_over(self, masakari: Masakari, host: Compute) -> None:
-        """Unless one of its guests is being moved already, by somebody else: Masakari would move it once more."""
-        if host.moving or host.unclear or time.monotonic() - self.tried.get(host.name, -RETRY_S) < RETRY_S:
+    def _notify_masakari(self, masakari: Masakari, host: Compute) -> None:
+        """Skipped while any guest is already being evacuated, because Masakari would evacuate it again."""
+        if host.moving or host.unclear or time.monotonic() - self.notified_at.get(host.name, -RETRY_S) < RETRY_S:
             return
-        self.tried[host.name] = time.monotonic()
-        self.spent.add(host.name)
+        self.notified_at[host.name] = time.monotonic()
+        self.to_rearm.add(host.name)
         try:
-            masakari.tell(host.name)
-            say(f"{host.name}: Masakari was told to move {len(host.waiting)} guests")
-        except AskError as error:
-            say(f"{host.name}: Masakari could not be told: {error}")
+            masakari.notify(host.name)
+            log(f"{host.name}: notified Masakari to evacuate {len(host.waiting)} guests")
+        except ApiError as error:
+            log(f"{host.name}: cannot notify Masakari: {error}")
 
     def rearm(self) -> None:
-        """Hosts that are well again are to be taken up by Masakari when they are lost once more. In its own time: that
-        it cannot be done just now is no trouble."""
-        if not self.masakari or not self.spent or time.monotonic() - self.rearmed < CALM_S:
+        """Clear `on_maintenance` of recovered hosts, so that Masakari accepts their next failure. An error is only
+        logged, and the call is retried later."""
+        if not self.masakari or not self.to_rearm or time.monotonic() - self.rearmed_at < NOVA_CACHE_S:
             return
-        self.rearmed = time.monotonic()
-        well = {each.name for each in self.seen if each.answers and each.admitted and not each.barred}
-        if not self.spent & well:
+        self.rearmed_at = time.monotonic()
+        healthy = {each.name for each in self.seen if each.answers and each.admitted and not each.barred}
+        if not self.to_rearm & healthy:
             return
-        self.trouble = ""
+        self.masakari_error = ""
         try:
             hosts = self.masakari.hosts()
-            self.spent -= {each for each in self.spent & well if each not in hosts or self.masakari.rearm(hosts[each])}
-        except AskError as error:
-            self.trouble = str(error)
+            self.to_rearm -= {
+                each for each in self.to_rearm & healthy if each not in hosts or self.masakari.rearm(hosts[each])
+            }
+        except ApiError as error:
+            self.masakari_error = str(error)
 
     def _admit(self, host: Compute) -> None:
-        """In two steps: its nova-compute starts after the first, and before the second has told Nova of itself."""
+        """Two phases: let nova-compute start, then clear `forced_down` after its first heartbeat."""
         name, watch = host.name, self.hosts[host.name]
         service = self.nova.services().get(name)
         if not host.admitted:
-            self._lift(name)
-            watch.tell("admit", [each["id"] for each in self.nova.guests(name)], self.config["secret"])
-            (watch.said or {})["admitted"] = True
+            self._unblocklist(name)
+            watch.send("admit", [each["id"] for each in self.nova.guests(name)], self.config["secret"])
+            (watch.report or {})["admitted"] = True
             if service:
-                self.beats[name] = service["updated_at"]
-            say(f"{name}: admitted")
-        elif service and service["updated_at"] != self.beats.setdefault(name, service["updated_at"]):
-            self._lift(name)
-            self.moves.give_back(name)
+                self.heartbeats[name] = service["updated_at"]
+            log(f"{name}: admitted")
+        elif service and service["updated_at"] != self.heartbeats.setdefault(name, service["updated_at"]):
+            self._unblocklist(name)
+            self.evacuations.restore_guests(name)
             self._force_up(service["id"])
 
-    def _lift(self, host: str) -> None:
-        """Have Ceph refuse it no more. Raises RuntimeError."""
+    def _unblocklist(self, host: str) -> None:
+        """Remove the host from Ceph's blocklist. Raises RuntimeError."""
         for address in self.config["refused"].get(host, ()):
             lift = [*self.config["ceph"], "osd", "blocklist", "range", "rm", f"{address}/32"]
-            _run(lift, 20, but="isn't blocklisted")
+            _run(lift, 20, ignore="isn't blocklisted")
 
     def _force_up(self, service: str) -> None:
-        """Nova refuses until its daemon there has started, and has removed what it had of the guests that left."""
+        """Nova answers 400 until nova-compute has started and cleaned up after the evacuated guests."""
         try:
             self.nova.force_down(service, False)
-        except AskError as error:
+        except ApiError as error:
             if error.status != 400:
                 raise
 
     def _start_crashed(self) -> None:
-        """Ever more rarely: where memory is full, each start has the kernel kill another guest."""
+        """With exponential backoff: on a host that is out of memory, each start gets another guest OOM-killed."""
         now = time.monotonic()
         for name, watch in self.hosts.items():
-            said = watch.said or {}
-            if watch.missed or not said.get("admitted"):
+            report = watch.report or {}
+            if watch.missed or not report.get("admitted"):
                 continue
-            for guest in said["crashed"]:
+            for guest in report["crashed"]:
                 times, last = self.starts.get(guest, (0, -math.inf))
-                wait = min(RETRY_S * 2 ** min(max(0, times - 1), 9), SELDOM_S)
+                wait = min(RETRY_S * 2 ** min(max(0, times - 1), 9), MAX_RETRY_S)
                 if now - last >= wait:
-                    times = 0 if now - last > 2 * wait + RAN_S else times
+                    times = 0 if now - last > 2 * wait + STABLE_S else times
                     self.starts[guest] = times + self._start(name, guest), now
 
     def _start(self, host: str, guest: str) -> bool:
-        """Where Nova still has it there, and nobody does anything else with it. Whether it was."""
+        """Restart the guest if Nova still has it on that host with no task. Returns whether it was restarted."""
         try:
-            server = self.nova.ask("GET", f"/servers/{guest}")["server"]
+            server = self.nova.request("GET", f"/servers/{guest}")["server"]
             if server["OS-EXT-SRV-ATTR:host"] != host or server["OS-EXT-STS:task_state"]:
                 return False
             if server["OS-EXT-STS:vm_state"] == "active":
                 self.nova.act(guest, {"reboot": {"type": "HARD"}})
             else:
                 self.nova.act(guest, {"os-start": None})
-            say(f"{host}: guest {guest} crashed, and is started again")
+            log(f"{host}: guest {guest} crashed; restarting it")
             return True
-        except AskError as error:
+        except ApiError as error:
             if error.status != 404:
-                say(f"{host}: guest {guest} crashed, and could not be started again: {error}")
+                log(f"{host}: guest {guest} crashed, and restarting it failed: {error}")
         return False
 
-    def _tell(self, actions: Iterable[Action], problem: str) -> None:
-        """What has changed since it was told last."""
+    def _log_changes(self, actions: Iterable[Action], problem: str) -> None:
+        """Log only what changed since the previous round."""
         now = {action.host: f"{action.verb}: {action.why}" for action in actions} | self.unknown
         if problem:
             now["nova"] = problem
-        if self.trouble:
-            now["masakari"] = self.trouble
+        if self.masakari_error:
+            now["masakari"] = self.masakari_error
         for host, text in now.items():
-            if self.told.get(host) != text:
-                say(f"{host}: {text}")
-        self.told = now
+            if self.logged.get(host) != text:
+                log(f"{host}: {text}")
+        self.logged = now
 
 
 def _settled(seen: Compute, watch: Watch, fall: int) -> bool:
-    """It is as well as it was, for as much as is known of one that is late: whoever waits for Nova counts slowly. Or it
-    is as far away, and only time can help its guests: those that are being moved need the Nova that would be asked."""
-    if watch.said and watch.missed < fall:
-        return seen.answers and seen.admitted and not seen.barred and bool(watch.said["admitted"])
+    """Whether the cached state is still good. True for a healthy host, even with a few missed polls: waiting for Nova
+    would slow down failure detection. Also true for a host that is still down and needs no action: its evacuations
+    are better served by not loading Nova."""
+    if watch.report and watch.missed < fall:
+        return seen.answers and seen.admitted and not seen.barred and bool(watch.report["admitted"])
     moved = seen.fenced and seen.barred and not (seen.waiting or seen.unclear)
     return not seen.answers and (seen.maintained or moved)
 
 
-def _run(argv: list[str], timeout: float, *, but: str = "") -> None:
-    """Raises RuntimeError where it fails, unless it says `but`."""
+def _run(argv: list[str], timeout: float, *, ignore: str = "") -> None:
+    """Raises RuntimeError on failure, unless stderr contains `ignore`."""
     try:
         done = subprocess.run(argv, capture_output=True, text=True, timeout=timeout, check=False)
     except subprocess.TimeoutExpired:
-        raise RuntimeError(f"{argv[0]} did not end within {timeout:g} s") from None
-    if done.returncode and not (but and but in done.stderr):
+        raise RuntimeError(f"{argv[0]} timed out after {timeout:g} s") from None
+    if done.returncode and not (ignore and ignore in done.stderr):
         raise RuntimeError(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-300:]}")
 
 
-def _anew(signum: int, frame: object) -> None:
-    os.execv(sys.executable, [sys.executable, *sys.argv])  # noqa: S606 - itself
+def _reexec(signum: int, frame: object) -> None:
+    os.execv(sys.executable, [sys.executable, *sys.argv])  # noqa: S606 - this program
 
 
 if __name__ == "__main__":
@@ -427,7 +428,7 @@ if __name__ == "__main__":
     if sys.argv[1] == "confirm":
         confirm(sys.argv[2], sys.argv[3])
         sys.exit(0)
-    # It reads its files again by beginning anew. It may not end for that: Pacemaker would call it a failure.
-    signal.signal(signal.SIGHUP, _anew)
-    with open(CONFIG, encoding="utf-8") as given:
-        Program(json.load(given)).forever()
+    # Reload by re-executing. Pacemaker would count an exit as a failure.
+    signal.signal(signal.SIGHUP, _reexec)
+    with open(CONFIG, encoding="utf-8") as file:
+        Program(json.load(file)).forever()

@@ -1,10 +1,13 @@
-"""Whether a guest whose host is gone may still run, or start, elsewhere. Pure; joined before `instance_ha.py`.
+"""Decides whether a guest of a failed host may already be running or starting elsewhere. Pure functions.
 
-Facts of Nova 31 that it stands on. Nova has an evacuated guest on its old host until it runs, and a moment longer: it
-saves `task_state` first, `host` after, and that the evacuation is done last. So its records are asked for before the
-guests. A record is `accepted` until the new host takes it up, then `pre-migrating`. Each step up to `rebuild_spawning`
-expects the one before it in `task_state`: of two evacuations that overlap, one fails there. After it nothing holds up
-the second, and two would write to one disk. When a `nova-compute` ends, nobody goes on with what it did.
+This relies on the following behaviour of Nova 31:
+
+- An evacuated guest is listed on its old host until shortly after it runs: Nova saves `task_state` first, then `host`,
+  and marks the migration done last. So migration records must be read before the guests.
+- A record is `accepted` until the destination picks it up, then `pre-migrating`.
+- Each step up to `rebuild_spawning` expects the previous `task_state`, so one of two overlapping evacuations fails.
+  After that step nothing stops a second evacuation, and two processes would write to one disk.
+- Work that is interrupted by an exit of `nova-compute` is never resumed.
 """
 
 from collections.abc import Iterable, Sequence
@@ -12,66 +15,70 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any, Literal
 
-UNTAKEN_S = 60.0
-"""After which no new host takes up an evacuation; if one does later, Nova lets it fail."""
+UNCLAIMED_S = 60.0
+"""After this long, no destination will pick up an evacuation. If one still does, Nova fails it."""
 STALE_S = 180.0
-"""After which one without news has ended, unless its disk hangs: Nova waits 120 s for a port (`nova_compute.py`)."""
+"""An evacuation without progress for this long has ended, unless its disk hangs. Nova waits 120 s for a port."""
 SKEW_S = 2.0
-"""By which clocks may differ; a nova-compute that ended begins no sooner again."""
-Stand = Literal["free", "moving", "unclear", "left"]
-"""Nobody starts it elsewhere; it is being moved; that is not known; an interrupted move left a process elsewhere."""
+"""Allowed clock skew. nova-compute takes at least this long to restart."""
+GuestState = Literal["free", "moving", "unclear", "left"]
+"""Safe to evacuate; being evacuated; unknown; an interrupted evacuation left a process on another host."""
 
 
 @dataclass(frozen=True)
-class Others:
-    """What is known of compute hosts."""
+class HostStates:
+    """The known state of the compute hosts."""
 
     running: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
-    """Host -> ids of the guests with a process there, by its last word."""
-    began: dict[str, float] = field(default_factory=dict[str, float])
-    """Host that answers -> when its nova-compute began, in seconds since the epoch; 0: not known."""
+    """Host -> ids of the guests with a process there, from its last report."""
+    nova_started: dict[str, float] = field(default_factory=dict[str, float])
+    """Responding host -> start time of its nova-compute, in seconds since the epoch; 0: unknown."""
     off: frozenset[str] = frozenset()
-    """Those whose power was confirmed to be off."""
+    """Hosts that are confirmed to be powered off."""
 
 
-def moment(text: str) -> float:
-    """Seconds since the epoch, of one of Nova's two kinds of time; both are UTC."""
+def timestamp(text: str) -> float:
+    """Seconds since the epoch, from either of Nova's two timestamp formats; both are UTC."""
     return datetime.fromisoformat(text.removesuffix("Z")).replace(tzinfo=UTC).timestamp()
 
 
-def stand(
-    guest: dict[str, Any], own: Sequence[dict[str, Any]], sent: Iterable[str], others: Others, quiet: float
-) -> tuple[Stand, str]:
-    """How it stands, and why nobody moves it where that is not plain.
+def guest_state(
+    guest: dict[str, Any],
+    records: Sequence[dict[str, Any]],
+    migrating_to: Iterable[str],
+    others: HostStates,
+    unchanged_s: float,
+) -> tuple[GuestState, str]:
+    """The guest's evacuation state, with an explanation for `unclear` and `left`.
 
-    `own`: records of its evacuations from its host that have not ended, asked for before the guest.
-    `sent`: hosts that it was being live-migrated to.
-    `quiet`: seconds for which neither it nor they have changed.
+    `records`: its unfinished evacuations from its host, read before the guest.
+    `migrating_to`: hosts that it was being live-migrated to.
+    `unchanged_s`: seconds since the guest or its records last changed.
     """
     name, task = guest["id"], guest["OS-EXT-STS:task_state"] or ""
-    pending = [each for each in own if not _interrupted(each, others)]
-    towards = {each["dest_compute"] for each in pending if each["dest_compute"]}
+    pending = [each for each in records if not _interrupted(each, others)]
+    destinations = {each["dest_compute"] for each in pending if each["dest_compute"]}
     home = guest["OS-EXT-SRV-ATTR:host"]
     elsewhere = {host for host, running in others.running.items() if host != home and name in running}
-    if silent := (towards | elsewhere | set(sent)) - others.began.keys() - others.off:
-        return "unclear", f"it may run on {min(silent)}, which is silent"
-    # Without a task, one that no host took up can get no further.
-    if towards or (task.startswith("rebuild") and (pending or not own)):
-        if quiet < (STALE_S if towards else UNTAKEN_S):
+    if unresponsive := (destinations | elsewhere | set(migrating_to)) - others.nova_started.keys() - others.off:
+        return "unclear", f"it may be running on {min(unresponsive)}, which is unresponsive"
+    # Without a task state, an evacuation that no host has picked up cannot proceed.
+    if destinations or (task.startswith("rebuild") and (pending or not records)):
+        if unchanged_s < (STALE_S if destinations else UNCLAIMED_S):
             return "moving", ""
-        if task == "rebuild_spawning" and own and not elsewhere:
-            if towards:
+        if task == "rebuild_spawning" and records and not elsewhere:
+            if destinations:
                 remedy = "if that hangs, restart nova-compute there"
-                return "unclear", f"{min(towards)} still starts it, after {quiet:.0f} s; {remedy}"
-            if len(pending) == len(own):
-                remedy = f"if none does, openstack server set --state error {name}"
-                return "unclear", f"a host that Nova does not name may start it, after {quiet:.0f} s; {remedy}"
+                return "unclear", f"{min(destinations)} is still spawning it after {unchanged_s:.0f} s; {remedy}"
+            if len(pending) == len(records):
+                remedy = f"if none is, openstack server set --state error {name}"
+                return "unclear", f"an unknown host may still be spawning it after {unchanged_s:.0f} s; {remedy}"
     if elsewhere:
-        return "left", f"an interrupted move left it running on {min(elsewhere)}, where it is ended first"
+        return "left", f"an interrupted evacuation left a process on {min(elsewhere)}, which is destroyed first"
     return "free", ""
 
 
-def _interrupted(record: dict[str, Any], others: Others) -> bool:
-    """Whoever worked on it is gone."""
-    host, touched = record["dest_compute"], moment(record["updated_at"] or record["created_at"])
-    return host in others.off or others.began.get(host, 0) > touched + SKEW_S
+def _interrupted(record: dict[str, Any], others: HostStates) -> bool:
+    """Whether the destination is off, or its nova-compute has restarted since the record last changed."""
+    host, touched = record["dest_compute"], timestamp(record["updated_at"] or record["created_at"])
+    return host in others.off or others.nova_started.get(host, 0) > touched + SKEW_S

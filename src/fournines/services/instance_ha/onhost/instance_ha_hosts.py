@@ -1,4 +1,4 @@
-"""What instance HA asks of the compute hosts' agents, and tells them; joined before `instance_ha.py` on the hosts."""
+"""Instance HA's client for the compute agents."""
 
 import hmac
 import http.client
@@ -10,62 +10,62 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import AskError
+from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError
 
 PORT = 9201
 
 
 def proof(secret: str, boot: str, guests: Iterable[str], verb: str = "admit") -> str:
-    """By which a host knows who tells it. `compute_agent.py`, which is another program, makes it alike."""
+    """The HMAC that authenticates a command. Must match `proof` in `compute_agent.py`."""
     return hmac.new(secret.encode(), " ".join([verb, boot, *guests]).encode(), "sha256").hexdigest()
 
 
 @dataclass
 class Watch:
-    """What is known of one host from asking it."""
+    """The state of one host, from polling its agent."""
 
     address: str
     missed: int = 0
-    """Answers on end that did not come."""
-    said: dict[str, Any] | None = None
-    """Its last answer."""
-    began: float = 0.0
-    """When its nova-compute began, in seconds since the epoch by this clock; 0: not known."""
+    """Consecutive polls without a response."""
+    report: dict[str, Any] | None = None
+    """The agent's last response."""
+    nova_started: float = 0.0
+    """Start time of the host's nova-compute, in seconds since the epoch by the local clock; 0: unknown."""
     fenced: bool = False
     in_vain: bool = False
-    """It could not be fenced when that was last tried."""
+    """The last fencing attempt did not succeed."""
     fence_error: str = ""
     """Why the last fence of this outage failed."""
     outage: str = ""
-    """Random id of its present silence; empty while it answers."""
+    """Random id of the current outage; empty while the host responds."""
     confirmed: bool = False
-    """The operator confirmed, during this outage, that its power is off."""
+    """The operator confirmed during this outage that the host is powered off."""
 
-    def look(self, timeout: float) -> None:
+    def poll(self, timeout: float) -> None:
         try:
             with urllib.request.urlopen(f"http://{self.address}:{PORT}/", timeout=timeout) as answer:
-                said = json.load(answer)
-            self.began = time.time() - said["nova"] if said.get("nova") else 0.0
-            self.said, self.missed, self.fenced, self.in_vain = said, 0, False, False
+                report = json.load(answer)
+            self.nova_started = time.time() - report["nova"] if report.get("nova") else 0.0
+            self.report, self.missed, self.fenced, self.in_vain = report, 0, False, False
             self.outage, self.fence_error, self.confirmed = "", "", False
         except (OSError, ValueError, http.client.HTTPException):
             self.missed += 1
             self.outage = self.outage or uuid.uuid4().hex
 
-    def heard(self) -> bool:
-        """Just now."""
-        return self.said is not None and not self.missed
+    def responding(self) -> bool:
+        """Whether the latest poll succeeded."""
+        return self.report is not None and not self.missed
 
-    def has(self, guest: str, how: str) -> bool:
-        """Whether it is `running` there, or `off`, as it said last."""
-        return guest in (self.said or {}).get(how, ())
+    def has(self, guest: str, key: str) -> bool:
+        """Whether the last report lists the guest under `key`: `running` or `off`."""
+        return guest in (self.report or {}).get(key, ())
 
-    def tell(self, verb: str, guests: list[str], secret: str) -> None:
-        """`admit` its boot, which has these guests; or `end` these. Raises AskError."""
-        boot = (self.said or {})["boot"]
+    def send(self, verb: str, guests: list[str], secret: str) -> None:
+        """Send `admit` with the guests that belong on the host, or `end` with those to destroy. Raises ApiError."""
+        boot = (self.report or {})["boot"]
         body = json.dumps({"boot": boot, "guests": guests, "proof": proof(secret, boot, guests, verb)}).encode()
         call = urllib.request.Request(f"http://{self.address}:{PORT}/{verb}", body, method="POST")
         try:
             urllib.request.urlopen(call, timeout=5).close()  # noqa: S310 - ours
         except OSError as error:
-            raise AskError(f"{self.address} could not be told to {verb}: {error}") from error
+            raise ApiError(f"{verb} request to the compute agent at {self.address} failed: {error}") from error

@@ -1,16 +1,16 @@
-"""The rule of instance HA, which never trades safety for speed. Pure; the first part of `instance_ha.py` on the hosts.
+"""The rules of instance HA, which never trade safety for speed. Pure functions.
 
-1. Guests leave a host only when its power is off, confirmed by its BMC through Pacemaker or by the operator
-   (`nines lost`), Ceph refuses its address, and Nova holds it for down; in this order. Silence alone moves nobody, nor
-   does somebody else's `forced_down`.
-2. More than half of the hosts silent, or about to be: nobody is fenced, for then it is more likely the network that is
-   gone. One that Nova holds for down was lost before, and does not count: it may stay away for days. A network comes
-   back host by host: who is the last is not fenced for that.
-3. No more than so many hosts at a time. One is through when a move of each of its guests was tried. Those that could
-   not be fenced come last: a BMC that died with its host may stay dead, and others' guests are not to wait for it.
-4. A host that is back starts guests only when none of its own can still start elsewhere, and when it runs none that is
-   another host's. One that does was never off, whatever its BMC said: it is fenced again.
-5. A host in maintenance (`nines maintain`) is silent for a reason, once its guests have left.
+1. A host is evacuated only after, in this order: it is confirmed off, by its BMC through Pacemaker or by the operator
+   (`nines lost`); and it is *barred*, i.e. blocklisted in Ceph and then forced down in Nova. Neither missed polls nor a
+   `forced_down` set by someone else is enough.
+2. If more than half of the hosts are unresponsive or suspect, none is fenced: a network fault is more likely. A host
+   that is already forced down does not count, as it may stay down for days. A network recovers host by host, so the
+   last hosts to reconnect get a grace period.
+3. Only a limited number of hosts is recovered at a time. A host is done once the evacuation of each guest was tried.
+   Hosts whose fencing failed go last: a BMC that died with its host may stay dead, and must not delay other guests.
+4. A returning host is admitted only when none of its guests can still start elsewhere, and it runs no guest of another
+   host. If it does, it was never off, whatever its BMC reported, and it is fenced again.
+5. A drained host in maintenance (`nines maintain`) is expected to be unresponsive.
 """
 
 from __future__ import annotations
@@ -20,48 +20,48 @@ from dataclasses import dataclass
 from typing import Literal
 
 MAINTAINED = "nines maintain"
-"""How Nova's reason begins for which a host in maintenance is disabled."""
+"""Prefix of Nova's `disabled_reason` for a host in maintenance."""
 
 
 @dataclass(frozen=True)
 class Compute:
-    """One compute host as it is seen now."""
+    """The current state of a compute host. The field names are keys of the state file."""
 
     name: str
     answers: bool
-    """Its agent answered not long ago."""
+    """Its agent responded recently."""
     doubtful: bool = False
-    """It answers, but not just now: it may be about to fall silent."""
+    """Suspect: it missed the latest polls, but not yet enough to count as unresponsive."""
     admitted: bool = True
-    """Its present boot may run guests."""
+    """Its current boot may run guests."""
     fencing: bool = False
-    """It is being fenced."""
+    """Fencing is in progress."""
     fenced: bool = False
-    """Its power was confirmed to be off, by this program, and nothing was heard of it since."""
+    """This process confirmed that it is powered off, and it has not responded since."""
     confirmed: bool = False
     """It counts as fenced by the operator's confirmation."""
     in_vain: bool = False
-    """It could not be fenced when that was last tried."""
+    """The last fencing attempt did not succeed."""
     barred: bool = False
-    """Nova holds it for down, which is done last of all that refuses it."""
+    """Forced down in Nova, which happens after it is blocklisted in Ceph."""
     maintained: bool = False
-    """In maintenance, and nobody misses it."""
+    """In maintenance, with no guests to recover."""
     waiting: tuple[str, ...] = ()
-    """Ids of its guests that are to be moved."""
+    """Guests that are waiting for evacuation."""
     tried: tuple[str, ...] = ()
-    """Of those that were, in vain; that is tried again now and then."""
+    """Guests whose evacuation failed, and is retried with backoff."""
     moving: tuple[str, ...] = ()
-    """Of those that are being moved."""
+    """Guests that are being evacuated."""
     unclear: tuple[str, ...] = ()
-    """Of those that may run elsewhere, or be started there: nobody moves them before that is known."""
+    """Guests that may be running or starting elsewhere. They are not evacuated until that is resolved."""
     strays: tuple[str, ...] = ()
-    """Of guests that run there, though Nova has them elsewhere."""
+    """Guests that run on this host although Nova has them on another."""
 
 
 @dataclass(frozen=True)
 class Action:
-    """`fence`, `bar` (have Ceph and Nova refuse it), `move` its guests, `admit` it (and refuse it no more), or `wait`,
-    and why."""
+    """What to do about a host, and why: `fence`, `bar` (blocklist and force down), `move` (evacuate), `admit` (which
+    undoes `bar`), or `wait`."""
 
     verb: Literal["fence", "bar", "move", "admit", "wait"]
     host: str
@@ -69,23 +69,24 @@ class Action:
 
 
 def counted(computes: Sequence[Compute]) -> list[Compute]:
-    """Those whose silence tells of the network. Pure."""
+    """The hosts that count towards the majority of rule 2."""
     return [each for each in computes if not each.maintained and (each.answers or not each.barred)]
 
 
-def decide(computes: Sequence[Compute], most: int, *, returns: bool = False) -> list[Action]:
-    """What to do now, for each host that is not simply well. Pure.
+def decide(computes: Sequence[Compute], max_hosts: int, *, reconnecting: bool = False) -> list[Action]:
+    """The next action for each host that is not healthy.
 
-    `most`: hosts that may be in the middle of it at a time. `returns`: most hosts were silent a moment ago.
+    `max_hosts`: hosts that may be recovered concurrently. `reconnecting`: a majority was recently unresponsive.
 
-    Invariants: a host is moved from only when it is silent, fenced and barred; fenced only when it is not in
-    maintenance and no more than half of those that count are silent or about to be, or were a moment ago, or when it
-    runs another host's guests; admitted only when it answers, runs no other host's guests, and none of its own can
-    start elsewhere.
+    Invariants:
+    - A host is evacuated only when it is unresponsive, fenced and barred.
+    - A host is fenced only when it runs another host's guests, or when it is not in maintenance and at most half of the
+      counted hosts are, or recently were, unresponsive or suspect.
+    - A host is admitted only when it responds, runs no other host's guests, and none of its own can start elsewhere.
     """
-    those = counted(computes)
-    silent = [each.name for each in those if not each.answers or each.doubtful]
-    too_many = 2 * len(silent) > len(those)
+    relevant = counted(computes)
+    unresponsive = [each.name for each in relevant if not each.answers or each.doubtful]
+    too_many = 2 * len(unresponsive) > len(relevant)
     busy = sum(1 for each in computes if not each.maintained and _busy(each))
     actions: list[Action] = []
     for each in sorted(computes, key=lambda each: each.in_vain):
@@ -95,36 +96,38 @@ def decide(computes: Sequence[Compute], most: int, *, returns: bool = False) -> 
             if (each.admitted and not each.barred) or each.doubtful:
                 continue
             if each.strays:
-                why = f"it runs {len(each.strays)} guests that are elsewhere: it was never off"
+                why = f"running {len(each.strays)} guests that belong to other hosts: it was never powered off"
                 actions.append(Action("fence", each.name, why))
             elif each.moving or each.unclear:
                 left = len(each.moving) + len(each.unclear)
                 actions.append(Action("wait", each.name, f"{left} of its guests may still start elsewhere"))
             else:
-                actions.append(Action("admit", each.name, "it is back" if each.barred else "it has started"))
+                actions.append(Action("admit", each.name, "host is back" if each.barred else "host has booted"))
         elif each.maintained or (each.fenced and each.barred and not each.waiting and not each.tried):
             continue
         elif each.fenced and each.confirmed and not each.barred:
-            # However many are silent: the operator has ruled out the network for this one.
-            actions.append(Action("bar", each.name, "the operator confirmed that its power is off"))
+            # Regardless of rule 2: the operator has ruled out a network fault for this host.
+            actions.append(Action("bar", each.name, "confirmed off by the operator"))
         elif too_many:
-            why = f"{len(silent)} of {len(those)} hosts are silent: more likely the network is at fault"
+            why = f"{len(unresponsive)} of {len(relevant)} compute hosts are unresponsive: a network fault is likely"
             actions.append(Action("wait", each.name, why))
         elif each.fenced and not each.barred:
-            actions.append(Action("bar", each.name, "its power is off"))
+            actions.append(Action("bar", each.name, "powered off"))
         elif each.fenced:
             left = len(each.waiting) + len(each.tried)
-            actions.append(Action("move", each.name, f"{left} guests to be moved"))
-        elif returns:
-            actions.append(Action("wait", each.name, "most hosts were silent until now: the network may be returning"))
-        elif busy >= most:
-            actions.append(Action("wait", each.name, f"{busy} other hosts come first"))
+            actions.append(Action("move", each.name, f"{left} guests to evacuate"))
+        elif reconnecting:
+            actions.append(
+                Action("wait", each.name, "most hosts were just unresponsive: the network may be recovering")
+            )
+        elif busy >= max_hosts:
+            actions.append(Action("wait", each.name, f"queued behind {busy} other hosts"))
         else:
             busy += 1
-            actions.append(Action("fence", each.name, "it is silent"))
+            actions.append(Action("fence", each.name, "compute agent is unresponsive"))
     return actions
 
 
 def _busy(host: Compute) -> bool:
-    """In the middle of it. Guests that only time can help hold up nobody else."""
+    """Whether the host counts against `max_hosts`. Guests that are in backoff or unclear do not make it count."""
     return host.fencing or (host.fenced and (not host.barred or bool(host.waiting or host.moving)))

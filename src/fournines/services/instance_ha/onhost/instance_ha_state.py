@@ -1,6 +1,6 @@
-"""Files between the running copy of instance HA and commands; joined before `instance_ha.py` on the hosts.
+"""Files shared by the instance HA daemon and its `check` and `confirm` commands.
 
-They lie in its RuntimeDirectory, which systemd removes when it stops.
+They are in the unit's RuntimeDirectory, which systemd removes when the daemon stops.
 """
 
 import json
@@ -22,12 +22,12 @@ def write_json(path: str, value: dict[str, object]) -> None:
 
 
 def confirm(host: str, outage: str) -> None:
-    """Leave the operator's confirmation for the running copy."""
+    """Record the operator's confirmation for the daemon."""
     write_json(CONFIRMED.format(host=host), {"outage": outage})
 
 
 def take_confirmation(host: str) -> str:
-    """The outage for which that host was confirmed off; empty without a confirmation. It is removed."""
+    """Consume the host's power-off confirmation. Returns its outage id, or "" if there is none."""
     path = CONFIRMED.format(host=host)
     try:
         with open(path, encoding="utf-8") as file:
@@ -38,17 +38,17 @@ def take_confirmation(host: str) -> str:
 
 
 def check() -> int:
-    """Prints one JSON object: `runs` here, and where it does, the state file."""
+    """Print one JSON object: `runs`, plus the state file if the daemon runs here."""
     unit = subprocess.run(["systemctl", "is-active", "--quiet", "instance-ha.service"], check=False)
-    told: dict[str, Any] = {"runs": unit.returncode == 0}
+    facts: dict[str, Any] = {"runs": unit.returncode == 0}
     good = True
-    if told["runs"]:
+    if facts["runs"]:
         try:
             with open(STATE, encoding="utf-8") as file:
-                told |= json.load(file)
+                facts |= json.load(file)
         except (OSError, ValueError):
-            told["problem"] = "it has not looked yet"
-        good = not told.get("problem") and time.time() - told.get("at", 0) < FRESH_S
+            facts["problem"] = "the first poll has not finished"
+        good = not facts.get("problem") and time.time() - facts.get("at", 0) < FRESH_S
     else:
         found = subprocess.run(
             ["crm_resource", "--locate", "--resource", "instance-ha"],
@@ -58,6 +58,6 @@ def check() -> int:
             check=False,
         )
         good = "is running on" in found.stdout
-        told["problem"] = "" if good else "Pacemaker runs it nowhere"
-    print(json.dumps(told))
+        facts["problem"] = "" if good else "Pacemaker is not running instance HA on any controller"
+    print(json.dumps(facts))
     return 0 if good else 1

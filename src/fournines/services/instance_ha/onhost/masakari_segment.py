@@ -1,9 +1,9 @@
-"""Makes Masakari's failover segment, with the compute hosts that Nova knows so far, and no others.
+"""Converges Masakari's failover segment to exactly those of the given compute hosts that Nova already knows.
 
-    openstack_api.py + masakari_segment.py < {keystone, password, nova, masakari, segment, hosts: [...]}
+    masakari_segment.py < {keystone, password, nova, masakari, segment, hosts: [...]}
 
-A host may be in one segment only: where an operator has put it into another one, Masakari says so. Segments of other
-names are not ours.
+A host can be in only one segment: if an operator has put it into another, Masakari's error is reported. Other segments
+are left alone.
 """
 
 from fournines.services.openstack.common.onhost.openstack_api import ask, log_in, request
@@ -19,11 +19,11 @@ elif found[0]["recovery_method"] != wanted["recovery_method"]:
 else:
     segment = found[0]
 url = f"{masakari}/segments/{segment['uuid']}/hosts"
-there = {each["name"]: each for each in ask("GET", url)["hosts"]}
+members = {each["name"]: each for each in ask("GET", url)["hosts"]}
 services = ask("GET", f"{request['nova']}/os-services?binary=nova-compute")["services"]
 known = {service["host"] for service in services}
-for name in sorted(there.keys() - {*request["hosts"]}):
-    ask("DELETE", f"{url}/{there[name]['uuid']}")
-for name in sorted(known.intersection(request["hosts"]) - there.keys()):
-    # Neither `type` nor `control_attributes` is read by anything; both must be there.
+for name in sorted(members.keys() - {*request["hosts"]}):
+    ask("DELETE", f"{url}/{members[name]['uuid']}")
+for name in sorted(known.intersection(request["hosts"]) - members.keys()):
+    # `type` and `control_attributes` are required, but nothing reads them.
     ask("POST", url, {"host": {"name": name, "type": "COMPUTE", "control_attributes": "-"}})
