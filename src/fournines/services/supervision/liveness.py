@@ -1,7 +1,7 @@
-"""A daemon that its host has only one of, and that hangs, is started again (`onhost/liveness.py`).
+"""Restarts hung daemons that have no redundancy on their host (`onhost/liveness.py`).
 
-Nobody can go round a host's own switch, proxies, cache or agent, and systemd sees only that they died. Which daemons
-are asked each service says itself (`Service.pulse`).
+Nothing can route around a host's own Open vSwitch, proxies, cache or agent, and systemd only notices when they exit. A
+service opts in through `Service.pulse`.
 """
 
 from __future__ import annotations
@@ -33,19 +33,19 @@ class Liveness(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         here = (catalogue()[name] for name, placement in cloud.services.items() if host in placement.hosts)
-        asked = {service.log_units[0]: asdict(service.pulse) for service in here if service.pulse}
-        for pulse in asked.values():
+        pulses = {service.log_units[0]: asdict(service.pulse) for service in here if service.pulse}
+        for pulse in pulses.values():
             pulse["address"] = pulse["address"].replace("{management}", str(host.management))
         path = f"/etc/systemd/system/{_UNIT}"
         yield Directory(path="/etc/fournines")
         yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("liveness.py"))
-        yield File(path=_CONF, content=json.dumps(asked, indent=1) + "\n")
+        yield File(path=_CONF, content=json.dumps(pulses, indent=1) + "\n")
         yield File(path=path, content=_unit())
         yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return Command(awaits="it to run", argv=("systemctl", "is-active", _UNIT))
+        return Command(awaits="liveness.service to be active", argv=("systemctl", "is-active", _UNIT))
 
 
 def _unit() -> str:

@@ -1,9 +1,9 @@
-"""A controller that serves worse than the others takes itself out of service: gray failures, which no health check
-sees, since every daemon answers (`onhost/outlier.py`; its rules: `onhost/outlier_rule.py`).
+"""Outlier ejection: a controller that performs worse than its peers takes itself out of service. This covers gray
+failures, which pass every health check (`onhost/outlier.py`; the rules are in `onhost/outlier_rule.py`).
 
-With three packets of ten lost to the controller that had VIP and database writer, 37 % of the requests to a lab's APIs
-failed (299 of 806 in a drill), for as long as that lasted: nobody was dead. Three controllers are needed to tell whose
-packets are lost. One full disk stops more: it blocks all brokers.
+Without it, 30 % packet loss on the controller with the VIP and the database writer failed 37 % of a lab's API requests
+(299 of 806 in a drill) for as long as the loss lasted. One full disk is worse: it blocks all brokers. It takes three
+controllers to attribute packet loss to one of them.
 """
 
 from __future__ import annotations
@@ -32,25 +32,25 @@ _PROGRAM = "/usr/local/lib/fournines/outlier.py"
 _GATE = "/usr/local/lib/fournines/outlier-gate"
 _CONF = "/etc/fournines/outlier.json"
 _DISKS = ("/var/lib/mysql", "/var/lib/rabbitmq")
-_LEAST = 10
-"""Questions to a peer before anything is known of its link."""
+_MIN_PINGS = 10
+"""Pings to a peer before its loss rate counts as known."""
 
 
 class OutlierOptions(Options):
     ask_every_s: float = Field(default=0.1, gt=0, le=10)
-    """Between two questions to each other controller; a quarter of it while some are lost."""
+    """Interval between pings to each other controller; a quarter of it while pings are being lost."""
     window_s: float = Field(default=2.5, gt=0, le=600)
-    """Losses are counted among as many questions as are usually asked in so long."""
+    """Window over which loss is measured, converted to a number of pings at the normal interval."""
     limit_percent: float = Field(default=15, gt=0, le=100)
-    """Of the questions to each other controller that are lost: then it leaves."""
+    """A controller ejects itself when its loss to every other controller reaches this."""
     calm_s: float = Field(default=10, ge=0, le=86_400)
-    """Almost nothing has been lost for so long: then it returns. Ever longer when it leaves again and again."""
+    """Time with almost no loss after which it returns to service. Doubles with repeated ejections."""
 
 
 class Outlier(Service):
-    """Facts: out (this host has taken itself out of service), unfit (why Pacemaker shall run nothing there: `loss`,
-    `disk`, `cpu`, `alone`, `certificate`, or empty), lost (peer -> share of the questions that were lost; null: it is
-    silent), full (the folder on whose disk little room is left, or empty)."""
+    """Facts: out (this host has ejected itself), unfit (why Pacemaker should avoid the host: `loss`, `disk`, `cpu`,
+    `alone`, `certificate`, or empty), lost (peer -> fraction of pings lost; null: unresponsive), full (a folder whose
+    disk is nearly full, or empty)."""
 
     name = "outlier"
     strategies = (LOCAL,)
@@ -62,7 +62,7 @@ class Outlier(Service):
     leaves = ()
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
-        """Nowhere where it could not be told whose packets are lost."""
+        """Only with three or more controllers: with fewer, packet loss cannot be attributed."""
         return found if len(found := super().placed(hosts)) > 2 else ()
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
@@ -80,45 +80,58 @@ class Outlier(Service):
         return Command(awaits="the host to be in service", argv=("python3", "-IS", _PROGRAM, "check"))
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="its own view", argv=("python3", "-IS", _PROGRAM, "check"))
+        return Command(awaits="the outlier detector's status", argv=("python3", "-IS", _PROGRAM, "check"))
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        for host, told in facts[self.name].items():
-            if told.get("full"):
-                does = (
-                    "has taken itself out of service until there is more" if told["out"] else "may soon stop the cloud"
-                )
-                yield Remark(f"{host} has little room left under {told['full']}, and {does}", trouble=True)
-            elif told.get("out") and told["unfit"] == "disk":
-                yield Remark(f"{host} has room on its disk again, and returns to service", trouble=True)
-            elif told.get("out"):
-                lost = ", ".join(f"{share:.0%} to {peer}" for peer, share in told["lost"].items() if share)
+        for host, status in facts[self.name].items():
+            if status.get("full"):
+                effect = "out of service until space is freed" if status["out"] else "a full disk may stop the cloud"
                 yield Remark(
-                    f"{host} has taken itself out of service: packets are lost, {lost or 'none now'}", trouble=True
-                )
-            elif told.get("unfit") == "cpu":
-                yield Remark(f"{host} is starved of processors, and leaves its clients to the others", trouble=True)
-            elif told.get("unfit") == "alone":
-                yield Remark(
-                    f"{host} hears no other controller on the management network, and leaves the VIP to one that does",
+                    f"{host} is low on disk space under {status['full']}: {effect}",
                     trouble=True,
+                    code="OUTLIER-DISK-FULL" if status["out"] else "OUTLIER-DISK-LOW",
                 )
-            elif told.get("unfit") == "certificate":
+            elif status.get("out") and status["unfit"] == "disk":
                 yield Remark(
-                    f"{host} gives the VIP away: nobody trusts the certificate that it shows there", trouble=True
+                    f"{host} has disk space again and is returning to service", trouble=True, code="OUTLIER-RETURNING"
+                )
+            elif status.get("out"):
+                lost = ", ".join(f"{share:.0%} to {peer}" for peer, share in status["lost"].items() if share)
+                yield Remark(
+                    f"{host} is out of service after packet loss: {lost or 'none now'}",
+                    trouble=True,
+                    code="OUTLIER-PACKET-LOSS",
+                )
+            elif status.get("unfit") == "cpu":
+                yield Remark(
+                    f"{host} is starved of CPU: other controllers serve its API clients",
+                    trouble=True,
+                    code="OUTLIER-CPU-STARVED",
+                )
+            elif status.get("unfit") == "alone":
+                yield Remark(
+                    f"{host} gives up the VIP: it reaches no other controller on the management network",
+                    trouble=True,
+                    code="OUTLIER-ISOLATED",
+                )
+            elif status.get("unfit") == "certificate":
+                yield Remark(
+                    f"{host} gives up the VIP: its TLS certificate fails verification",
+                    trouble=True,
+                    code="OUTLIER-CERTIFICATE",
                 )
 
     def _config(self, cloud: Cloud, host: Host) -> str:
         placement = cloud.services[self.name]
         options = OutlierOptions.model_validate(placement.options)
-        here = (catalogue()[name] for name, there in cloud.services.items() if host in there.hosts)
+        here = (catalogue()[name] for name, placed in cloud.services.items() if host in placed.hosts)
         config = {
             "address": str(host.management),
             "port": PORT,
             "peers": {other.name: str(other.management) for other in placement.hosts if other is not host},
             "every": options.ask_every_s,
-            "window": max(_LEAST, round(options.window_s / options.ask_every_s)),
-            "least": _LEAST,
+            "window": max(_MIN_PINGS, round(options.window_s / options.ask_every_s)),
+            "least": _MIN_PINGS,
             "limit": options.limit_percent / 100,
             "calm": options.calm_s,
             "disks": _DISKS,
@@ -127,15 +140,18 @@ class Outlier(Service):
             "servers": sorted(f"{host.management}:{port}" for port in _ports(cloud, host)),
             "own": [one for service in here for one in service.units(cloud)],
             "first": [
-                one for service, _ in _left(cloud, host) if service.leaves_first for one in _units(cloud, service)
+                one
+                for service, _ in _ejected_services(cloud, host)
+                if service.leaves_first
+                for one in _units(cloud, service)
             ],
-            "units": [one for service, _ in _left(cloud, host) for one in _units(cloud, service)],
+            "units": [one for service, _ in _ejected_services(cloud, host) for one in _units(cloud, service)],
         }
         return json.dumps(config, indent=1) + "\n"
 
 
-def _left(cloud: Cloud, host: Host) -> Iterator[tuple[Service, Placement]]:
-    """What a controller takes part in no longer when it leaves. What Pacemaker keeps, that moves."""
+def _ejected_services(cloud: Cloud, host: Host) -> Iterator[tuple[Service, Placement]]:
+    """The services that an ejected controller withdraws from. Pacemaker moves its own resources."""
     for name, placement in cloud.services.items():
         service = catalogue()[name]
         if host in placement.hosts and service.roles == ("control",) and placement.strategy.supervisor == "systemd":
@@ -143,13 +159,13 @@ def _left(cloud: Cloud, host: Host) -> Iterator[tuple[Service, Placement]]:
 
 
 def _ports(cloud: Cloud, host: Host) -> list[int]:
-    """Of its APIs' servers."""
-    return sorted(one.port for _, left in _left(cloud, host) for one in left.endpoints)
+    """The backend ports of the host's API servers."""
+    return sorted(one.port for _, placement in _ejected_services(cloud, host) for one in placement.endpoints)
 
 
 def _units(cloud: Cloud, service: Service) -> Iterable[str]:
-    """Those that end. Servers of APIs are closed, and stay: nine that ended took the cores from the database, for whose
-    end all waited, and loading them again was most of the host's return."""
+    """The units to stop on ejection. API servers only refuse connections: stopping nine of them slows the database's
+    shutdown, which all clients wait for, and starting them again dominates the host's return."""
     units = service.units(cloud) if service.leaves is None else service.leaves
     servers = {one for one in units if service.endpoints and service.fault_class(one) == "A"}
     return (one for one in units if one not in {*service.jobs, *servers})
@@ -161,7 +177,7 @@ def _unit() -> str:
         unit=[("After", "network.target pacemaker.service"), ("StartLimitIntervalSec", "0")],
         service=[
             ("ExecStart", f"/usr/bin/python3 {_PROGRAM} run"),
-            # Who starts next has not closed it.
+            # The next process assumes that the gate is open.
             ("ExecStopPost", f"-{_GATE} open"),
             ("Restart", "always"),
             ("RestartSec", "1"),

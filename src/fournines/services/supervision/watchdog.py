@@ -1,8 +1,7 @@
-"""A daemon of Nova or Cinder that runs, and that its service no longer hears of, is started again
-(`onhost/watchdog.py`).
+"""Restarts a Nova or Cinder daemon that runs but has a stale heartbeat (`onhost/watchdog.py`).
 
-systemd sees a process, and health checks a connection to the broker. When two of three controllers had been without
-power, a volume manager once did nothing for good; and one that starts before Ceph answers tries four times, then never.
+systemd sees only a process, and health checks only a broker connection. cinder-volume can hang for good after two of
+three controllers lose power; and if it starts before Ceph responds, it gives up after four attempts.
 """
 
 from __future__ import annotations
@@ -25,8 +24,8 @@ _NAME = "watchdog"
 _PROGRAM = f"/usr/local/lib/fournines/{_NAME}.py"
 _CONF = f"/etc/fournines/{_NAME}.json"
 _UNIT = f"/etc/systemd/system/fournines-{_NAME}"
-_PATIENCE = 10
-"""Times the silence after which a daemon is given no work."""
+_STALE_FACTOR = 10
+"""The restart threshold, as a multiple of `service_down`."""
 
 
 class Watchdog(Service):
@@ -40,7 +39,7 @@ class Watchdog(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         runs = 'systemctl is-active "$1.timer" && ! systemctl is-failed --quiet "$1.service"'
-        return Command(awaits="it to look each minute", argv=("sh", "-c", runs, "sh", f"fournines-{_NAME}"))
+        return Command(awaits="the watchdog's timer to be active", argv=("sh", "-c", runs, "sh", f"fournines-{_NAME}"))
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         watched = {
@@ -61,7 +60,7 @@ class Watchdog(Service):
                 unit=[("After", "mariadb.service")],
                 service=[
                     ("Type", "oneshot"),
-                    ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} {_PATIENCE * down} {down}"),
+                    ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} {_STALE_FACTOR * down} {down}"),
                     ("StandardInput", f"file:{_CONF}"),
                     ("Nice", "10"),
                     ("LogLevelMax", "notice"),

@@ -1,4 +1,4 @@
-"""A daemon is started again when it hangs, and not when it is slow: real processes that stop, wait or work."""
+"""A hung daemon is detected and a slow one is not, with real processes that are stopped, sleeping or busy."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ Start = Callable[[str], tuple[int, liveness.Watch]]
 
 @pytest.fixture(params=["AF_UNIX", "AF_INET"])
 def start(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
-    """Starts a daemon that does so: its pid, and who watches it."""
+    """Starts a daemon with the given behaviour; returns its pid and its watch."""
     monkeypatch.setattr(liveness, "UNITS", tmp_path)
     started: list[subprocess.Popen[str]] = []
 
-    def one(does: str) -> tuple[int, liveness.Watch]:
-        argv = [sys.executable, "-c", _DAEMON, str(tmp_path), does, request.param]
+    def one(behaviour: str) -> tuple[int, liveness.Watch]:
+        argv = [sys.executable, "-c", _DAEMON, str(tmp_path), behaviour, request.param]
         started.append(process := subprocess.Popen(argv, stdout=subprocess.PIPE, text=True))
         assert process.stdout is not None
         (tmp_path / "it.service").mkdir()
@@ -57,40 +57,40 @@ def stop(pid: int) -> None:
     os.waitpid(pid, os.WUNTRACED)
 
 
-def test_one_that_is_stopped_hangs_after_some_questions_and_the_next_one_begins_anew(start: Start):
+def test_a_stopped_daemon_is_hung_after_a_few_probes_and_the_count_resets(start: Start):
     pid, watch = start("answers")
     stop(pid)
-    assert [watch.hangs() for _ in range(liveness.STILL + 2)] == [*[False] * liveness.STILL, True, False]
+    assert [watch.hangs() for _ in range(liveness.IDLE_PROBES + 2)] == [*[False] * liveness.IDLE_PROBES, True, False]
 
 
-def test_one_that_waits_for_ever_hangs_also_once_its_queue_is_full(start: Start):
+def test_a_blocked_daemon_is_hung_even_with_a_full_backlog(start: Start):
     _, watch = start("waits")
     assert any(watch.hangs() for _ in range(100))
 
 
-def test_one_that_is_busy_is_left_alone_until_it_is_stuck(start: Start, monkeypatch: pytest.MonkeyPatch):
+def test_a_busy_daemon_gets_the_long_timeout(start: Start, monkeypatch: pytest.MonkeyPatch):
     _, watch = start("works")
-    assert not any(watch.hangs() for _ in range(liveness.STILL + 2))
-    monkeypatch.setattr(liveness, "STUCK", 0.0)
+    assert not any(watch.hangs() for _ in range(liveness.IDLE_PROBES + 2))
+    monkeypatch.setattr(liveness, "STUCK_S", 0.0)
     assert watch.hangs()
 
 
-def test_one_that_goes_on_begins_anew(start: Start, monkeypatch: pytest.MonkeyPatch):
+def test_a_response_resets_the_count(start: Start, monkeypatch: pytest.MonkeyPatch):
     pid, watch = start("answers")
     stop(pid)
-    assert not any(watch.hangs() for _ in range(liveness.STILL))
+    assert not any(watch.hangs() for _ in range(liveness.IDLE_PROBES))
     os.kill(pid, signal.SIGCONT)
     with monkeypatch.context() as patient:
-        patient.setattr(liveness, "LOOK", 30.0)
-        patient.setattr(liveness, "STUCK", 0.0)
+        patient.setattr(liveness, "INTERVAL_S", 30.0)
+        patient.setattr(liveness, "STUCK_S", 0.0)
         assert not watch.hangs()
     stop(pid)
-    assert not any(watch.hangs() for _ in range(liveness.STILL))
+    assert not any(watch.hangs() for _ in range(liveness.IDLE_PROBES))
 
 
-def test_one_that_does_not_listen_or_run_is_left_to_systemd(start: Start, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(liveness, "STUCK", 0.0)
-    monkeypatch.setattr(liveness, "LOOK", 30.0)
+def test_a_daemon_that_is_not_listening_is_left_to_systemd(start: Start, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(liveness, "STUCK_S", 0.0)
+    monkeypatch.setattr(liveness, "INTERVAL_S", 30.0)
     _, watch = start("starts")
     assert not watch.hangs()
     assert not liveness.Watch("other.service", "/nowhere", "").hangs()

@@ -1,10 +1,10 @@
-"""Which daemons are started again because nobody hears of them."""
+"""Which daemons the watchdog restarts for a stale heartbeat."""
 
 from __future__ import annotations
 
 import pytest
 
-from fournines.services.supervision.onhost.watchdog import silent
+from fournines.services.supervision.onhost.watchdog import stale_units
 
 VOLUME, SCHEDULER = "cinder-volume.service", "cinder-scheduler.service"
 
@@ -16,16 +16,16 @@ VOLUME, SCHEDULER = "cinder-volume.service", "cinder-scheduler.service"
         ([(VOLUME, "c1", 900), (SCHEDULER, "c1", 3)], {VOLUME}),
         ([(VOLUME, "c1", 3), (VOLUME, "c2", 900)], set[str]()),
     ],
-    ids=["others of its kind are heard", "others of its host are heard", "another host's own affair"],
+    ids=["same daemon is fresh elsewhere", "other daemon on the host is fresh", "stale on another host"],
 )
-def test_one_that_is_silent_while_others_are_not(rows: list[tuple[str, str, float]], found: set[str]) -> None:
-    assert silent(rows, "c1", 300) == found
+def test_a_local_daemon_is_stale_while_others_are_fresh(rows: list[tuple[str, str, float]], found: set[str]) -> None:
+    assert stale_units(rows, "c1", 300) == found
 
 
-def test_nobody_when_all_are_silent_for_the_database_was_away() -> None:
-    assert silent([(VOLUME, "c1", 900), (SCHEDULER, "c1", 900), (VOLUME, "c2", 900)], "c1", 300) == set()
-    assert silent([], "c1", 300) == set()
+def test_nothing_is_restarted_after_a_database_outage() -> None:
+    assert stale_units([(VOLUME, "c1", 900), (SCHEDULER, "c1", 900), (VOLUME, "c2", 900)], "c1", 300) == set()
+    assert stale_units([], "c1", 300) == set()
 
 
-def test_a_row_of_a_backend_that_left_stays_and_means_nothing() -> None:
-    assert silent([(VOLUME, "c1", 90_000), (VOLUME, "c1", 3)], "c1", 300) == set()
+def test_the_row_of_a_removed_backend_is_ignored() -> None:
+    assert stale_units([(VOLUME, "c1", 90_000), (VOLUME, "c1", 3)], "c1", 300) == set()

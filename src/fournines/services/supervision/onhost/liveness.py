@@ -1,10 +1,10 @@
-"""Ends daemons that hang, so that systemd starts them again: it sees only those that died. Run by liveness.service.
+"""Kills hung daemons, so that systemd restarts them. Run by liveness.service.
 
-    liveness.py < JSON      unit -> {address, question}, as `cloud.ports.Pulse` has them
+    liveness.py < JSON      unit -> {address, question}; see `fournines.model.ports.Pulse`
 
-One that hangs leaves its socket without an answer, as one does that waits for a core. So it counts at once only while
-none of its threads runs, or is about to. One that is busy, and one of whose threads waits for another for ever, has
-STUCK seconds to answer. One that does not listen is starting or ending, which is systemd's business.
+A hung daemon does not respond on its socket, but neither does one that waits for the CPU. So a daemon is killed quickly
+only if none of its threads runs or is runnable. One that is busy, or only partly deadlocked, gets STUCK_S to respond.
+One that does not listen is starting or stopping, and is left to systemd.
 """
 
 import json
@@ -16,27 +16,27 @@ import time
 from pathlib import Path
 
 UNITS = Path("/sys/fs/cgroup/system.slice")
-LOOK = 0.3
-"""Seconds between two questions, and those that an answer may take."""
-STILL = 3
-"""Questions on end, after a first one, without an answer and without a thread that ran. One may be of the moment that
-the host awoke."""
-STUCK = 60.0
+INTERVAL_S = 0.3
+"""Interval and timeout of a probe."""
+IDLE_PROBES = 3
+"""Consecutive unanswered probes, after the first, during which no thread ran. More than one, because a single probe can
+coincide with the host resuming from a pause."""
+STUCK_S = 60.0
 
 
-def silent(address: str, question: str) -> bool:
-    """Whether somebody listens there and says nothing within LOOK seconds."""
+def unresponsive(address: str, question: str) -> bool:
+    """Whether the address is listening but does not respond within INTERVAL_S."""
     local = address.startswith("/")
     host, _, port = address.rpartition(":")
-    with socket.socket(socket.AF_UNIX if local else socket.AF_INET) as asked:
-        asked.settimeout(LOOK)
+    with socket.socket(socket.AF_UNIX if local else socket.AF_INET) as connection:
+        connection.settimeout(INTERVAL_S)
         try:
-            asked.connect(address if local else (host, int(port)))
-            asked.sendall(question.encode())
-            asked.recv(4096)
+            connection.connect(address if local else (host, int(port)))
+            connection.sendall(question.encode())
+            connection.recv(4096)
         except BlockingIOError:
-            # So many wait for it that the kernel lets in no more.
-            time.sleep(LOOK)
+            # The listen backlog is full.
+            time.sleep(INTERVAL_S)
             return True
         except OSError as error:
             return isinstance(error, TimeoutError)
@@ -50,14 +50,14 @@ def processes(unit: str) -> list[str]:
         return []
 
 
-def ran(unit: str) -> "int | None":
-    """How often its threads have left a core; None: one has a core, waits for one or for the kernel, or it has none."""
+def context_switches(unit: str) -> "int | None":
+    """Context switches of all the unit's threads. None if it has no threads, or one is in state R or D."""
     switches = 0
     for pid in processes(unit):
         try:
             threads = [(each / "status").read_text() for each in Path(f"/proc/{pid}/task").iterdir()]
         except OSError:
-            # One has just ended.
+            # A thread has just exited.
             return None
         for status in threads:
             if re.search(r"^State:\s+[RD]", status, re.MULTILINE):
@@ -67,37 +67,37 @@ def ran(unit: str) -> "int | None":
 
 
 class Watch:
-    """What is known of one unit."""
+    """Hang detection for one unit."""
 
     def __init__(self, unit: str, address: str, question: str) -> None:
         self.unit, self._address, self._question = unit, address, question
-        self._silent_since: float | None = None
-        self._ran: int | None = None
-        self._still = 0
+        self._unresponsive_since: float | None = None
+        self._switches: int | None = None
+        self._idle_probes = 0
 
     def hangs(self) -> bool:
-        """Asks once. After a yes it begins anew, with the next daemon."""
+        """Probe once. Returning True resets the state for the restarted daemon."""
         addresses = {self._address.format(pid=pid) for pid in processes(self.unit)}
-        if not any(silent(address, self._question) for address in addresses):
-            self._silent_since = None
+        if not any(unresponsive(address, self._question) for address in addresses):
+            self._unresponsive_since = None
             return False
-        if self._silent_since is None:
-            self._silent_since, self._ran = time.monotonic(), None
-        before, self._ran = self._ran, ran(self.unit)
-        self._still = self._still + 1 if before is not None and self._ran == before else 0
-        if self._still < STILL and time.monotonic() - self._silent_since < STUCK:
+        if self._unresponsive_since is None:
+            self._unresponsive_since, self._switches = time.monotonic(), None
+        before, self._switches = self._switches, context_switches(self.unit)
+        self._idle_probes = self._idle_probes + 1 if before is not None and self._switches == before else 0
+        if self._idle_probes < IDLE_PROBES and time.monotonic() - self._unresponsive_since < STUCK_S:
             return False
-        self._silent_since = None
+        self._unresponsive_since = None
         return True
 
 
 def main() -> None:
     watches = [Watch(unit, **pulse) for unit, pulse in json.load(sys.stdin).items()]
     while True:
-        due = time.monotonic() + LOOK
+        due = time.monotonic() + INTERVAL_S
         for watch in watches:
             if watch.hangs():
-                print(f"{watch.unit} hangs: it is started again", flush=True)
+                print(f"{watch.unit} is hung: restarting it", flush=True)
                 subprocess.run(["systemctl", "kill", "--signal=KILL", watch.unit], check=False)
         time.sleep(max(0.0, due - time.monotonic()))
 

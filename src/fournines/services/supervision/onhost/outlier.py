@@ -1,25 +1,23 @@
-"""Takes a controller out of service while it serves worse than the others do. One copy runs on each.
+"""Takes a controller out of service while it performs worse than its peers. One copy runs on each controller.
 
     outlier.py run      run by outlier.service
-               check    prints JSON, see `check`; exit 1 while the host is out, or starved
+               check    prints JSON, see `check`; exits 1 while the host is ejected or starved of CPU
 
-On the host it is one file with what it imports of ours. Five things it looks for, none of which stops anybody from
-answering that he is well:
+It detects five conditions, all of which pass health checks:
 
-    packets are lost     to every other controller, and not between these (`outlier_rule.py`). All that this host does
-                         for others ends in order, and begins again when no packet has been lost for a while, or when
-                         too few others are left.
-    a disk is full       nearly, and a majority of the others has room. Below its own limit a broker blocks those who
-                         publish on any broker, and a database answers while its writes fail. Ends and begins likewise.
-    processors are taken by programs that are not the cloud's (`outlier_canary.py`), and not on most of the others.
-                         Its APIs refuse connections; nothing ends, for database and broker have a higher priority.
-    nobody is heard      of the other controllers on the management network, though Corosync may reach them by another.
-                         Clients of the VIP come by that one. Where nobody hears anybody, all are alike.
-    certificate          that the HAProxy of this host shows, which HAProxy itself no longer trusts.
+    loss          Packets are lost to every other controller, but not among those (`outlier_rule.py`). The host stops
+                  its services in order, and restarts them after a period without loss or when too few peers remain.
+    disk          A disk is nearly full, and a majority of the others has space. RabbitMQ's disk alarm blocks publishers
+                  on all brokers, and a database responds while its writes fail. The reaction is the same as for loss.
+    cpu           Foreign processes use the CPU (`outlier_canary.py`), but not on most of the others. The APIs refuse
+                  connections. Nothing is stopped, because the database and the broker have a higher priority.
+    alone         No other controller responds on the management network, which the VIP's clients use, although Corosync
+                  may have another link. If all controllers are isolated, none is preferred.
+    certificate   The local HAProxy's certificate fails HAProxy's own verification.
 
-In all cases the node attribute `unfit` says why, and Pacemaker runs what it keeps, the VIP first, on a host without
-it, if there is one. Asked in UDP, on the management network. What it does survives the end of this program: a file in
-/run says that the host is out, which a reboot forgets.
+In each case the node attribute `unfit` gives the reason, and Pacemaker prefers a host without it for its resources,
+the VIP first. Peers are pinged over UDP on the management network. An ejection is recorded in /run, so it survives a
+restart of this program but not a reboot.
 """
 
 import contextlib
@@ -36,101 +34,99 @@ from pathlib import Path
 from typing import Any
 
 from fournines.services.onhost.host_starts import host_starts
-from fournines.services.supervision.onhost.outlier_canary import Canary, Strangers
+from fournines.services.supervision.onhost.outlier_canary import Canary, ForeignProcesses
 from fournines.services.supervision.onhost.outlier_rule import (
-    Lost,
-    Told,
-    haste,
+    LossWindow,
+    PeerReport,
+    can_leave,
+    can_shed_load,
+    hold_down,
     needed,
     outlier,
-    patience,
+    ping_speedup,
     recovered,
-    relieved,
-    spared,
 )
 
 CONFIG = Path("/etc/fournines/outlier.json")
 OUT = Path("/run/fournines-outlier")
-"""There while this host is out of service; says why, as `unfit` does."""
-MISSES = Path("/run/mysqld/galera-misses")
-"""There while the database of this host waits for a member that is stopped (`galera_member.py`)."""
+"""Exists while this host is ejected, and contains the value of `unfit`."""
+MEMBER_MISSING = Path("/run/mysqld/galera-misses")
+"""Exists while the local database waits for a stopped member (`galera_member.py`)."""
 FACTS = Path("/run/fournines-outlier.json")
 ATTRIBUTE = "unfit"
 LOSS, DISK = "loss", "disk"
-"""Its values where this host leaves."""
+"""Values of `unfit` for an ejected host."""
 CPU = "cpu"
-"""Its value where this host is starved."""
 BUSY, STARVED = 10, 20
-"""How many times as long as it computes a program takes beside strangers, from which on a host is so."""
+"""Canary slowdown factors from which a host counts as busy, and as starved."""
 ALONE = "alone"
-"""Its value where this host hears nobody."""
-HEARS = 5.0
-"""Seconds without a word from anybody after which it is so. On busy cores a host hears nobody for a second or two."""
-SETTLES = 10.0
-"""Seconds for which it stays so after the first word. At each change Pacemaker decides anew, and who comes back is in
-Corosync a second or more before it is in Pacemaker: decided in between, it was fenced, and booted once more. By itself
-Pacemaker waits for 5 s then, and when it finds no fence device yet it tries again at the next change."""
-FRESH = 1.0
-"""Seconds for which counts what a peer said, and after which one that was silent is measured anew."""
-LOOK = 0.25
-"""Seconds between two looks at HAProxy, and at everything."""
-LACK = 5.0
-"""Seconds for which too few others have served before this host returns as it is."""
-FULL = 3.0
-"""Seconds for which a disk is nearly full before this host leaves. Those that have the same one say so by then."""
+ALONE_AFTER_S = 5.0
+"""Time without any reply after which the host is `alone`. Under CPU load, gaps of a second or two are normal."""
+ALONE_HOLD_S = 10.0
+"""How long `alone` persists after the first reply. Each attribute change starts a Pacemaker transition, and a returning
+host joins Corosync a second or more before Pacemaker: a transition in between fences it again. Pacemaker itself then
+waits 5 s, and if it finds no fence device yet, it retries at the next change."""
+FRESH_S = 1.0
+"""How long a peer's report is valid. After a longer gap, its loss measurement restarts."""
+INTERVAL_S = 0.25
+"""Interval between evaluations, each of which includes a query of HAProxy."""
+NEEDED_AFTER_S = 5.0
+"""How long too few peers must be in service before this host returns despite its condition."""
+FULL_AFTER_S = 3.0
+"""How long a disk must be nearly full before ejection. Peers that share the disk have reported it by then."""
 LATER = 3.0
-"""Seconds from when it leaves until all else ends, in which the VIP and the database's clients move. When a broker ends
-all its clients connect anew, on all hosts: in a lab these moves then waited for cores."""
-STALE = 15.0
-"""Seconds after which what was noted last is no news."""
-HELD = 2000
-"""Messages that are read at one go at most: more than a socket holds, and an end where they come faster."""
+"""Seconds from ejection until the remaining units stop, so that the VIP and the database's clients move first. Stopping
+a broker makes its clients reconnect on all hosts, which in a lab would starve those moves of CPU."""
+STALE_S = 15.0
+"""Age after which the facts file, or a recorded ejection, is no longer current."""
+MAX_BATCH = 2000
+"""Limit on messages read in one batch: more than a socket buffers, but finite under a flood."""
 DRAIN = "/usr/local/lib/fournines/drain.py"
 GATE = "/usr/local/lib/fournines/outlier-gate"
 
 
 class Peers:
-    """The other controllers: asked, and answered."""
+    """Pings the other controllers and answers their pings."""
 
     def __init__(self, config: dict[str, Any]) -> None:
         self.out = OUT.exists()
-        self.starts = True
-        """The host, as far as is known."""
+        self.booting = True
+        """This host is booting. Like the next two, assumed until checked."""
         self.full = True
-        """A disk of this host, nearly, as far as is known."""
+        """A disk of this host is nearly full."""
         self.busy = True
-        """Its processors, as far as is known."""
-        self.misses = False
-        """Its database, a member that is stopped."""
+        """Foreign processes load this host's CPU."""
+        self.member_missing = False
+        """The local database waits for a stopped member."""
         self._port: int = config["port"]
         self._addresses: dict[str, str] = config["peers"]
         self._names = {address: name for name, address in self._addresses.items()}
-        self._lost = {name: Lost(config["window"], config["least"]) for name in self._addresses}
-        self._told: dict[str, tuple[float, Told]] = {}
-        self._heard = dict.fromkeys(self._addresses, 0.0)
+        self._lost = {name: LossWindow(config["window"], config["least"]) for name in self._addresses}
+        self._reports: dict[str, tuple[float, PeerReport]] = {}
+        self._replied_at = dict.fromkeys(self._addresses, 0.0)
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._socket.bind((config["address"], self._port))
         self._socket.setblocking(False)
 
-    def ask(self) -> None:
-        """One question to each, when there is room for the answers."""
+    def ping(self) -> None:
+        """Ping each peer, after draining the socket to make room for the replies."""
         self._read()
         for name, lost in self._lost.items():
-            self._send(name, {"ask": lost.ask()})
+            self._send(name, {"ask": lost.ping()})
 
     def listen(self, until: float) -> None:
-        """Answer, and take in answers, until then (monotonic seconds), and all that has come by then."""
+        """Process messages until that monotonic time, including all that have arrived by then."""
         while select.select([self._socket], [], [], max(0.0, until - time.monotonic()))[0]:
             self._read()
             if time.monotonic() >= until:
                 return
 
     def _read(self) -> None:
-        """All that waits, however late it is: what a full socket drops would count as lost on the way."""
-        for _ in range(HELD):
+        """Drain the socket even when behind schedule: a buffer overflow would count as packet loss."""
+        for _ in range(MAX_BATCH):
             try:
                 data, (address, _) = self._socket.recvfrom(4096)
-                said: Any = json.loads(data)
+                message: Any = json.loads(data)
             except BlockingIOError:
                 return
             except (OSError, ValueError):
@@ -138,47 +134,55 @@ class Peers:
             name = self._names.get(address)
             if name is not None:
                 with contextlib.suppress(KeyError, TypeError, ValueError, AttributeError):
-                    self._take(name, said)
+                    self._handle(name, message)
 
     def shares(self) -> dict[str, float | None]:
-        """Peer -> what is lost to it; None of one that is silent."""
+        """Peer -> loss rate; None if the peer is unresponsive or has too few samples."""
         now = time.monotonic()
-        return {name: lost.share() if now - self._heard[name] < FRESH else None for name, lost in self._lost.items()}
+        return {
+            name: lost.share() if now - self._replied_at[name] < FRESH_S else None for name, lost in self._lost.items()
+        }
 
-    def told(self) -> dict[str, Told]:
-        """What those said that are not silent."""
+    def reports(self) -> dict[str, PeerReport]:
+        """The latest report of each responding peer."""
         now = time.monotonic()
-        return {name: told for name, (at, told) in self._told.items() if now - at < FRESH}
+        return {name: report for name, (at, report) in self._reports.items() if now - at < FRESH_S}
 
-    def haste(self) -> int:
-        """How many times as often as usual to ask now."""
-        return 1 if self.out or self.starts else haste(self.shares(), self.told())
+    def ping_speedup(self) -> int:
+        """The current multiple of the normal ping rate."""
+        return 1 if self.out or self.booting else ping_speedup(self.shares(), self.reports())
 
-    def _take(self, name: str, said: dict[str, Any]) -> None:
-        if "ask" in said:
-            out = self.out or self.starts
-            own = {"shares": self.shares(), "out": out, "full": self.full, "busy": self.busy, "misses": self.misses}
-            self._send(name, {"answer": int(said["ask"]), **own})
+    def _handle(self, name: str, message: dict[str, Any]) -> None:
+        if "ask" in message:
+            out = self.out or self.booting
+            own = {
+                "shares": self.shares(),
+                "out": out,
+                "full": self.full,
+                "busy": self.busy,
+                "misses": self.member_missing,
+            }
+            self._send(name, {"answer": int(message["ask"]), **own})
             return
-        number = int(said["answer"])
-        shares = {str(peer): None if share is None else float(share) for peer, share in said["shares"].items()}
+        number = int(message["answer"])
+        shares = {str(peer): None if share is None else float(share) for peer, share in message["shares"].items()}
         now = time.monotonic()
-        if now - self._heard[name] >= FRESH:
-            self._lost[name].begin(number)
-        self._lost[name].answer(number)
-        self._heard[name] = now
-        # An older program does not say whether it has room, and time.
-        full, busy = bool(said.get("full", True)), bool(said.get("busy", True))
-        self._told[name] = now, Told(shares, bool(said["out"]), full, busy, bool(said.get("misses")))
+        if now - self._replied_at[name] >= FRESH_S:
+            self._lost[name].reset(number)
+        self._lost[name].record_reply(number)
+        self._replied_at[name] = now
+        # Older versions do not report `full` and `busy`.
+        full, busy = bool(message.get("full", True)), bool(message.get("busy", True))
+        self._reports[name] = now, PeerReport(shares, bool(message["out"]), full, busy, bool(message.get("misses")))
 
     def _send(self, name: str, what: dict[str, Any]) -> None:
-        # A host whose network is down cannot send: then nobody answers, which is no loss.
+        # Sending fails while the network is down. The peers then count as unresponsive, not as lossy.
         with contextlib.suppress(OSError):
             self._socket.sendto(json.dumps(what).encode(), (self._addresses[name], self._port))
 
 
 class Outlier:
-    """What this host does about itself."""
+    """Ejects this host and returns it to service."""
 
     def __init__(self, config: dict[str, Any]) -> None:
         self._limit: float = config["limit"]
@@ -188,132 +192,134 @@ class Outlier:
         self._units: list[str] = config["units"]
         self._health: str = config["health"]
         self._disks: list[str] = config["disks"]
-        self._room: int = config["room"]
+        self._reserve: int = config["room"]
         self._full = ""
         self._full_since = 0.0
-        self._out_for = (OUT.read_text(encoding="utf-8") if OUT.exists() else "") or LOSS
-        # Who began to leave just before this program was started anew may not have ended all.
-        lately = OUT.exists() and time.time() - OUT.stat().st_mtime < STALE
-        self._ends_at = time.monotonic() if lately else math.inf
-        self._loses = False
-        self._well_since: float | None = None
-        self._lacking_since: float | None = None
-        self._left: list[float] = []
+        self._out_reason = (OUT.read_text(encoding="utf-8") if OUT.exists() else "") or LOSS
+        # An ejection that began just before this program restarted may not have stopped all units yet.
+        recent = OUT.exists() and time.time() - OUT.stat().st_mtime < STALE_S
+        self._stop_at = time.monotonic() if recent else math.inf
+        self._was_outlier = False
+        self._healthy_since: float | None = None
+        self._needed_since: float | None = None
+        self._ejected_at: list[float] = []
         self._starved = False
         self._starved_at: list[float] = []
         self._busy_at = 0.0
-        self._heard_at = time.monotonic()
+        self._last_reply_at = time.monotonic()
         self._alone_until = 0.0
-        self._asked_systemd = 0.0
+        self._boot_checked_at = 0.0
         self._unfit: str | None = None
-        self._why = ""
+        self._last_error = ""
         self._starting: subprocess.Popen[bytes] | None = None
 
-    def look(self, peers: Peers, slowdown: float = 1) -> None:
-        """Once: leave, return, or go on. `slowdown`: as the canary tells it."""
-        shares, told, now = peers.shares(), peers.told(), time.monotonic()
-        if peers.starts and now - self._asked_systemd >= 1:
-            self._asked_systemd, peers.starts = now, host_starts()
-        self._look_at_disks(now)
-        peers.full, peers.misses = bool(self._full), MISSES.exists()
-        if not needed(told, shares):
-            self._lacking_since = None
-        elif self._lacking_since is None:
-            self._lacking_since = now
-        lacking = self._lacking_since is not None and now - self._lacking_since >= LACK
-        if now >= self._ends_at:
-            self._ends_at = math.inf
-            _say(_run("systemctl", "stop", "--no-block", *self._units))
-        # At two looks on end: where the whole network is bad, the others may not have counted as much at the first.
-        lost_before, self._loses = self._loses, outlier(shares, told, self._limit)
+    def evaluate(self, peers: Peers, slowdown: float = 1) -> None:
+        """Evaluate once: eject, return to service, or do nothing. `slowdown` comes from the canary."""
+        shares, reports, now = peers.shares(), peers.reports(), time.monotonic()
+        if peers.booting and now - self._boot_checked_at >= 1:
+            self._boot_checked_at, peers.booting = now, host_starts()
+        self._check_disks(now)
+        peers.full, peers.member_missing = bool(self._full), MEMBER_MISSING.exists()
+        if not needed(reports, shares):
+            self._needed_since = None
+        elif self._needed_since is None:
+            self._needed_since = now
+        must_return = self._needed_since is not None and now - self._needed_since >= NEEDED_AFTER_S
+        if now >= self._stop_at:
+            self._stop_at = math.inf
+            _log_error(_run("systemctl", "stop", "--no-block", *self._units))
+        # Require two consecutive evaluations: if the whole network is bad, the peers' counts may lag at the first.
+        outlier_before, self._was_outlier = self._was_outlier, outlier(shares, reports, self._limit)
         if self._starting is not None or not peers.out:
-            # On its way back by the same rule: its own cores are so busy then that it hears nobody for a second.
-            if self._loses and lost_before:
+            # A returning host follows the same rule: while its services start, it may miss all replies for a second.
+            if self._was_outlier and outlier_before:
                 peers.out = True
                 lost = ", ".join(f"{share:.0%} to {peer}" for peer, share in shares.items() if share)
-                self._leave(LOSS, f"packets are lost, {lost}, and not between these")
-            elif self._full and now - self._full_since >= FULL and self._gives_way(shares, told):
+                self._eject(LOSS, f"packet loss: {lost}, but not among those peers")
+            elif self._full and now - self._full_since >= FULL_AFTER_S and self._peers_can_cope(shares, reports):
                 peers.out = True
-                self._leave(DISK, f"little room is left under {self._full}, and others have some")
+                self._eject(DISK, f"low disk space under {self._full}, while peers have enough")
             elif self._starting is not None and self._starting.poll() is not None:
                 print("back in service", flush=True)
                 self._starting, peers.out = None, False
                 OUT.unlink(missing_ok=True)
-        elif lacking:
-            self._return("too few others serve")
-        elif (self._full and self._out_for == DISK) or not recovered(shares, self._limit):
-            self._well_since = None
-        elif self._well_since is None:
-            self._well_since = now
-        elif now - self._well_since >= patience(self._calm, self._left, now):
-            self._return("no packet is lost any more" if self._out_for == LOSS else "there is room again")
-        if told:
-            self._heard_at = now
-        elif now - self._heard_at >= HEARS:
-            self._alone_until = now + SETTLES
+        elif must_return:
+            self._return("too few peers in service")
+        elif (self._full and self._out_reason == DISK) or not recovered(shares, self._limit):
+            self._healthy_since = None
+        elif self._healthy_since is None:
+            self._healthy_since = now
+        elif now - self._healthy_since >= hold_down(self._calm, self._ejected_at, now):
+            self._return("packet loss has ended" if self._out_reason == LOSS else "disk space is available again")
+        if reports:
+            self._last_reply_at = now
+        elif now - self._last_reply_at >= ALONE_AFTER_S:
+            self._alone_until = now + ALONE_HOLD_S
         peers.busy = slowdown >= BUSY or self._starved
-        # A host that starts is slow by itself, and says so.
-        may = not (peers.out or peers.starts) and recovered(shares, self._limit) and relieved(told, shares)
-        self._look_at_processors(slowdown, now, may_refuse=may, lacking=lacking)
+        # A booting host is slow anyway, and already reports itself as out.
+        may_refuse = (
+            not (peers.out or peers.booting) and recovered(shares, self._limit) and can_shed_load(reports, shares)
+        )
+        self._check_cpu(slowdown, now, may_refuse=may_refuse, must_return=must_return)
         unfit = ALONE if now < self._alone_until else CPU if self._starved else ""
-        self._tell(self._out_for if peers.out else unfit or self._certificate())
-        self._note(peers.out, shares)
+        self._set_attribute(self._out_reason if peers.out else unfit or self._certificate())
+        self._write_facts(peers.out, shares)
 
-    def _look_at_processors(self, slowdown: float, now: float, *, may_refuse: bool, lacking: bool) -> None:
+    def _check_cpu(self, slowdown: float, now: float, *, may_refuse: bool, must_return: bool) -> None:
         if slowdown >= BUSY:
             self._busy_at = now
         if self._starved:
-            if lacking or now - self._busy_at > patience(self._calm, self._starved_at, now):
-                self._gate("open", "too few others serve" if lacking else "there are processors again")
+            if must_return or now - self._busy_at > hold_down(self._calm, self._starved_at, now):
+                self._gate("open", "too few peers in service" if must_return else "CPU is available again")
         elif may_refuse and slowdown >= STARVED:
             self._starved_at = [*self._starved_at[-9:], now]
-            self._gate("close", f"strangers slow programs down {slowdown:.0f} times, and not on others")
+            self._gate("close", f"foreign processes cause a {slowdown:.0f}x slowdown, unlike on peers")
 
     def _gate(self, how: str, why: str) -> None:
-        """One that could not be opened is tried again at the next look."""
+        """Open or close the API ports. A failed `open` is retried at the next evaluation."""
         failed = _run(GATE, how)
         self._starved = how == "close" or bool(failed)
-        print(failed or f"{why}: its APIs {'refuse' if self._starved else 'take'} clients", flush=True)
+        print(failed or f"{why}: APIs {'refuse' if self._starved else 'accept'} connections", flush=True)
 
-    def _look_at_disks(self, now: float) -> None:
-        """A disk that was full is until there is half as much room again: what ends frees some."""
-        room = self._room * (1.5 if self._full else 1)
+    def _check_disks(self, now: float) -> None:
+        """With hysteresis: a full disk needs 1.5 times the reserve to recover, as stopping services frees space."""
+        room = self._reserve * (1.5 if self._full else 1)
         full = next((path for path in self._disks if _free(path) < room), "")
         if full and not self._full:
             self._full_since = now
         self._full = full
 
-    def _gives_way(self, shares: dict[str, float | None], told: dict[str, Told]) -> bool:
-        """Whether others do without this host, and none of them is about to leave for its losses."""
-        return recovered(shares, self._limit) and spared(told, shares)
+    def _peers_can_cope(self, shares: dict[str, float | None], reports: dict[str, PeerReport]) -> bool:
+        """Whether the peers have a majority without this host, and none is about to be ejected for packet loss."""
+        return recovered(shares, self._limit) and can_leave(reports, shares)
 
-    def _leave(self, unfit: str, why: str) -> None:
+    def _eject(self, unfit: str, why: str) -> None:
         print(f"out of service: {why}", flush=True)
         OUT.write_text(unfit, encoding="utf-8")
-        self._out_for = unfit
-        self._left = [*self._left[-9:], time.monotonic()]
+        self._out_reason = unfit
+        self._ejected_at = [*self._ejected_at[-9:], time.monotonic()]
         if self._starting is not None:
             self._starting.kill()
             self._starting.wait()
             self._starting = None
-        # The VIP first, then the database. Nobody connects to its servers any more; `look` ends broker and workers.
-        self._tell(unfit)
-        self._ends_at = time.monotonic() + LATER
-        _say(_run("systemctl", "stop", "--no-block", *self._first))
-        _say(_run(sys.executable, DRAIN, "close", *self._servers))
+        # The VIP first, then the database, then the API ports. `evaluate` stops the broker and workers later.
+        self._set_attribute(unfit)
+        self._stop_at = time.monotonic() + LATER
+        _log_error(_run("systemctl", "stop", "--no-block", *self._first))
+        _log_error(_run(sys.executable, DRAIN, "close", *self._servers))
 
     def _return(self, why: str) -> None:
-        print(f"{why}: back to service", flush=True)
-        self._well_since, self._ends_at = None, math.inf
-        # One after another, what others need first: the others serve meanwhile. `exec`: killed, it opens no more.
+        print(f"{why}: returning to service", flush=True)
+        self._healthy_since, self._stop_at = None, math.inf
+        # Sequentially, dependencies first; the peers serve meanwhile. With `exec`, a kill also cancels the opening.
         opens = shlex.join([sys.executable, DRAIN, "open", *self._servers])
         self._starting = subprocess.Popen(
             ["sh", "-c", f'for unit; do systemctl start "$unit"; done; exec {opens}', "sh", *self._units]
         )
 
     def _certificate(self) -> str:
-        """`certificate` when HAProxy does not trust what it shows itself. One that says nothing is not judged."""
-        import urllib.request  # Which takes longer than all of `check`.
+        """Returns "certificate" if HAProxy fails to verify its own. Without a response, the last verdict stays."""
+        import urllib.request  # Lazily: this import takes longer than all of `check`.
 
         try:
             with urllib.request.urlopen(self._health, timeout=0.3) as answer:  # noqa: S310 - this host's own
@@ -321,21 +327,21 @@ class Outlier:
         except (OSError, ValueError):
             return "certificate" if self._unfit == "certificate" else ""
 
-    def _tell(self, unfit: str) -> None:
-        """Pacemaker, when it is news; again when it could not be told, as while it starts."""
+    def _set_attribute(self, unfit: str) -> None:
+        """Update Pacemaker's node attribute if it changed. A failure, as while Pacemaker starts, is retried."""
         if unfit == self._unfit:
             return
         change = ["--update", unfit] if unfit else ["--delete"]
         if why := _run("attrd_updater", "--name", ATTRIBUTE, *change):
-            if why != self._why:
+            if why != self._last_error:
                 print(why, flush=True)
-            self._why = why
+            self._last_error = why
             return
         if unfit or self._unfit:
-            print(f"unfit: {unfit or 'no longer'}", flush=True)
-        self._unfit, self._why = unfit, ""
+            print(f"unfit: {unfit or 'cleared'}", flush=True)
+        self._unfit, self._last_error = unfit, ""
 
-    def _note(self, out: bool, shares: dict[str, float | None]) -> None:
+    def _write_facts(self, out: bool, shares: dict[str, float | None]) -> None:
         facts = {"out": out, "unfit": self._unfit or "", "lost": shares, "full": self._full}
         new = FACTS.with_suffix(".new")
         new.write_text(json.dumps(facts), encoding="utf-8")
@@ -343,7 +349,7 @@ class Outlier:
 
 
 def _free(path: str) -> float:
-    """Bytes that its daemon may still write under that path; no end of them where there is none."""
+    """Bytes available to unprivileged users under the path; infinite if it does not exist."""
     try:
         disk = os.statvfs(path)
     except OSError:
@@ -352,43 +358,43 @@ def _free(path: str) -> float:
 
 
 def _run(*argv: str) -> str:
-    """Why it failed; empty when it did not."""
+    """Returns the error, or "" on success."""
     try:
         done = subprocess.run(argv, capture_output=True, text=True, timeout=10, check=False)
     except subprocess.TimeoutExpired:
-        return f"{' '.join(argv[:3])}: no end within 10 s"
+        return f"{' '.join(argv[:3])}: timed out after 10 s"
     return f"{' '.join(argv[:3])}: {done.stderr.strip()[-200:]}" if done.returncode else ""
 
 
-def _say(why: str) -> None:
+def _log_error(why: str) -> None:
     if why:
         print(why, flush=True)
 
 
 def run() -> int:
     config = json.loads(CONFIG.read_text(encoding="utf-8"))
-    canary, strangers, peers, host = Canary(), Strangers(config["own"]), Peers(config), Outlier(config)
-    due, look = time.monotonic(), 0.0
+    canary, foreign, peers, host = Canary(), ForeignProcesses(config["own"]), Peers(config), Outlier(config)
+    due, next_evaluation = time.monotonic(), 0.0
     while True:
-        peers.ask()
-        every = float(config["every"]) / peers.haste()
+        peers.ping()
+        every = float(config["every"]) / peers.ping_speedup()
         due = max(due + every, time.monotonic() + every / 2)
         peers.listen(due)
-        if time.monotonic() >= look:
-            host.look(peers, canary.slowdown(tries=strangers.prevail()))
-            look = time.monotonic() + LOOK
+        if time.monotonic() >= next_evaluation:
+            host.evaluate(peers, canary.slowdown(sample=foreign.dominate()))
+            next_evaluation = time.monotonic() + INTERVAL_S
 
 
 def check() -> int:
-    """What `run` noted last: {out: it is out of service, unfit: the attribute, lost: peer -> share or null, full: the
-    folder on whose disk little room is left}."""
+    """Print the latest facts of `run`: {out: ejected, unfit: the node attribute, lost: peer -> loss rate or null, full:
+    a folder whose disk is nearly full}."""
     try:
         text, age = FACTS.read_text(encoding="utf-8"), time.time() - FACTS.stat().st_mtime
     except OSError:
-        print("it has not looked yet")
+        print("the first evaluation has not finished")
         return 1
-    if age > STALE:
-        print(f"it looked {age:.0f} s ago for the last time")
+    if age > STALE_S:
+        print(f"the last evaluation was {age:.0f} s ago")
         return 1
     print(text)
     facts = json.loads(text)

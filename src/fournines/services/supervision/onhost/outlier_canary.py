@@ -1,9 +1,9 @@
-"""How much strangers slow this host down: programs that are none of the cloud's own.
+"""Measures how much foreign processes, those outside the cloud's units, slow this host down.
 
-Two things must be so. Strangers use most of what the host computes: a controller that is busy with its own work must
-keep it, for it would be another one's. And a program of ordinary priority, as an API's server is one, waits for them.
-That is tried, for load is the same behind work that gives way and work that does not; by a process of its own, for a
-thread would starve with the interpreter's lock in its hand.
+Two conditions must hold. First, foreign processes use most of the CPU time: a controller that is busy with the cloud's
+own work must not shed it, as that would only overload another. Second, a process of normal priority, like an API
+server, has to wait for them. A canary measures this, because load does not show whether the competing work yields. The
+canary is a process, as a starved thread would hold the GIL.
 """
 
 import contextlib
@@ -13,33 +13,33 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-WORK = 0.01
-"""Seconds of a processor that a try takes. More than the kernel gives at once to whoever wakes up."""
-EVERY = 1.0
-"""Seconds from one try, or one look at who computes, to the next."""
+WORK_S = 0.01
+"""CPU seconds of one sample. More than the time slice that the kernel grants a waking process."""
+INTERVAL_S = 1.0
+"""Interval between samples, and between readings of the cgroups' CPU usage."""
 CGROUPS = Path("/sys/fs/cgroup")
 
 
-class Strangers:
-    """`own`: the cloud's units on this host; `*` may stand for the instance of a template."""
+class ForeignProcesses:
+    """CPU usage outside `own`, the cloud's units on this host; `*` may stand for the instance of a template."""
 
     def __init__(self, own: Sequence[str]) -> None:
         self._own = own
         self._used: dict[Path, int] = {}
-        self._looked_at = -EVERY
-        self._prevail = False
+        self._read_at = -INTERVAL_S
+        self._dominate = False
 
-    def prevail(self) -> bool:
-        """Whether they used more than half of what was computed here of late. Not where that cannot be read."""
-        if (now := time.monotonic()) - self._looked_at >= EVERY:
+    def dominate(self) -> bool:
+        """Whether foreign processes used more than half of the recent CPU time. False if that cannot be read."""
+        if (now := time.monotonic()) - self._read_at >= INTERVAL_S:
             used = self._read()
-            # A unit that was started again counts from nothing.
+            # A restarted unit's counter starts from zero.
             was = {group: usec for group, usec in self._used.items() if usec <= used.get(group, 0)}
             since = {group: usec - was.get(group, 0) for group, usec in used.items()}
             whole = since.pop(CGROUPS, 0)
-            self._prevail = bool(self._used) and whole > 2 * sum(since.values())
-            self._used, self._looked_at = used, now
-        return self._prevail
+            self._dominate = bool(self._used) and whole > 2 * sum(since.values())
+            self._used, self._read_at = used, now
+        return self._dominate
 
     def _read(self) -> dict[Path, int]:
         """Cgroup -> microseconds."""
@@ -54,43 +54,46 @@ class Strangers:
 
 
 class Canary:
-    """Its process ends with that which made it."""
+    """Its child process exits with the parent."""
 
     def __init__(self) -> None:
-        (asked, self._ask), (self._answer, answers) = os.pipe(), os.pipe()
+        (requests, self._request), (self._reply, replies) = os.pipe(), os.pipe()
         if os.fork() == 0:
             try:
-                os.close(self._ask)
-                _work(asked, answers)
+                os.close(self._request)
+                _work(requests, replies)
             finally:
                 os._exit(0)
-        os.close(asked)
-        os.close(answers)
-        self._asked_at = -EVERY
-        self._waits = False
-        self._took = [WORK] * 3
+        os.close(requests)
+        os.close(replies)
+        self._requested_at = -INTERVAL_S
+        self._pending = False
+        self._samples = [WORK_S] * 3
 
-    def slowdown(self, *, tries: bool) -> float:
-        """How many times as long as it computes a program takes; 1 where nothing `tries` it. The median of three
-        tries, for one alone may meet a burst, or a processor that is free; one that is under way counts as soon as it
-        is late. Never waits. Raises ValueError or OSError where the process has been ended."""
-        if self._waits and select.select([self._answer], [], [], 0)[0]:
-            self._waits, self._took = False, [*self._took[1:], float(os.read(self._answer, 64)) - self._asked_at]
+    def slowdown(self, *, sample: bool) -> float:
+        """Wall time divided by CPU time; 1 unless `sample` is set. The median of three samples, since a single one may
+        hit a burst or an idle core. A running sample counts as soon as it is late. Never blocks. Raises ValueError or
+        OSError if the child was killed."""
+        if self._pending and select.select([self._reply], [], [], 0)[0]:
+            self._pending, self._samples = (
+                False,
+                [*self._samples[1:], float(os.read(self._reply, 64)) - self._requested_at],
+            )
         now = time.monotonic()
-        if not tries:
-            self._took = [WORK] * 3
-        elif not self._waits and now - self._asked_at >= EVERY:
-            self._waits, self._asked_at = True, now
-            os.write(self._ask, b"?")
-        so_far = [*self._took[1:], now - self._asked_at] if self._waits else self._took
-        return max(sorted(self._took)[1], sorted(so_far)[1]) / WORK
+        if not sample:
+            self._samples = [WORK_S] * 3
+        elif not self._pending and now - self._requested_at >= INTERVAL_S:
+            self._pending, self._requested_at = True, now
+            os.write(self._request, b"?")
+        so_far = [*self._samples[1:], now - self._requested_at] if self._pending else self._samples
+        return max(sorted(self._samples)[1], sorted(so_far)[1]) / WORK_S
 
 
-def _work(asked: int, answers: int) -> None:
-    """For each question, and says when it was done."""
+def _work(requests: int, replies: int) -> None:
+    """For each request, burn WORK_S of CPU time and reply with the finishing time."""
     os.nice(max(0, -os.nice(0)))
-    while os.read(asked, 1):
-        end = time.process_time() + WORK
+    while os.read(requests, 1):
+        end = time.process_time() + WORK_S
         while time.process_time() < end:
             pass
-        os.write(answers, repr(time.monotonic()).encode())
+        os.write(replies, repr(time.monotonic()).encode())

@@ -1,24 +1,24 @@
-"""When a controller is the one that loses packets. Pure.
+"""Decides when a controller ejects itself and when it returns. Pure functions.
 
-Every controller asks every other one ten times a second or so. `Lost` counts, for one of them, how many questions were
-lost among those that were answered: a question counts as lost when a later one has been answered and it has not. A
-peer that is silent, that was cut off or stood still has lost nothing by this measure: who is gone is Corosync's to say.
+Each controller pings every other about ten times a second. `LossWindow` counts a ping as lost only when a later one was
+answered. So a peer that is down, partitioned or paused shows no loss: detecting that is Corosync's job.
 
-While a question is lost between two that serve they ask faster (`haste`). It takes as many lost ones as ever to
-leave, so a moment in which all is lost counts no more than before: it is over when the first one is missed.
+While a link between two controllers in service loses pings, both ping faster (`ping_speedup`). Ejection still takes the
+same number of lost pings, and a brief total outage counts no more than before: it is over when the first is noticed.
 
-`outlier` holds for at most one controller of three:
+`outlier` holds for at most one controller of three. It requires that:
 
-1. It loses packets to every peer that answers and serves, and these are at least two: with one it could be either.
-2. Each two of these say that they lose next to nothing to each other: so the network between them is well.
-3. They are more than half of all controllers: database, broker and etcd can do without it.
+1. The controller loses packets to every responding peer in service, and there are at least two: with one, either end
+   could be at fault.
+2. These peers report almost no loss to each other, so the network between them is healthy.
+3. They are a majority of all controllers, so the database, the broker and etcd keep quorum.
 
-Nobody who has not said so lately is believed to be well. `needed` holds for one that is out when others have failed
-since, and it makes a majority of those that are left: one that loses packets is better than none. So it
-does when it split the database as it left, and alone holds what was committed last: it stays until others have that.
+A peer without a recent report never counts as healthy. An ejected controller is `needed` if others have failed since
+and it would complete a majority: a lossy controller is better than none. It is also needed if its ejection split the
+database and it alone has the last commits; it then stays until the others have them.
 
-One whose disks fill up leaves while it is `spared`, which does not hold where all have the same disk, as in a lab. One
-that is starved of processors refuses clients while it is `relieved`, which does not hold where all are busy.
+A controller with a full disk ejects itself only if `can_leave`, which is false if all share one disk, as in a lab. One
+that is starved of CPU refuses clients only if `can_shed_load`, which is false if all are busy.
 """
 
 from collections.abc import Iterable, Mapping
@@ -26,112 +26,113 @@ from dataclasses import dataclass, field
 
 
 @dataclass
-class Lost:
-    """Of the questions to one peer."""
+class LossWindow:
+    """Measures the loss of pings to one peer."""
 
     window: int
-    """So many questions, up to the last that was answered."""
-    least: int
-    """With fewer than so many, nothing is known yet."""
-    asked: int = 0
-    """Number of the next question."""
-    began: int = 0
-    """The first that counts."""
+    """Size in pings. The window ends at the last answered one."""
+    min_samples: int
+    """With fewer pings, the loss rate is unknown."""
+    sent: int = 0
+    """Sequence number of the next ping."""
+    first: int = 0
+    """The first ping that counts."""
     last: int = -1
-    """The last that was answered."""
+    """The last ping that was answered."""
     answered: set[int] = field(default_factory=set[int])
-    """Those of the window."""
+    """The answered pings within the window."""
 
-    def ask(self) -> int:
-        """Number of the question that is sent now."""
-        number, self.asked = self.asked, self.asked + 1
+    def ping(self) -> int:
+        """Allocate the next sequence number."""
+        number, self.sent = self.sent, self.sent + 1
         return number
 
-    def answer(self, number: int) -> None:
-        if not max(self.began, self.last - self.window + 1) <= number < self.asked:
+    def record_reply(self, number: int) -> None:
+        if not max(self.first, self.last - self.window + 1) <= number < self.sent:
             return
         for old in range(self.last - self.window + 1, number - self.window + 1):
             self.answered.discard(old)
         self.answered.add(number)
         self.last = max(self.last, number)
 
-    def begin(self, number: int) -> None:
-        """What was before that question says nothing any more."""
-        self.began, self.last = number, number - 1
+    def reset(self, number: int) -> None:
+        """Discard everything before that ping."""
+        self.first, self.last = number, number - 1
         self.answered.clear()
 
     def share(self) -> float | None:
-        """Of the questions of the window that were lost, 0 to 1; None: too few are known of."""
-        known = self.last - max(self.began, self.last - self.window + 1) + 1
-        return None if known < self.least else 1 - len(self.answered) / known
+        """The loss rate within the window, 0 to 1; None with too few samples."""
+        known = self.last - max(self.first, self.last - self.window + 1) + 1
+        return None if known < self.min_samples else 1 - len(self.answered) / known
 
 
 @dataclass(frozen=True)
-class Told:
-    """What a peer said of itself, lately."""
+class PeerReport:
+    """A peer's recent report about itself."""
 
     shares: Mapping[str, float | None]
-    """Peer -> what it loses to that one."""
+    """Peer -> the loss rate to it."""
     out: bool
-    """It has taken itself out of service, or its host still starts."""
+    """It has ejected itself, or is still booting."""
     full: bool
-    """Little room is left on its disks."""
+    """One of its disks is nearly full."""
     busy: bool
-    """Strangers keep its programs waiting for processors."""
-    misses: bool = False
+    """Foreign processes load its CPU."""
+    member_missing: bool = False
     """Its database has no primary component, and waits for a member that is stopped."""
 
 
-def outlier(shares: Mapping[str, float | None], told: Mapping[str, Told], limit: float) -> bool:
-    """Whether this controller must leave. `shares`: peer -> what is lost to it. `told`: what peers said, without those
-    that said nothing lately. `limit`: from which share on a link is bad; below half of it, it is well."""
-    serving = {peer for peer in told if not told[peer].out}
+def outlier(shares: Mapping[str, float | None], reports: Mapping[str, PeerReport], limit: float) -> bool:
+    """Whether this controller must eject itself. `shares`: peer -> loss rate. `reports`: only the recent ones. `limit`:
+    the loss rate from which a link is bad; below half of it, a link is healthy."""
+    serving = {peer for peer in reports if not reports[peer].out}
     bad = {peer for peer in serving if (share := shares.get(peer)) is not None and share >= limit}
-    if len(bad) < 2 or bad != serving or not _majority(len(serving), shares) or _missed(told):
+    if len(bad) < 2 or bad != serving or not _majority(len(serving), shares) or _member_missing(reports):
         return False
     pairs = ((one, other) for one in bad for other in bad - {one})
-    return all((share := told[one].shares.get(other)) is not None and share < limit / 2 for one, other in pairs)
+    return all((share := reports[one].shares.get(other)) is not None and share < limit / 2 for one, other in pairs)
 
 
-OFTENER = 4
+SPEEDUP = 4
 
 
-def haste(shares: Mapping[str, float | None], told: Mapping[str, Told]) -> int:
-    """How many times as often as usual a controller that serves asks. Both ends of a bad link do, each from the first
-    question that it misses itself. Arguments as for `outlier`."""
-    return OFTENER if any(shares.get(peer) and not each.out for peer, each in told.items()) else 1
+def ping_speedup(shares: Mapping[str, float | None], reports: Mapping[str, PeerReport]) -> int:
+    """The multiple of the normal ping rate for a controller in service. Each end of a bad link speeds up from the first
+    ping that it loses itself. Arguments as for `outlier`."""
+    return SPEEDUP if any(shares.get(peer) and not each.out for peer, each in reports.items()) else 1
 
 
-def needed(told: Mapping[str, Told], shares: Mapping[str, float | None]) -> bool:
-    """Whether those that serve are a majority with this controller alone, or their database waits for one that is
-    stopped. Arguments as for `outlier`."""
-    serving = sum(not each.out for each in told.values())
-    return _missed(told) or (_majority(serving + 1, shares) and not _majority(serving, shares))
+def needed(reports: Mapping[str, PeerReport], shares: Mapping[str, float | None]) -> bool:
+    """Whether the peers in service have a majority only with this controller, or their database waits for a stopped
+    member. Arguments as for `outlier`."""
+    serving = sum(not each.out for each in reports.values())
+    return _member_missing(reports) or (_majority(serving + 1, shares) and not _majority(serving, shares))
 
 
-def spared(told: Mapping[str, Told], shares: Mapping[str, float | None]) -> bool:
-    """Whether those that serve and have room on their disks are a majority without this controller. Arguments as for
-    `outlier`."""
-    return not _missed(told) and _majority(sum(not (each.out or each.full) for each in told.values()), shares)
+def can_leave(reports: Mapping[str, PeerReport], shares: Mapping[str, float | None]) -> bool:
+    """Whether the peers that are in service and have disk space are a majority. Arguments as for `outlier`."""
+    return not _member_missing(reports) and _majority(
+        sum(not (each.out or each.full) for each in reports.values()), shares
+    )
 
 
-def relieved(told: Mapping[str, Told], shares: Mapping[str, float | None]) -> bool:
-    """Whether those by whom this controller is `spared` are a majority also without those that are busy."""
-    return spared({peer: each for peer, each in told.items() if not each.busy}, shares)
+def can_shed_load(reports: Mapping[str, PeerReport], shares: Mapping[str, float | None]) -> bool:
+    """Like `can_leave`, but without counting busy peers."""
+    return can_leave({peer: each for peer, each in reports.items() if not each.busy}, shares)
 
 
-HOUR, LONGEST = 3600.0, 600.0
+HOUR, MAX_HOLD_DOWN_S = 3600.0, 600.0
 
 
-def patience(calm: float, left: Iterable[float], now: float) -> float:
-    """Seconds for which all must be well before a controller returns that left at these times; `calm` of them the first
-    two times within an hour. Behind a cable that loses packets now and then each return would cost the next leaving."""
-    often = sum(now - each < HOUR for each in left)
-    return max(calm, min(calm * 2.0 ** (often - 2), LONGEST))
+def hold_down(calm: float, ejected_at: Iterable[float], now: float) -> float:
+    """Healthy seconds required before returning, given the times of past ejections. `calm` for the first two within an
+    hour, then doubling: with intermittent loss, each return would cause another failover."""
+    recent = sum(now - each < HOUR for each in ejected_at)
+    return max(calm, min(calm * 2.0 ** (recent - 2), MAX_HOLD_DOWN_S))
 
 
-def _missed(told: Mapping[str, Told]) -> bool:
-    return any(each.misses for each in told.values())
+def _member_missing(reports: Mapping[str, PeerReport]) -> bool:
+    return any(each.member_missing for each in reports.values())
 
 
 def _majority(number: int, shares: Mapping[str, float | None]) -> bool:
@@ -139,6 +140,6 @@ def _majority(number: int, shares: Mapping[str, float | None]) -> bool:
 
 
 def recovered(shares: Mapping[str, float | None], limit: float) -> bool:
-    """Whether what it loses is no reason to stay away any more: a peer answers, and none is hard to reach."""
+    """Whether the loss has ended: at least one peer responds, and every known loss rate is low."""
     known = [share for share in shares.values() if share is not None]
     return bool(known) and max(known) < limit / 4

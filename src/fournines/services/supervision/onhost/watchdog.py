@@ -1,10 +1,10 @@
-"""Start daemons of this host again that run, and of which their service has heard nothing for too long.
+"""Restarts this host's daemons that run but have a stale heartbeat.
 
-watchdog.py PATIENCE PAUSE, both in seconds. Standard input is {name of a service: {units: those that say that they
-live, ages: SQL that gives unit, host and seconds since that}}.
+watchdog.py THRESHOLD PAUSE, both in seconds. Standard input is {service name: {units: the units that send heartbeats,
+ages: SQL that returns unit, host and heartbeat age}}.
 
-Only while the service hears anybody: else it is the database that was away. Asked twice, for when that is back some
-speak before others do.
+If all heartbeats of a service are stale, the database was down and nothing is restarted. The check is repeated after
+PAUSE, because some daemons report before others when the database returns.
 """
 
 import json
@@ -14,55 +14,55 @@ import sys
 import time
 
 
-def silent(rows: "list[tuple[str, str, float]]", host: str, patience: float) -> "set[str]":
-    """Units of that host that have not been heard for so long, from (unit, host, age). One of several names is enough:
-    a volume manager's row stays when its backend leaves."""
+def stale_units(rows: "list[tuple[str, str, float]]", host: str, threshold: float) -> "set[str]":
+    """The host's units with a stale heartbeat, from (unit, host, age). One fresh row for a unit is enough: the row of a
+    removed Cinder backend stays in the table."""
     ages: dict[str, float] = {}
     for unit, where, age in rows:
         if where == host:
             ages[unit] = min(age, ages.get(unit, age))
-    if all(age >= patience for _, _, age in rows):
+    if all(age >= threshold for _, _, age in rows):
         return set()
-    return {unit for unit, age in ages.items() if age >= patience}
+    return {unit for unit, age in ages.items() if age >= threshold}
 
 
-def asked(query: str) -> "list[tuple[str, str, float]]":
-    """None where the database does not answer."""
-    ran = subprocess.run(
+def heartbeat_ages(query: str) -> "list[tuple[str, str, float]]":
+    """Empty if the database does not respond."""
+    result = subprocess.run(
         ["mariadb", "-N", "-B", "-e", query], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
-    rows = [line.split("\t") for line in ran.stdout.splitlines()] if ran.returncode == 0 else []
+    rows = [line.split("\t") for line in result.stdout.splitlines()] if result.returncode == 0 else []
     return [(unit, host, float(age)) for unit, host, age in rows if age != "NULL"]
 
 
-def running(unit: str) -> float:
-    """For how many seconds it has been; 0 where it is not."""
+def uptime(unit: str) -> float:
+    """Seconds for which the unit has been active; 0 if it is not."""
     shown = subprocess.run(
         ["systemctl", "show", "--property=ActiveState,ActiveEnterTimestampMonotonic", unit],
         capture_output=True,
         text=True,
         check=True,
     ).stdout
-    told = dict(line.split("=", 1) for line in shown.splitlines())
-    if told["ActiveState"] != "active":
+    properties = dict(line.split("=", 1) for line in shown.splitlines())
+    if properties["ActiveState"] != "active":
         return 0
-    return time.clock_gettime(time.CLOCK_MONOTONIC) - int(told["ActiveEnterTimestampMonotonic"]) / 1e6
+    return time.clock_gettime(time.CLOCK_MONOTONIC) - int(properties["ActiveEnterTimestampMonotonic"]) / 1e6
 
 
-def main(patience: float, pause: float) -> None:
+def main(threshold: float, pause: float) -> None:
     host = socket.gethostname()
     for name, service in json.load(sys.stdin).items():
 
-        def hang(service: "dict[str, str]" = service) -> "set[str]":
-            found = silent(asked(service["ages"]), host, patience)
-            return {unit for unit in found & {*service["units"]} if running(unit) >= patience}
+        def hung_units(service: "dict[str, str]" = service) -> "set[str]":
+            found = stale_units(heartbeat_ages(service["ages"]), host, threshold)
+            return {unit for unit in found & {*service["units"]} if uptime(unit) >= threshold}
 
-        if not (found := hang()):
+        if not (found := hung_units()):
             continue
         time.sleep(pause)
-        for unit in sorted(found & hang()):
-            # Of syslog's levels that of a notice: the rest is not worth a line each minute.
-            print(f"<5>{name} has heard nothing of {unit} for {patience:g} s: it is started again", flush=True)
+        for unit in sorted(found & hung_units()):
+            # <5> is syslog's notice level. The unit suppresses lower levels, which would log every minute.
+            print(f"<5>{name}: no heartbeat from {unit} for {threshold:g} s: restarting it", flush=True)
             subprocess.run(["systemctl", "restart", unit], check=False)
 
 
