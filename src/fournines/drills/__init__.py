@@ -1,10 +1,15 @@
-"""Break a cloud under probes, and say what its clients saw.
+"""Inject a fault into a cloud under probe load, and report the impact on clients.
 
-prober     its own process: open-loop probes -> samples
-processes  starts and ends these; fleet: with what probes on hosts, and follows their samples
-outages    samples -> outages (pure)
-budgets    what a class of fault may cost; bounds: what the configured timers allow
-audits/    what must still be true afterwards
-errands    which hosts make the probes that only a host can make; leftovers: what probes leave, and its removal
-drill      the order of it all; report: what is told; logs: what daemons said meanwhile
+drill        the sequence of one drill; `phases` and `windows` time it
+faults/      the faults; `targets` resolves their hosts, `impact` derives what they take down
+fleet        starts and stops the probers; `host_probes` and `remote` run those that need a host
+outages      samples -> outages (pure)
+bounds       the outage that the configured timers allow; `forecast` states it before the fault
+audits/      the invariants checked afterwards; `minority` and `standstill` cover the fault itself
+leftovers    removes the resources that probes create
+report       the result as JSON and text; `results` is the evidence folder, `logs` adds the journals
+neighbours   records CPU contention on the machine that runs a lab
+campaign/    many drills in sequence
+
+See docs/drills.md.
 """

@@ -1,4 +1,4 @@
-"""What probes wrote to disks, as another client reads it; and its removal."""
+"""Verifies and removes the RBD images that the block probes write."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ _VERIFY_S, _REMOVE_S = 120, 60
 
 
 def verify(host: Host, books: Books) -> dict[str, Any]:
-    """Every block of the books, read by that host: `looked`, `acked`, `bad` are counts, `such` are some bad ones.
+    """Read every block of the ledger from `host`. Returns the counts `looked`, `acked`, `bad`, and examples in `such`.
 
-    Raises HostError, also when reading takes too long: it waits for disks that do not answer.
+    Raises HostError, also on a timeout: reads block while OSDs are unavailable.
     """
     about = {key: books.request[key] for key in ("image", "run", "depth")}
-    return _ask(host, "verify", _VERIFY_S, **about, books=books.entries)
+    return _run_program(host, "verify", _VERIFY_S, **about, books=books.entries)
 
 
 def remove(host: Host) -> dict[str, list[str]]:
-    """Every image that these probes ever made: `removed`, and `busy` whose user died too lately. Raises HostError."""
-    return _ask(host, "remove", _REMOVE_S, prefix=f"{MARK}-")
+    """Remove all probe images. Returns `removed`, and `busy` for those that still have a watcher. Raises HostError."""
+    return _run_program(host, "remove", _REMOVE_S, prefix=f"{MARK}-")
 
 
-def _ask(host: Host, do: str, limit_s: int, **more: Any) -> dict[str, Any]:
-    said = run(host, COMMAND, stdin=sent(BlockProbe.program, on_pool(do, limit_s, **more)), timeout=limit_s + 10)
+def _run_program(host: Host, do: str, limit_s: int, **more: Any) -> dict[str, Any]:
+    output = run(host, COMMAND, stdin=sent(BlockProbe.program, on_pool(do, limit_s, **more)), timeout=limit_s + 10)
     try:
-        return json.loads(said)
+        return json.loads(output)
     except ValueError:
-        raise HostError(host.name, f"this is no answer: {said[:200]!r}") from None
+        raise HostError(host.name, f"invalid JSON output: {output[:200]!r}", code="AUDIT-READ-FAILED") from None

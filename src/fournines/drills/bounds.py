@@ -1,36 +1,36 @@
-"""What the configured timers allow: how long a probe may be out after a fault, and how soon it cannot be back.
+"""Upper and lower limits on a probe's outage, derived from the configured timers.
 
-Reasoning, for one host that loses power at instant 0. From then on everything that notices runs at the same time on
-the hosts that live, so what a request stands on is combined by **max**, not by sum:
+Consider one host that loses power at time 0. All failure detectors on the surviving hosts run concurrently, so the
+failover times of a request's dependencies combine by **max**, not by sum:
 
-    the VIP was there        vip_failover       token lost, consensus, election, address up
-    the writer was there     database_failover  new component, and the local proxies on their first backup
-    the VIP's HAProxy hangs  monitored_failover Pacemaker's monitor runs out, address up elsewhere
-    the writer hangs         database_hung      its health is no longer news, and then the proxies' checks
-    an API server hangs      api_hung           one check is late while others are not; until then it gets its share
-                                                (whom that concerns: `forecast.met`)
+    lost                     timer
+    the VIP                  vip_failover       token timeout, consensus, election, address up
+    the database writer      database_failover  new Primary Component, local proxies switch to their first backup
+    the VIP's HAProxy, hung  monitored_failover Pacemaker's monitor times out, address up elsewhere
+    the writer, hung         database_hung      its health report goes stale, then the proxies' checks fail
+    an API server, hung      api_hung           its check is slow while others are not; it gets requests until then
+                                                (`forecast.affecting` selects the probes)
     any database member      evs_suspect + evs_install, for writes: commits wait for the dead member's certification
-    any API server           nothing            HAProxy gives the request to another one when a connection fails
-    an active router         router_failover    three adverts missed, and what VRRP adds by priority
-    guests were there        guest_failover     silent for long enough, fenced, scheduled elsewhere, booted there
-    guests' own processes    guest_restarted    missed by libvirt, booted again where they were
-    guests' own switch       switch_back        it runs again and has its flows: they stay where they are
-    others were to be made   compute_left_out   silent for long enough for Nova's schedulers, or fenced before that
-    a network's DHCP agent   network_reassigned its only one; of several each answers, so that no client waits
-    a host of OSDs           block_failover     for disks and objects: missed heartbeats, reported, agreed on by mons
+    any API server           none               HAProxy redispatches the request when the connection fails
+    an active router         router_failover    three missed VRRP advertisements, plus the skew time
+    a host with guests       guest_failover     declared down, fenced, guests rescheduled and booted
+    guests' QEMU processes   guest_restarted    detected by libvirt, restarted in place
+    guests' virtual switch   switch_back        restarted with its flows; the guests do not move
+    a host for new guests    compute_left_out   Nova's schedulers see it as down, or it is fenced sooner
+    a network's DHCP agent   network_reassigned only if it is the sole agent: with several, all of them answer
+    an OSD host              block_failover     for volumes and objects: missed heartbeats, reports, monitor consensus
 
-What a single request pays besides is **added**: one connection attempt to a server that is not yet marked down
-(`connect`), and the time that the probe's request takes on the quiet cloud (median of the baseline), for
-a request under way when the fault strikes is lost too.
+Two costs of a single request are **added**: one connection attempt to a server that is not yet marked down
+(`connect`), and the probe's median baseline latency, because a request in flight at the fault is lost too.
 
-The bound is for the outage itself. A measured upper bound may exceed it by the probe's resolution: up to one interval
-at each end. So: upper <= bound holds it; lower > bound breaks it; in between the measurement cannot tell.
+The bound applies to the true outage. A measured upper bound may exceed it by the probe's resolution, up to one interval
+at each end. So upper <= bound confirms it, lower > bound violates it, and anything between is inconclusive.
 
-`floor` is the other side. A VIP whose holder is silent cannot move before the survivors have lost the token and waited
-for consensus, whatever the machine. The token may have been lost up to one retransmit (a quarter at most) before
-the power. A write that the silent host must store too waits until its neighbours' grace has passed, which counts from
-the first heartbeat without an answer; that one may have been under way since one interval. A good answer between the
-fault and the floor was not measured right: the fault did not happen, or a clock is wrong.
+`floor` is the lower limit. On any hardware, the VIP cannot leave a silent host before the survivors have lost the token
+and waited for consensus. The token may have been lost up to one retransmit (at most a quarter of its timeout) before
+the power loss. A write with a replica on the silent host waits for the OSD heartbeat grace period, counted from the
+first unanswered heartbeat, which may have been sent one interval earlier. A successful response between the fault and
+the floor is a measurement error: the fault had no effect, or a clock is wrong.
 """
 
 from __future__ import annotations
@@ -58,26 +58,33 @@ Part = Literal[
     "broker",
     "hung",
 ]
-"""What was injured: the VIP, the database writer, a database member at all; a host of OSDs, all hosts of which have a
-copy of every block, one OSD alone; the host where routers are active, one that runs guests which others can take,
-their processes alone, the switch of one that runs guests; the API's HAProxy beside the VIP, a broker; `dhcp`: the only
-DHCP agent of networks that another one could be given. `hung`: what was struck keeps its connections and says nothing
-more."""
+"""A function of the cloud that a fault takes down.
+
+vip, balancer    the VIP; the API HAProxy on the VIP's host
+writer, member   the database writer; any database member
+osds, osd        an OSD host; a single OSD
+copies           an OSD host, in a cluster where every host has a replica of every block
+router           a host with active routers
+guests           a host with guests that other hosts can take over
+qemu, switch     only the guests' processes; the virtual switch of a host with guests
+dhcp             the only DHCP agent of networks that can be rescheduled
+broker           a RabbitMQ broker
+hung             qualifier: the component keeps its connections open but stops responding
+"""
 _APIS = frozenset[Part]({"vip", "writer", "member", "balancer", "hung"})
 
 
 def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float) -> float:
-    """Upper bound, in seconds, for the probe's outage after a host that carried `lost` goes silent. 0: nothing lost
-    that it stands on.
+    """Upper bound, in seconds, on the probe's outage after the loss of `lost`. 0: the probe depends on none of it.
 
-    `request_s` is the time of the probe's request at baseline.
+    `request_s` is the probe's baseline latency.
     """
     waits = [_of_column(timers, lost, column, commits=probe.commits) for column in probe.columns]
     return max(waits) + request_s if any(waits) else 0.0
 
 
 def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commits: bool) -> float:
-    """The same without the request itself. `commits`: the database must."""
+    """`bound` for one column, without the request latency. `commits`: the request needs a database commit."""
     if column == "volume-io":
         if "osds" in lost:
             return timers.block_failover()
@@ -115,7 +122,7 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
 
 
 def _of_guests(timers: Timers, lost: Collection[Part], column: Column) -> float:
-    """Guests are no longer made on their host once Nova leaves it out; a volume may be for one that is away itself."""
+    """Creates recover once Nova excludes the host; an attach may be for a guest that is itself failing over."""
     if "guests" not in lost:
         return timers.guest_restarted() if "qemu" in lost and column == "attach" else 0.0
     if column == "attach":
@@ -124,7 +131,7 @@ def _of_guests(timers: Timers, lost: Collection[Part], column: Column) -> float:
 
 
 def floor(timers: Timers, lost: Collection[Part], probe: Probe) -> float:
-    """Seconds before which no request of the probe can be served again; 0 when it may not fail at all."""
+    """Seconds before which the probe cannot succeed again. 0 when it need not fail at all."""
     if "fip" in probe.columns:
         return 0.0
     if probe.column == "volume-io":

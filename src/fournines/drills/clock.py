@@ -1,11 +1,11 @@
-"""Another host's clock against ours. Pure.
+"""Estimates the offset of a host's clock from the local one. Pure.
 
-We say a number at `sent`, the host says its time, we hear that at `heard`: its clock was read somewhere in between. So
+A request leaves at `sent`, the host reads its clock (`remote`), and the reply arrives at `received`. So
 
-    its time - heard  <=  offset  <=  its time - sent
+    remote - received  <=  offset  <=  remote - sent
 
-and several such answers together leave what all of them allow. In a lab all hosts have one kernel and so one clock:
-0 is among what is allowed, and then it is 0.
+and several readings narrow the offset to the intersection of their intervals. If the intersection contains 0, the
+offset is taken to be 0: the hosts of a lab share one kernel, and so one clock.
 """
 
 from __future__ import annotations
@@ -16,30 +16,30 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """One answer: seconds of our clock, of the host's, of ours."""
+    """One round trip, in seconds. `remote` is on the host's clock, the others are on the local one."""
 
     sent: float
-    there: float
-    heard: float
+    remote: float
+    received: float
 
 
 @dataclass(frozen=True, slots=True)
 class Offset:
-    """What to take off the host's times to have ours, and how far off that may be."""
+    """The seconds to subtract from the host's times to get local ones, and the maximum error."""
 
     seconds: float
     uncertain_s: float
 
     @classmethod
     def of(cls, readings: Sequence[Reading]) -> Offset:
-        """Of at least one reading."""
-        least = max(one.there - one.heard for one in readings)
-        most = min(one.there - one.sent for one in readings)
-        # Clocks that drift, in readings far apart, may leave nothing: then the gap between them counts.
+        """Needs at least one reading."""
+        least = max(one.remote - one.received for one in readings)
+        most = min(one.remote - one.sent for one in readings)
+        # With clock drift the intervals may not intersect. The gap between them is then the uncertainty.
         least, most = min(least, most), max(least, most)
         middle = 0.0 if least <= 0.0 <= most else (least + most) / 2
         return cls(middle, max(most - middle, middle - least))
 
     def against(self, later: Offset) -> float:
-        """How far off a time between two measurements may be, when the first one is what was taken off."""
+        """Maximum error of a time that was converted with this offset, and taken before `later` was measured."""
         return max(self.uncertain_s, abs(later.seconds - self.seconds) + later.uncertain_s)

@@ -1,5 +1,7 @@
-"""How fast this machine is now, of that on which a lab's figures were measured. Machines that are rented share their
-cores with strangers: the same one has been four times slower from one hour to the next."""
+"""This machine's current CPU speed, relative to the machine on which the lab's figures were measured.
+
+Rented machines share their cores with other tenants: the speed can vary by a factor of four within an hour.
+"""
 
 from __future__ import annotations
 
@@ -11,45 +13,45 @@ from statistics import median
 
 _ROUNDS = 200_000
 _MEASURED_S = 0.0066
-"""For so many additions in CPython 3.11."""
+"""Reference time for `_ROUNDS` additions in CPython 3.11."""
 _TIMES, _APART_S = 10, 0.05
-"""What a neighbour takes changes within a second."""
+"""Several samples, because contention changes within a second."""
 
 
 def pace() -> float:
-    """1 as fast or faster, 0.5 half as fast. Takes about a second."""
-    seen: list[float] = []
+    """Relative speed: 1 is the reference or faster, 0.5 is half as fast. Takes about a second."""
+    samples: list[float] = []
     for _ in range(_TIMES):
         time.sleep(_APART_S)
-        seen.append(glimpse())
-    return median(seen)
+        samples.append(sample_speed())
+    return median(samples)
 
 
-def glimpse() -> float:
-    """As `pace`, of one moment."""
+def sample_speed() -> float:
+    """A single sample of `pace`."""
     return min(1.0, _MEASURED_S / _work())
 
 
 @dataclass(frozen=True, slots=True)
 class Times:
-    """Seconds since this machine's boot, all cores together."""
+    """CPU seconds since boot, summed over all cores."""
 
     busy: float
     idle: float
-    """Also while they waited for a disk."""
+    """Includes iowait."""
     stolen: float
-    """A core had work and its hypervisor ran somebody else. `pace` does not see these."""
+    """Hypervisor steal time, which `pace` does not measure."""
 
 
 def times(stat: Path = Path("/proc/stat")) -> Times:
     """Source: proc_stat(5)."""
-    ticks, a_second = stat.read_text(encoding="ascii").split()[1:9], os.sysconf("SC_CLK_TCK")
-    user, nice, system, idle, iowait, irq, softirq, steal = (int(each) / a_second for each in ticks)
+    ticks, per_second = stat.read_text(encoding="ascii").split()[1:9], os.sysconf("SC_CLK_TCK")
+    user, nice, system, idle, iowait, irq, softirq, steal = (int(each) / per_second for each in ticks)
     return Times(busy=user + nice + system + irq + softirq, idle=idle + iowait, stolen=steal)
 
 
 def _work() -> float:
-    """Seconds that a core spent on it: what it did for others meanwhile does not count."""
+    """CPU time of the benchmark loop, excluding time spent preempted."""
     began, total = time.thread_time(), 0
     for number in range(_ROUNDS):
         total += number

@@ -1,15 +1,15 @@
-"""Whether copies that are written to meanwhile are the same. Pure.
+"""Compares replicas that are being written to. Pure.
 
-Each copy is read as cells, of which each has a number of rows and a sum of their contents. Two readings are never of
-the same instant, so what was just written may make a difference. One reading begins when the one before it has
-ended on every copy, and a copy shows all that was committed when it was asked: so
+Each replica is read as cells, each with a row count and a checksum. Replicas are never read at the same instant, so a
+recent write can appear as a difference. A reading starts only after the previous one has finished on every replica,
+and a replica returns everything that was committed before the query. Therefore:
 
-    a cell that was once the same on two copies is the same: it held the same rows
-    a difference that is the same three times on end is one
+    a cell that matched on two replicas once is equal: it held the same rows
+    a difference that is identical in three consecutive readings is real
 
-Twice is not enough: a row may be on its way to one copy at the first reading, and its removal on its way to the
-other at the second. By the third both have arrived. That holds for rows whose contents never come again once they
-have changed, as those with a time of change.
+Two readings are not enough: a row's insert may be in flight to one replica at the first reading, and its delete in
+flight to the other at the second. By the third, both have arrived. This assumes that a changed row never returns to
+earlier contents, which holds for rows with an update timestamp.
 """
 
 from __future__ import annotations
@@ -18,57 +18,57 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 Cell = tuple[str, str]
-"""Table, and which part of it."""
-Held = Mapping[Cell, tuple[int, int]]
-"""Cell -> rows, and the exclusive or of their contents; a cell without rows may be missing."""
+"""(table, bucket)"""
+Checksums = Mapping[Cell, tuple[int, int]]
+"""Cell -> (row count, XOR of the row hashes). An empty cell may be missing."""
 Pair = tuple[str, Cell]
-"""A copy that is compared with the first one, and where."""
+"""(replica that is compared with the first one, cell)"""
 
 PROOF = 3
-"""So often on end a difference is the same when it is one."""
+"""Consecutive identical readings that confirm a difference."""
 
 _NOTHING = (0, 0)
 
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """Of a cell on one copy from the same on the first one."""
+    """How a cell on one replica differs from the same cell on the first."""
 
     rows: int
-    """How many more it has."""
+    """Extra rows; negative for missing ones."""
     contents: int
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """What is known after some readings of the same cells."""
+    """The state after some readings of the same cells."""
 
     open: Mapping[Pair, Difference]
-    """Never seen to be the same yet, as last read."""
+    """The latest difference of each cell that has not matched yet."""
     times: Mapping[Pair, int]
-    """Of those: in how many readings on end the difference was this one."""
+    """For each of those, the number of consecutive readings with that difference."""
 
     @property
     def proven(self) -> dict[Pair, Difference]:
-        """They do differ."""
+        """The confirmed differences."""
         return {pair: each for pair, each in self.open.items() if self.times[pair] >= PROOF}
 
 
-def differences(held: Mapping[str, Held]) -> dict[Pair, Difference]:
-    """Of one reading: of each copy from the first of them."""
-    first, *others = held
+def differences(replicas: Mapping[str, Checksums]) -> dict[Pair, Difference]:
+    """The differences of each replica from the first, in one reading."""
+    first, *others = replicas
     found: dict[Pair, Difference] = {}
     for name in others:
-        for cell in {*held[first], *held[name]}:
-            here, there = held[name].get(cell, _NOTHING), held[first].get(cell, _NOTHING)
+        for cell in {*replicas[first], *replicas[name]}:
+            here, there = replicas[name].get(cell, _NOTHING), replicas[first].get(cell, _NOTHING)
             if here != there:
                 found[name, cell] = Difference(here[0] - there[0], here[1] ^ there[1])
     return found
 
 
-def compare(held: Mapping[str, Held], before: Comparison | None = None) -> Comparison:
-    """One reading more. Every reading is of the same copies, in the same order."""
-    now = differences(held)
+def compare(replicas: Mapping[str, Checksums], before: Comparison | None = None) -> Comparison:
+    """Add one reading. Every reading must have the same replicas in the same order."""
+    now = differences(replicas)
     if before is None:
         return Comparison(now, dict.fromkeys(now, 1))
     still = {pair: now[pair] for pair in before.open if pair in now}

@@ -1,16 +1,16 @@
-"""One fault, under probes, with audits. The order of it all:
+"""Runs one drill: a fault under probe load, followed by audits.
 
-    refuse where a host is in maintenance -> heal -> wait for a healthy cloud -> aim
-    remove old rows and images, make the bucket ready -> probe
+    refuse if a host is in maintenance -> heal -> wait for a healthy cloud -> resolve the target
+    remove old rows and images, prepare the bucket -> start the probes
         baseline -> inject -> steady -> heal -> wait for a healthy cloud -> fail-back
-    stop probing -> remove guests -> round trips, a last look -> audits -> remove rows, objects and images -> report
-    keep the daemons' logs, also where it came to no report
+    stop the probes -> remove guests -> round trips, final inspection -> audits -> clean up -> report
+    collect the daemons' logs, even if there is no report
 
-Where a fault blocks what it takes there is no steady part: it must stand still for a while instead. Where it cuts a
-minority off, that is asked to accept something all the while, and must not.
+A blocking fault has no steady phase: it is held for a fixed time, during which service must stay stopped. A fault that
+cuts off a minority adds a split-brain check: writes are sent to the minority, which must reject them.
 
-Healing happens on every way out: an exception, SIGINT, SIGTERM, SIGHUP. Only SIGKILL leaves the injury; the next
-drill of that fault begins with healing it, and whatever a host's own timer would undo any drill undoes.
+The fault is healed on every exit path: an exception, SIGINT, SIGTERM, SIGHUP. Only SIGKILL leaves it in place. The next
+drill of the same fault starts by healing it, and any drill undoes whatever the hosts' own heal timers would undo.
 """
 
 from __future__ import annotations
@@ -41,14 +41,14 @@ from fournines.drills.fleet import ProbeFleet
 from fournines.drills.forecast import Forecast, forecast
 from fournines.drills.healed import always_healed
 from fournines.drills.healthy import await_healthy
-from fournines.drills.host_probes import errands
-from fournines.drills.impact import classes, struck
+from fournines.drills.host_probes import assign_hosts
+from fournines.drills.impact import classes, lost_parts
 from fournines.drills.late_fences import LateFences, rebooted
 from fournines.drills.leftovers import Leftovers
-from fournines.drills.neighbours import watched
+from fournines.drills.neighbours import monitoring
 from fournines.drills.pace import now
-from fournines.drills.phases import TELL_EVERY_S, Phases
-from fournines.drills.report import Marks, Report, doubts, probe_report
+from fournines.drills.phases import PROGRESS_EVERY_S, Phases
+from fournines.drills.report import Marks, Report, probe_report, void_reasons
 from fournines.drills.results import Results
 from fournines.drills.standstill import standstill, stops_storage
 from fournines.drills.targets import NOWHERE, means, resolve
@@ -62,7 +62,7 @@ from fournines.parallel import parallel
 from fournines.state import State
 
 QUORUM_S = 600.0
-"""Within which all is well again after the loss of a quorum: its class."""
+"""Time allowed for recovery after a loss of quorum (fault class X)."""
 
 
 def drill(
@@ -75,24 +75,23 @@ def drill(
     windows: Windows | None = None,
     speed: float = 1,
     results: Results | None = None,
-    foretell: Callable[[Forecast], None] | None = None,
+    on_forecast: Callable[[Forecast], None] | None = None,
     aside: Callable[[Views], Collection[str]] = lambda views: (),
     connections: Connections = "fresh",
     requested: Collection[str] = (),
 ) -> Report:
-    """Break the cloud once and report. Holds the cloud's lock: the caller must not.
+    """Run one drill and return its report. Takes the cloud's lock, so the caller must not hold it.
 
-    `target`: as `targets.resolve` reads it; for a fault that injures nothing, `none`. `speed` multiplies the probes'
-    rates. `results`: where the evidence goes, else a folder of its own. `foretell` hears what the drill will cost,
-    just before the fault. `aside`: hosts that somebody has taken out of service. `connections`: of the APIs' clients.
-    `requested`: names of probes that are made on request alone. Blocks; handles SIGINT, SIGTERM and SIGHUP when called
-    from the main thread, as KeyboardInterrupt.
+    `target`: see `targets.resolve`; `none` for a harmless fault. `speed` multiplies the probes' rates. `results`: the
+    evidence folder, by default a new one. `on_forecast` receives the expected outages just before the fault. `aside`
+    returns the hosts in maintenance. `connections`: how API clients connect. `requested`: names of opt-in probes.
 
-    Raises DrillError (cloud not healthy before, a host in maintenance, no such target, baseline not clean, prober
-    dead), LockedError, HostError (the fault could not be injected or healed). What was broken is healed in each case.
+    Blocks. In the main thread, SIGINT, SIGTERM and SIGHUP raise KeyboardInterrupt. Raises DrillError (unhealthy cloud,
+    host in maintenance, unknown target, errors in the baseline, dead prober), LockedError, or HostError (the fault
+    could not be injected or healed). The fault is healed in every case.
     """
     folder = results.folder if results else None
-    with state.lock(f"drill {fault.name}"), logs.of_drill(cloud, fleet, observer, folder) as aimed_at:
+    with state.lock(f"drill {fault.name}"), logs.collecting(cloud, fleet, observer, folder) as on_target:
         vault = state.vault()
         run = Run(
             cloud=cloud,
@@ -103,27 +102,27 @@ def drill(
             api=api_of(cloud, vault),
             look=lambda: inspect(cloud, fleet, observer=observer),
             glance=lambda hosts: glance(cloud, fleet, hosts, observer),
-            # Cores of half their speed have twice as long, as for all else that recovers.
+            # Like every recovery timeout, this one grows on slow CPUs.
             verify=lambda: verify(cloud, vault, observer, BOUND / now(cloud)),
             guest=lambda: find(cloud, vault),
             results=lambda: results or Results.new(state.results, fault.name),
             observer=observer,
             windows=windows or Windows(),
             speed=speed,
-            foretell=foretell,
-            aside=aside,
+            on_forecast=on_forecast,
+            in_maintenance=aside,
             connections=connections,
             requested=requested,
             undo=lambda: undo_all(fleet[host.name] for host in cloud.hosts),
             pace=lambda: now(cloud),
-            neighbours=lambda note, file: watched(cloud, state, note, file),
-            aimed_at=aimed_at,
+            neighbours=lambda note, file: monitoring(cloud, state, note, file),
+            on_target=on_target,
         )
         return run()
 
 
 def round_trips(found: Sequence[Verified]) -> Verdict:
-    """What the round trips through the APIs come to."""
+    """The verdict on the API round trips."""
     failed = [each for each in found if each.ok is False]
     unknown = [each.service for each in found if each.ok is None]
     if failed:
@@ -135,7 +134,7 @@ def round_trips(found: Sequence[Verified]) -> Verdict:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Run:
-    """One drill with everything that it touches handed in."""
+    """One drill, with all its dependencies injected."""
 
     cloud: Cloud
     fleet: Fleet
@@ -143,40 +142,42 @@ class Run:
     target: str
     api: Api
     equip: Callable[[Fault, Sequence[str], Views], Fault] = lambda fault, names, views: fault
-    """Gives the fault what it takes to strike these hosts."""
+    """Binds the fault to the resources that it needs for these hosts."""
     look: Callable[[], Views]
     glance: Callable[[Collection[str]], Views] | None = None
-    """Health alone, of these hosts alone: while probes run, whoever looks takes what they measure. None: `look`."""
+    """A health-only inspection of some hosts, which disturbs the running probes less. None: use `look`."""
     verify: Callable[[], Sequence[Verified]]
     guest: Callable[[], Guest | None] = lambda: None
-    """Who is asked through a floating IP."""
+    """The guest that is probed through its floating IP."""
     results: Callable[[], Results]
     observer: Observer
     windows: Windows
     speed: float = 1
-    foretell: Callable[[Forecast], None] | None = None
-    """Hears what it will cost, after the baseline and before the fault."""
-    aside: Callable[[Views], Collection[str]] = lambda views: ()
-    """Hosts that are out of service on purpose: what else is broken then, the cloud may not survive."""
+    on_forecast: Callable[[Forecast], None] | None = None
+    """Receives the forecast, after the baseline and before the fault."""
+    in_maintenance: Callable[[Views], Collection[str]] = lambda views: ()
+    """Returns the hosts in maintenance. The cloud may not survive a fault while there is one."""
     connections: Connections = "fresh"
     """How the APIs' clients connect."""
     requested: Collection[str] = ()
-    """Names of probes that are made on request alone."""
+    """Names of opt-in probes."""
     undo: Callable[[], None] = lambda: None
-    """Ends what drills of other faults left."""
+    """Undoes leftovers of other faults."""
     pace: Callable[[], float] = lambda: 1
-    """How fast the hosts' cores are now, of what is usual."""
+    """The hosts' current relative CPU speed."""
     neighbours: Callable[[Callable[[str], None], Path], AbstractContextManager[None]] = lambda note, file: nullcontext()
-    """Notes what others took of them meanwhile, and writes who had them into the file."""
-    aimed_at: Callable[[Sequence[str], Path], None] = lambda names, folder: None
-    """Hears which hosts it will strike, and where its evidence goes."""
+    """Monitors CPU contention: adds notes, and records the usage in the file."""
+    on_target: Callable[[Sequence[str], Path], None] = lambda names, folder: None
+    """Receives the target hosts and the evidence folder."""
 
     def __call__(self) -> Report:
-        # Before anything is healed, which would switch on what somebody has switched off.
+        # Check before healing, which would power on a host that an operator has powered off.
         seen = self.look()
-        if self.target != NOWHERE and (aside := sorted(self.aside(seen))):
+        if self.target != NOWHERE and (aside := sorted(self.in_maintenance(seen))):
             away = f"{', '.join(aside)} {'are' if len(aside) > 1 else 'is'} in maintenance"
-            raise DrillError(f"{away}, so not drilled", f"nines maintain {aside[0]} --done")
+            raise DrillError(
+                f"drill not started: {away}", f"nines maintain {aside[0]} --done", code="DRILL-HOST-IN-MAINTENANCE"
+            )
         every = probes_of(self.cloud, self.requested)
         notes: list[str] = []
         with ExitStack() as healed, always_healed(self._heal):
@@ -184,29 +185,32 @@ class Run:
             self._heal()
             began = time.monotonic()
             views, problems = await_healthy(
-                self.cloud, self.look, self._tell, limit=self.windows.healthy, pace=self.pace, seen=seen
+                self.cloud, self.look, self._emit, limit=self.windows.healthy, pace=self.pace, seen=seen
             )
             if problems:
                 raise DrillError(
-                    f"not healthy after {time.monotonic() - began:.0f} s, so not drilled: {'; '.join(problems)}",
-                    "see nines status; nines up repairs",
+                    f"drill not started: not healthy after {time.monotonic() - began:.0f} s: {'; '.join(problems)}",
+                    "see nines status; nines up repairs the cloud",
+                    code="DRILL-CLOUD-UNHEALTHY",
                 )
             if not all(view.whole for view in views.values()):
-                # Who leads, and what is lost with it, is known from what every host says.
+                # Finding leaders, and what is lost with them, needs facts from every host.
                 views = self.look()
             names = () if self.target == NOWHERE else resolve(self.target, views, self.cloud)
             if self.fault.injures and not names:
-                raise DrillError(f"{self.fault.name} needs a target", "name vip, writer or a host")
+                raise DrillError(
+                    f"{self.fault.name} needs a target", "name vip, writer or a host", code="TARGET-MISSING"
+                )
             hosts = [self.fleet[name] for name in names]
             fault = self.equip(self.fault, names, views)
             fault.possible(hosts)
-            lost = struck(fault, names, views, self.cloud)
+            lost = lost_parts(fault, names, views, self.cloud)
             results = self.results()
-            self.aimed_at(names, results.folder)
-            self._tell("start", "drill", f"{fault.name} of {', '.join(names) or 'nothing'}: {results.folder}")
-            sent, nowhere = errands(every, self.cloud, self.fleet, names, self.speed)
-            notes += nowhere
-            remote = {errand.probe.name for errand in sent}
+            self.on_target(names, results.folder)
+            self._emit("start", "drill", f"{fault.name} of {', '.join(names) or 'nothing'}: {results.folder}")
+            assigned, skipped = assign_hosts(every, self.cloud, self.fleet, names, self.speed)
+            notes += skipped
+            remote = {assignment.probe.name for assignment in assigned}
             api = self._api(every, notes)
             probes = [each for each in every if not isinstance(each, HostProbe) or each.name in remote]
             probes, older = answerable(api, probes)
@@ -215,26 +219,26 @@ class Run:
                 probes=probes,
                 api=self.api,
                 members=[self.fleet[host.name] for host in self.cloud.services[GALERA].hosts],
-                client=sent[0].host if sent else None,
+                client=assigned[0].host if assigned else None,
                 guests=possible(self.cloud),
-                note=lambda stage, text: self._tell("note", stage, text),
+                note=lambda stage, text: self._emit("note", stage, text),
             )
             leftovers.clear()
-            healed.callback(leftovers.quiet, notes.append)
+            healed.callback(leftovers.remove_guests, notes.append)
             beats = tuple(Beat.of(probe, self.speed) for probe in probes)
             here = tuple(beat for beat in beats if beat.probe not in remote)
             plan = Plan(api=api, beats=here, samples=results.samples, connections=self.connections)
             failover = max([bound(self.cloud.timers, lost, probe, 0) for probe in probes], default=0)
 
-            def foretell(baseline: Sequence[Sample]) -> None:
-                if self.foretell:
-                    self.foretell(forecast(self.cloud, fault, names, lost, probes, baseline))
+            def on_forecast(baseline: Sequence[Sample]) -> None:
+                if self.on_forecast:
+                    self.on_forecast(forecast(self.cloud, fault, names, lost, probes, baseline))
 
-            with self.neighbours(notes.append, results.cores), ProbeFleet(plan, sent) as probing:
-                phases = Phases(probing=probing, beats=beats, windows=self.windows, tell=self._tell)
-                marks, told, audits = self._injure(fault, phases, results, hosts, failover, foretell)
+            with self.neighbours(notes.append, results.cores), ProbeFleet(plan, assigned) as probing:
+                phases = Phases(probing=probing, beats=beats, windows=self.windows, emit=self._emit)
+                marks, phase_notes, audits = self._run_phases(fault, phases, results, hosts, failover, on_forecast)
                 t0, noise, books = probing.t0, probing.stop(), probing.books
-        notes += told
+        notes += phase_notes
         samples = sampled.read(results.samples)
         acknowledged = {
             probe.name: tuple(sample.ack for sample in samples if sample.ack and sample.probe == probe.name)
@@ -242,12 +246,12 @@ class Run:
             if probe.writes
         }
         with ThreadPoolExecutor(1) as pool:
-            looking = pool.submit(self.look)
+            inspection = pool.submit(self.look)
             trips = round_trips(self.verify())
-        self._tell("start", "audits")
-        seen = looking.result()
+        self._emit("start", "audits")
+        seen = inspection.result()
         if not all(view.whole for view in seen.values()):
-            # On busy cores the round trips had kept somebody from answering.
+            # On busy CPUs the concurrent round trips can make an inspection time out.
             seen = self.look()
         evidence = Evidence(self.cloud, self.fleet, seen, acknowledged, self.api, books)
         audits = [*audit_all(evidence, self.look), *audits, trips]
@@ -256,15 +260,15 @@ class Run:
                 stores = {probe.name for probe in probes if probe.all_copies}
                 audits.append(standstill([one for one in samples if one.probe in stores], marks))
             else:
-                notes.append("not every block has copies on these hosts: not judged whether it stood still")
-        self._tell("done", "audits", ", ".join(f"{audit.name} {audit.verdict}" for audit in audits))
+                notes.append("blocked-and-resumed skipped: not every block has a replica on these hosts")
+        self._emit("done", "audits", ", ".join(f"{audit.name} {audit.verdict}" for audit in audits))
         try:
             leftovers.remove()
         except DrillError as error:
             notes.append(f"{error.message}; the next drill removes them")
         timers = self.cloud.timers
         letters = classes(fault, names, self.cloud)
-        judged = tuple(
+        probe_reports = tuple(
             probe_report(
                 probe,
                 [sample for sample in samples if sample.probe == probe.name],
@@ -278,8 +282,8 @@ class Run:
             for probe, beat in zip(probes, beats, strict=True)
         )
         stall_limit = min(beat.deadline_s for beat in beats) / 2
-        # Where nothing goes silent, answers may come at any time.
-        least = {probe.name: floor(timers, lost, probe) if fault.silences else 0.0 for probe in probes}
+        # Unless the fault silences a host, a response may come at any time.
+        floors = {probe.name: floor(timers, lost, probe) if fault.silences else 0.0 for probe in probes}
         report = Report(
             drill=fault.name,
             letter=fault.letter,
@@ -287,10 +291,10 @@ class Run:
             hosts=names,
             fidelity=self.cloud.fidelity,
             connections=self.connections,
-            probes=judged,
+            probes=probe_reports,
             audits=tuple(audits),
             noise=noise,
-            void=tuple(doubts(judged, samples, noise, stall_limit, marks, least)),
+            void=tuple(void_reasons(probe_reports, samples, noise, stall_limit, marks, floors)),
             notes=tuple(notes),
             marks=marks,
             t0=t0,
@@ -299,72 +303,77 @@ class Run:
         results.write_report(report.as_json())
         return report
 
-    def _injure(
+    def _run_phases(
         self,
         fault: Fault,
         phases: Phases,
         results: Results,
         hosts: list[Host],
         failover: float,
-        foretell: Callable[[Sequence[Sample]], None],
+        on_forecast: Callable[[Sequence[Sample]], None],
     ) -> tuple[Marks, list[str], list[Verdict]]:
-        """Baseline to fail-back, with the prober running."""
+        """Run the phases from baseline to fail-back, while the probes run."""
         notes: list[str] = []
         windows, names = self.windows, [host.name for host in hosts]
         since = phases.baseline(clean=fault.injures)
         if before := len(phases.bad()) - len(phases.bad(since)):
-            notes.append(f"the baseline began anew after {before} bad requests, {since - phases.probing.t0:.0f} s late")
-        foretell(phases.seen)
+            notes.append(f"the baseline restarted after {before} bad requests, {since - phases.probing.t0:.0f} s late")
+        on_forecast(phases.seen)
         if fault.injures and (bad := phases.bad(since)):
             last = bad[-1]
             counts = Counter(one.error for one in bad)
             kinds = ", ".join(f"{kind} {count}" for kind, count in counts.most_common())
-            less = "; ask less of a busy machine: --speed 0.5" if {*counts} == {"deadline"} else ""
+            hint = "; on a busy machine, lower the load with --speed 0.5" if {*counts} == {"deadline"} else ""
             raise DrillError(
                 f"the baseline is not clean: {len(bad)} of {len(phases.seen)} requests were bad ({kinds}), "
                 f"such as {last.probe}: {last.error} {last.detail or ''}".rstrip(),
-                f"see {results.samples}{less}",
+                f"see {results.samples}{hint}",
+                code="DRILL-BASELINE-NOT-CLEAN",
             )
-        self._tell("start", "fault", f"{fault.name} of {', '.join(names) or 'nothing'}")
+        self._emit("start", "fault", f"{fault.name} of {', '.join(names) or 'nothing'}")
         inject = results.done("inject", fault=fault.name, hosts=names)
         fault.inject(hosts)
         injected = results.done("injected", fault=fault.name, hosts=names)
-        self._tell("done", "fault", seconds=injected - inject)
+        self._emit("done", "fault", seconds=injected - inject)
         trials = minority.trials(*minority.cut_by(fault, names), self.cloud)
-        with minority.Watch(trials, self.fleet) as left_behind:
+        with minority.Watch(trials, self.fleet) as split_brain:
             if fault.blocks:
-                phases.last("standstill", windows.blocked, injected, spoken=False)
+                phases.wait("standstill", windows.blocked, injected, all_probes=False)
             elif not phases.steady(injected, failover):
+                # `fournines.report` recognises this note by its first three words.
                 notes.append(
-                    f"not served for {windows.steady:g} s on end within {phases.patience(failover):g} s of the fault"
+                    f"not served for {windows.steady:g} s continuously"
+                    f" within {phases.steady_timeout(failover):g} s of the fault"
                 )
-            while waiting := left_behind.lacks():
+            while waiting := split_brain.pending():
                 phases.follow()
-                self._tell("wait", "minority", ", ".join(f"{service} on {host}" for service, host in waiting))
-                time.sleep(TELL_EVERY_S)
+                self._emit("wait", "minority", ", ".join(f"{service} on {host}" for service, host in waiting))
+                time.sleep(PROGRESS_EVERY_S)
         notes += [
             f"{name} was rebooted by its fence before the heal: its return counts as failover, not as recovery"
             for name in rebooted(fault, hosts)
         ]
-        self._tell("start", "heal")
+        self._emit("start", "heal")
         parallel(booted, hosts)
         heal = results.done("heal", fault=fault.name, hosts=names)
         self._heal()
         parallel(booted, hosts)
         healed = results.done("healed", fault=fault.name, hosts=names)
-        self._tell("done", "heal", seconds=healed - heal)
+        self._emit("done", "heal", seconds=healed - heal)
         limit = max(windows.healthy, QUORUM_S if fault.letter == "X" else 0)
 
         late = LateFences(hosts)
 
         def follow() -> None:
             phases.follow()
-            notes.extend(f"{name} was fenced late, on its way back, and switched on again" for name in late.undone())
+            notes.extend(
+                f"{name} was fenced late, while rejoining, and powered on again" for name in late.power_on_due()
+            )
 
         _, problems = await_healthy(
             self.cloud,
             self.look,
-            self._tell,
+            self._emit,
             stage="recovery",
             limit=limit,
             pace=self.pace,
@@ -373,31 +382,35 @@ class Run:
             suspects=names,
         )
         took = results.done("healthy" if not problems else "not healthy") - healed
-        phases.last("fail-back", windows.failback, time.monotonic())
+        phases.wait("fail-back", windows.failback, time.monotonic())
         if problems:
             recovered = Verdict("recovered", "fail", f"not healthy {took:.0f} s after healing: {'; '.join(problems)}")
-        elif phases.unserved(healed, limit) and (out := phases.unserved(healed, limit / self.pace())):
-            seen = f"every service healthy {took:.1f} s after healing, but never served again: {', '.join(out)}"
+        elif phases.still_failing(healed, limit) and (out := phases.still_failing(healed, limit / self.pace())):
+            seen = f"every service healthy {took:.1f} s after healing, but probes still fail: {', '.join(out)}"
             recovered = Verdict("recovered", "fail", seen)
         else:
             recovered = Verdict("recovered", "ok", f"every service healthy {took:.1f} s after healing")
-        return Marks(inject, injected, heal, results.done("stop"), since), notes, [recovered, *left_behind.verdicts()]
+        return Marks(inject, injected, heal, results.done("stop"), since), notes, [recovered, *split_brain.verdicts()]
 
     def _heal(self) -> None:
-        """On every host: also what an earlier run left, and a host that was fenced on the way."""
+        """Heal every host, which also covers leftovers of an earlier run and hosts that were fenced meanwhile."""
         self.fault.heal([self.fleet[host.name] for host in self.cloud.hosts])
 
     def _api(self, probes: Sequence[Probe], notes: list[str]) -> Api:
-        """With the demo's guest, where it runs, and what probes make guests of, where they do."""
+        """The API description, extended by the demo guest if one runs. Raises DrillError if a probe needs the demo."""
         api, guest = self.api, self.guest()
         if guest is None:
-            if makers := [probe.name for probe in probes if probe.lasting]:
-                raise DrillError(f"{', '.join(makers)}: made with the demo, and none runs", "nines demo")
+            if need_demo := [probe.name for probe in probes if probe.lasting]:
+                raise DrillError(
+                    f"the demo is not running, but needed by {', '.join(need_demo)}",
+                    "nines demo",
+                    code="DRILL-NEEDS-DEMO",
+                )
             if self.cloud.having("compute"):
-                notes.append("no guest was asked: nines demo starts one")
+                notes.append("no guest was probed: nines demo starts one")
             return api
         endpoints = {**api.endpoints, GUEST: f"http://{guest.address}"}
         return replace(api, endpoints=endpoints, guest=guest.server, guest_fixed=guest.fixed)
 
-    def _tell(self, kind: Any, stage: str, text: str = "", seconds: float | None = None) -> None:
+    def _emit(self, kind: Any, stage: str, text: str = "", seconds: float | None = None) -> None:
         self.observer(Event(kind, stage, text, seconds=seconds))

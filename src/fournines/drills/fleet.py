@@ -1,4 +1,4 @@
-"""The drill's side of the probers, processes here and programs on hosts: start, follow their samples, stop."""
+"""Starts and stops a drill's probers, both local processes and programs on hosts, and follows their samples."""
 
 from __future__ import annotations
 
@@ -15,30 +15,33 @@ from fournines.drills.remote import Books, Errand, HostProber
 
 
 class ProbeFleet:
-    """A running prober of one process or several. A context manager: leaving it ends them, whatever happened."""
+    """The running probers. A context manager that terminates them on exit."""
 
-    def __init__(self, plan: Plan, errands: Sequence[Errand] = ()) -> None:
-        """Starts it. Raises DrillError when it does not get ready (the cloud refuses the user, no such CA), and
-        HostError when a host that has an errand is known to be down."""
+    def __init__(self, plan: Plan, assignments: Sequence[Errand] = ()) -> None:
+        """Start the probers.
+
+        Raises DrillError when one does not get ready (rejected credentials, missing CA), and HostError when an
+        assigned host is known to be down.
+        """
         self.plan = plan
         self.books: tuple[Books, ...] = ()
-        """Of each program on a host that wrote, once it has stopped."""
+        """The write ledgers of the host probers, set by `stop`."""
         self._tail = b""
         self._offset = 0
         plan.samples.touch(mode=0o600)
         self._remote: list[HostProber] = []
         with ExitStack() as started:
-            for index, errand in enumerate(errands):
-                first = errand.beat.interval_s * index / len(errands)
-                name = f"{errand.probe.name}.err"
-                self._remote.append(HostProber(errand, plan.samples, plan.samples.with_name(name), first))
+            for index, assignment in enumerate(assignments):
+                first = assignment.beat.interval_s * index / len(assignments)
+                name = f"{assignment.probe.name}.err"
+                self._remote.append(HostProber(assignment, plan.samples, plan.samples.with_name(name), first))
                 started.callback(self._remote[-1].end)
-            self._here = Processes(plan)
-            started.callback(self._here.end)
+            self._local = Processes(plan)
+            started.callback(self._local.end)
             for program in self._remote:
-                program.hear("ready", READY_S)
+                program.receive("ready", READY_S)
                 program.synchronise()
-            self.t0 = self._here.begin()
+            self.t0 = self._local.begin()
             for program in self._remote:
                 program.begin(self.t0)
             self._started = started.pop_all()
@@ -51,11 +54,11 @@ class ProbeFleet:
 
     @property
     def pids(self) -> list[int]:
-        return [*self._here.pids, *(program.pid for program in self._remote)]
+        return [*self._local.pids, *(program.pid for program in self._remote)]
 
     def new_samples(self) -> list[Sample]:
-        """Those completed since the last call. Raises DrillError when a process is dead."""
-        for each in (self._here, *self._remote):
+        """The samples completed since the last call. Raises DrillError when a prober has died."""
+        for each in (self._local, *self._remote):
             each.check()
         with self.plan.samples.open("rb") as file:
             file.seek(self._offset)
@@ -65,26 +68,26 @@ class ProbeFleet:
         return list(parse(line.decode() for line in lines))
 
     def stop(self) -> Noise:
-        """No more starts; waits for open requests, within their deadlines, and for what they made to go.
+        """Stop issuing requests, then wait for open ones to finish and for their resources to be deleted.
 
-        Raises DrillError when it does not end.
+        Raises DrillError when a prober does not exit.
         """
-        for each in (self._here, *self._remote):
+        for each in (self._local, *self._remote):
             each.no_more()
-        bound = max(_longest(beat) for beat in self.plan.beats) + 15
-        said = self._here.ended(bound)
-        ended = [(program, program.hear("ended", bound)) for program in self._remote]
+        timeout = max(_longest(beat) for beat in self.plan.beats) + 15
+        summaries = self._local.ended(timeout)
+        ended = [(program, program.receive("ended", timeout)) for program in self._remote]
         self.books = tuple(program.books(end) for program, end in ended if end["books"])
-        said = [*said, *(end for _, end in ended)]
+        summaries = [*summaries, *(end for _, end in ended)]
         return Noise.of(
             read(self.plan.samples),
-            stalls=tuple(sorted((float(when), float(length)) for end in said for when, length in end["stalls"])),
-            open_max=sum(end["open_max"] for end in said),
-            cpu_s=round(sum(end["cpu_s"] for end in said), 3),
+            stalls=tuple(sorted((float(when), float(length)) for end in summaries for when, length in end["stalls"])),
+            open_max=sum(end["open_max"] for end in summaries),
+            cpu_s=round(sum(end["cpu_s"] for end in summaries), 3),
             clock_s=max([program.uncertain_s for program in self._remote], default=0.0),
         )
 
 
 def _longest(beat: Beat) -> float:
-    """For which a request may be under way, what it made included."""
+    """The longest time that a request can take, including its cleanup."""
     return beat.deadline_s + (UNDO_S if api_probe(beat.probe).lasting else 0)

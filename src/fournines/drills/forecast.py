@@ -1,4 +1,4 @@
-"""What a drill is going to cost, said when all is known of it but the fault itself. Pure."""
+"""The outages expected from a drill, computed after the baseline and before the fault. Pure."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from fournines.model.columns import Letter
 
 @dataclass(frozen=True, slots=True)
 class Expected:
-    """Of one probe: the longest outage that the timers allow, and that the class of the fault may cost, in seconds."""
+    """One probe's timer bound and budget, in seconds."""
 
     probe: Probe
     bound_s: float | None
-    """None: it lasts until the heal, which no timer bounds."""
+    """None: no timer bounds the outage, which may last until the heal."""
     budget_s: float | None
-    """None: the class has no number."""
+    """None: the fault class sets no limit."""
 
     def as_json(self) -> dict[str, Any]:
         return {
@@ -38,14 +38,14 @@ class Expected:
 
 @dataclass(frozen=True, slots=True)
 class Forecast:
-    """Of a whole drill."""
+    """The expected outages of one drill."""
 
     hosts: tuple[str, ...]
     roles: tuple[str, ...]
-    """Of these hosts, sorted."""
+    """The roles of these hosts, sorted."""
     probes: tuple[Expected, ...]
     letter: Letter
-    """Class of the fault as it is on these hosts."""
+    """The fault's class on these hosts."""
 
     def as_json(self) -> dict[str, Any]:
         predicted = {each.probe.name: each.as_json() for each in self.probes}
@@ -60,16 +60,16 @@ def forecast(
     probes: Sequence[Probe],
     baseline: Iterable[Sample],
 ) -> Forecast:
-    """Of that fault on these hosts, which takes `lost` from the cloud, by how long requests took before it."""
-    took: dict[str, list[float]] = {}
+    """The forecast for a fault that takes down `lost`, using the baseline's request latencies."""
+    latencies: dict[str, list[float]] = {}
     for sample in baseline:
         if sample.ok:
-            took.setdefault(sample.probe, []).append(sample.latency)
+            latencies.setdefault(sample.probe, []).append(sample.latency)
     letters = classes(fault, hosts, cloud)
-    quiet: Mapping[str, float] = {name: median(each) for name, each in took.items()}
+    medians: Mapping[str, float] = {name: median(each) for name, each in latencies.items()}
     expected: list[Expected] = []
     for probe in probes:
-        most = bound(cloud.timers, met(lost, fault, probe, cloud), probe, quiet.get(probe.name, 0.0))
+        most = bound(cloud.timers, affecting(lost, fault, probe, cloud), probe, medians.get(probe.name, 0.0))
         expected.append(
             Expected(
                 probe,
@@ -81,16 +81,19 @@ def forecast(
     return Forecast(hosts, tuple(sorted(roles)), tuple(expected), fault.letter)
 
 
-def met(lost: frozenset[Part], fault: Fault, probe: Probe, cloud: Cloud) -> frozenset[Part]:
-    """What of it the probe's requests can meet. An API that hangs is met by who asks it, Keystone by everybody, for
-    tokens; what takes its work from queues by requests that pass them; all else that hangs, as it serves its host."""
+def affecting(lost: frozenset[Part], fault: Fault, probe: Probe, cloud: Cloud) -> frozenset[Part]:
+    """The parts of `lost` that can affect the probe. Only a hang on its own is filtered.
+
+    A hung API affects its own clients, and Keystone affects all of them through tokens. A hung queue consumer affects
+    create and attach requests. Any other hung daemon serves its whole host, and so may affect every probe.
+    """
     if lost != frozenset[Part]({"hung"}):
         return lost
 
-    def asked(part: Fault) -> bool:
+    def affects(part: Fault) -> bool:
         if part.letter == "E":
             return bool({"create", "attach"} & {*probe.columns})
-        there = cloud.services.get(part.stops)
-        return not (there and there.endpoints) or part.stops in ("keystone", probe.service)
+        placement = cloud.services.get(part.stops)
+        return not (placement and placement.endpoints) or part.stops in ("keystone", probe.service)
 
-    return lost if any(asked(part) for part, _ in fault.parts(())) else frozenset()
+    return lost if any(affects(part) for part, _ in fault.parts(())) else frozenset()

@@ -1,4 +1,4 @@
-"""Healing on every way out of a drill."""
+"""Heals a fault on every exit path of a drill."""
 
 from __future__ import annotations
 
@@ -13,37 +13,38 @@ from fournines.errors import NinesError
 
 @contextlib.contextmanager
 def always_healed(heal: Callable[[], None]) -> Generator[None]:
-    """Leave this block only healed. Signals that ask to end raise KeyboardInterrupt in it; none interrupts the heal.
-    When that fails after one, what it raised is the interrupt's cause: who was told to end must not go on.
+    """Call `heal` when the block exits, however it exits.
 
-    A terminal that is closed does not end what was started with nohup.
+    Inside the block, SIGINT, SIGTERM and SIGHUP raise KeyboardInterrupt; they never interrupt the heal. If the heal
+    fails after a signal, its error becomes the cause of a KeyboardInterrupt, so that the caller still stops. SIGHUP
+    stays ignored under nohup.
     """
     numbers = [signal.SIGINT, signal.SIGTERM]
     if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
         numbers.append(signal.SIGHUP)
-    mine = threading.current_thread() is threading.main_thread()
-    ending, told = False, ""
+    in_main_thread = threading.current_thread() is threading.main_thread()
+    healing, received = False, ""
 
     def interrupt(number: int, frame: FrameType | None) -> None:
-        nonlocal told
+        nonlocal received
         # A handler rather than SIG_IGN, which hosts started by the heal would inherit.
-        if not ending:
-            told = signal.Signals(number).name
-            raise KeyboardInterrupt(told)
+        if not healing:
+            received = signal.Signals(number).name
+            raise KeyboardInterrupt(received)
 
-    before = {number: signal.signal(number, interrupt) for number in numbers} if mine else {}
+    before = {number: signal.signal(number, interrupt) for number in numbers} if in_main_thread else {}
     try:
         yield
     finally:
-        ending = True
-        # A terminal tells all that was started from it, so also the commands that heal. What boots a host inherits this
-        # too, and its systemd clears it.
+        healing = True
+        # A terminal signals its whole process group, including the heal's commands. A lab host that the heal boots
+        # inherits the mask too, and its systemd clears it.
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGINT, signal.SIGHUP))
         try:
             heal()
         except NinesError as error:
-            if told:
-                raise KeyboardInterrupt(told) from error
+            if received:
+                raise KeyboardInterrupt(received) from error
             raise
         finally:
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)

@@ -1,4 +1,4 @@
-"""Waiting until a cloud is well."""
+"""Waits for a cloud to become healthy."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _LOOK_EVERY_S = 2.0
 def await_healthy(
     cloud: Cloud,
     look: Callable[[], Views],
-    tell: Callable[..., None],
+    emit: Callable[..., None],
     *,
     stage: str = "ready",
     limit: float,
@@ -24,36 +24,35 @@ def await_healthy(
     glance: Callable[[Collection[str]], Views] | None = None,
     suspects: Collection[str] = (),
 ) -> tuple[Views, list[str]]:
-    """What was seen last, and who is not well after `limit` seconds (nobody: healthy). Cores of half their speed, as
-    `pace` says, have twice as long.
+    """Poll until the cloud is healthy or `limit` seconds have passed. Returns the last views and remaining problems.
 
-    `tell` hears stage, what happened and how long it took, as events have them. `follow` is called before each look.
-    `seen`: just now, of all hosts. `glance`: between two looks at all hosts, at those alone that were not well.
-    `suspects`: at these alone first.
+    `limit` is divided by the relative CPU speed from `pace`. `emit` takes the fields of an `Event`. `follow` is called
+    before each inspection. `seen`: a fresh inspection of all hosts to start with. `glance`: inspects only the unhealthy
+    hosts between full inspections. `suspects`: the hosts to inspect first.
     """
     began = time.monotonic()
-    everybody = [host.name for host in cloud.hosts]
+    all_hosts = [host.name for host in cloud.hosts]
     views: Views = {}
-    hosts = [name for name in everybody if name in suspects] or everybody
-    unasked = set(everybody)
+    hosts = [name for name in all_hosts if name in suspects] or all_hosts
+    unchecked = set(all_hosts)
     while True:
         follow()
-        looked = time.monotonic()
+        poll_began = time.monotonic()
         if seen is None:
             seen = glance(hosts) if glance else look()
         views = {**views, **seen}
-        unasked -= {*hosts, *seen}
-        found = [each for each in troubles(views, cloud) if each.host not in unasked]
+        unchecked -= {*hosts, *seen}
+        found = [each for each in troubles(views, cloud) if each.host not in unchecked]
         passed = time.monotonic() - began
-        complete, seen = set(everybody) <= set(seen), None
-        over = passed >= limit and passed >= limit / pace()
-        if (complete and not found) or (over and (found or not unasked)):
+        complete, seen = set(all_hosts) <= set(seen), None
+        timed_out = passed >= limit and passed >= limit / pace()
+        if (complete and not found) or (timed_out and (found or not unchecked)):
             problems = [str(each) for each in found]
-            tell("fail" if problems else "done", stage, "; ".join(problems), seconds=passed)
+            emit("fail" if problems else "done", stage, "; ".join(problems), seconds=passed)
             return views, problems
-        tell("wait", stage, in_short(found) or "a look at all hosts", seconds=passed)
-        sick = {each.host for each in found}
-        hosts = [name for name in everybody if name in sick] or everybody
-        if sick:
-            # Looking takes from what is to recover: at most half of the time.
-            time.sleep(max(_LOOK_EVERY_S, time.monotonic() - looked))
+        emit("wait", stage, in_short(found) or "checking all hosts", seconds=passed)
+        unhealthy = {each.host for each in found}
+        hosts = [name for name in all_hosts if name in unhealthy] or all_hosts
+        if unhealthy:
+            # Inspection competes with recovery for CPU, so it runs at most half of the time.
+            time.sleep(max(_LOOK_EVERY_S, time.monotonic() - poll_began))

@@ -1,4 +1,4 @@
-"""Which hosts make the probes that only a host can make."""
+"""Assigns a host to each probe that must run on one."""
 
 from __future__ import annotations
 
@@ -11,18 +11,20 @@ from fournines.hosts import Fleet
 from fournines.model.cloud import Cloud
 
 
-def errands(
-    probes: Iterable[Probe], cloud: Cloud, fleet: Fleet, injured: Collection[str], speed: float
+def assign_hosts(
+    probes: Iterable[Probe], cloud: Cloud, fleet: Fleet, targets: Collection[str], speed: float
 ) -> tuple[list[Errand], list[str]]:
-    """Of these probes each on the first of its clients that is left alone; who has none, as notes. `speed` as
-    `Beat.of` has it."""
+    """Assign each host probe to its first client host that is not a target.
+
+    Also returns a note for each probe that has no such host. `speed`: see `Beat.of`.
+    """
     found: list[Errand] = []
     notes: list[str] = []
     for probe in probes:
         if isinstance(probe, HostProbe):
-            names = [host.name for host in probe.clients(cloud) if host.name not in injured]
+            names = [host.name for host in probe.clients(cloud) if host.name not in targets]
             if names:
                 found.append(Errand(probe=probe, beat=Beat.of(probe, speed), host=fleet[names[0]]))
             else:
-                notes.append(f"{probe.name} was not made: the drill leaves no host alone that could")
+                notes.append(f"{probe.name} skipped: every host that could run it is a target")
     return found, notes

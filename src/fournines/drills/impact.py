@@ -1,4 +1,4 @@
-"""What a fault takes from a cloud, and which fault classes it belongs to. Pure."""
+"""The parts of a cloud that a fault takes down, and the fault classes that apply. Pure."""
 
 from __future__ import annotations
 
@@ -26,20 +26,20 @@ from fournines.services.openstack.neutron.dhcp import alone
 
 
 def classes(fault: Fault, hosts: Collection[str], cloud: Cloud) -> frozenset[Letter]:
-    """Of what classes that fault is on these hosts."""
+    """The fault's classes on these hosts."""
     if fault.blocks:
         return frozenset({fault.letter})
     letters: set[Letter] = set()
     for part, names in fault.parts([*hosts]):
         letters.add(part.letter)
         if part.silences:
-            # A host with several roles is lost to each of them.
+            # A host with several roles counts as a loss in each of them.
             letters |= {ROLES[role] for name in names for role in cloud.host(name).roles}
     return frozenset(letters)
 
 
-def carried(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    """What these hosts carry together, for the bounds."""
+def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    """The parts that these hosts currently provide."""
     parts: set[Part] = set()
     if set(hosts) & set(vip_holders(views, cloud)[0]):
         parts.add("vip")
@@ -63,13 +63,13 @@ def carried(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Par
     return frozenset(parts)
 
 
-def struck(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    """What that fault takes from the cloud when it strikes these hosts."""
+def lost_parts(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    """The parts that the fault takes down on these hosts."""
     parts = fault.parts(hosts)
     if len(parts) > 1:
-        return frozenset(lost for part, own in parts for lost in struck(part, tuple(own), views, cloud))
+        return frozenset(lost for part, own in parts for lost in lost_parts(part, tuple(own), views, cloud))
     if fault.silences or fault.severs:
-        return carried(hosts, views, cloud)
+        return parts_on(hosts, views, cloud)
     if fault.ends_guests:
         return frozenset[Part]({"qemu"})
     if fault.stops:
@@ -82,17 +82,17 @@ def _nothing(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -
 
 
 def _member(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    """Peers and pacemakers fence a host that is no member any more: all that it carries goes."""
-    return carried(hosts, views, cloud)
+    """A host that drops out of Corosync is fenced, and loses all its parts."""
+    return parts_on(hosts, views, cloud)
 
 
 def _database(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    found = carried(hosts, views, cloud) & frozenset[Part]({"writer", "member"})
+    found = parts_on(hosts, views, cloud) & frozenset[Part]({"writer", "member"})
     return found | frozenset[Part]({"hung"} if fault.hangs else ())
 
 
 def _balancer(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    return frozenset[Part]({"balancer"}) if "vip" in carried(hosts, views, cloud) else frozenset[Part]()
+    return frozenset[Part]({"balancer"}) if "vip" in parts_on(hosts, views, cloud) else frozenset[Part]()
 
 
 def _broker(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
@@ -100,14 +100,14 @@ def _broker(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) ->
 
 
 def _switch(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    """What the switch carried, the others miss as if the host were gone; its guests wait for it."""
+    """The host's routers and DHCP fail over as if the host were down. Its guests wait for the switch to restart."""
     running, _ = guests(views, cloud)
     cut = frozenset[Part]({"switch"} if any(running.get(name) for name in hosts) else ())
-    return cut | carried(hosts, views, cloud) & frozenset[Part]({"router", "dhcp"})
+    return cut | parts_on(hosts, views, cloud) & frozenset[Part]({"router", "dhcp"})
 
 
 def _osd(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    """One that hangs is missed like a silent host."""
+    """A hung OSD is detected by heartbeats, like a silent host."""
     return frozenset[Part]({"osds"} if fault.hangs else {"osd"})
 
 

@@ -1,7 +1,7 @@
-"""What the cloud's services say of guests, each by itself, as its administrator is told.
+"""Lists guests and their resources from each service's API, as the administrator.
 
-What belongs to guests is read before guests are: what is made meanwhile then has its guest in the list. What is deleted
-meanwhile may look left over, so who finds that looks again.
+Resources are read before guests, so a resource created meanwhile has its guest in the list. A guest deleted meanwhile
+can appear to leave orphans, so callers retry.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ from fournines.clients.prober.selection import as_client
 from fournines.clients.probes import Api, ProbeError, Session
 from fournines.services.openstack.nova.service import PAUSED
 
-_PAGE, _AT_A_TIME = 500, 8
+_PAGE, _CONCURRENCY = 500, 8
 _ENDED = frozenset({"completed", "confirmed", "reverted", "done", "failed", "error", "cancelled"})
-"""Of a migration: it holds nothing any more."""
+"""Final migration states, which hold no allocation."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,11 +28,11 @@ class Server:
     name: str
     status: str
     task: str | None
-    """What Nova is doing with it just now."""
+    """Nova's current task state."""
     paused: bool
-    """By its hypervisor, as Nova heard: a guest that somebody pauses has another status too."""
+    """The hypervisor's power state, as Nova knows it. A guest paused through the API also has the status PAUSED."""
     host: str | None
-    """Where it is; None: nowhere."""
+    """None: not on any host."""
     node: str | None
     """That host's name in Placement."""
 
@@ -48,26 +48,26 @@ class Port:
     id: str
     server: str
     host: str
-    """To which it is bound; empty: to none."""
+    """The binding host. Empty: unbound."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Inventory:
-    """All of it, of all projects."""
+    """The guests of all projects, and their resources."""
 
     servers: tuple[Server, ...]
     allocations: Mapping[str, frozenset[str]]
-    """Consumer in Placement -> names of the providers of which it holds something."""
+    """Placement consumer -> names of the providers on which it has allocations."""
     ports: tuple[Port, ...]
     attachments: Mapping[str, str]
-    """In Cinder: volume and attachment -> the server."""
+    """Cinder's `volume (attachment)` -> server id."""
     migrations: frozenset[str]
-    """Ids of those that may hold something; looked up only where a consumer is no server."""
+    """Ids of unfinished migrations. Fetched only when some consumer is not a server."""
 
 
 def take(api: Api) -> Inventory:
     """Raises DrillError."""
-    return as_client(api, _take, "read what services say of guests")
+    return as_client(api, _take, "list guests and their resources")
 
 
 async def _take(session: Session) -> Inventory:
@@ -97,20 +97,20 @@ async def _servers(session: Session) -> tuple[Server, ...]:
 
 
 async def _migrations(session: Session) -> frozenset[str]:
-    # The first with their ids and in pages.
+    # 2.59 is the first microversion with migration UUIDs and pagination.
     found = await _pages(session, "nova", "/v2.1/os-migrations?", "migrations", "compute 2.59", "uuid")
     return frozenset(each["uuid"] for each in found if each["status"] not in _ENDED)
 
 
 async def _allocations(session: Session) -> dict[str, frozenset[str]]:
     providers = await _listed(session, "placement", "/resource_providers", "resource_providers")
-    free = asyncio.Semaphore(_AT_A_TIME)
+    slots = asyncio.Semaphore(_CONCURRENCY)
 
     async def of(provider: str) -> Mapping[str, Any]:
-        async with free:
+        async with slots:
             path = f"/resource_providers/{provider}/allocations"
             answer = await session.request("GET", "placement", path, token=True)
-            # One that was deleted meanwhile holds nothing.
+            # 404: the provider was deleted meanwhile.
             return answer.object("allocations") if answer.want(200, 404).status == 200 else {}
 
     found: dict[str, frozenset[str]] = {}
@@ -132,7 +132,7 @@ async def _ports(session: Session) -> tuple[Port, ...]:
 
 
 async def _attached(session: Session) -> dict[str, str]:
-    """Those of guests: services attach volumes too, and name no server."""
+    """The attachments of guests. Services attach volumes too, without a server id."""
     if "cinder" not in session.api.endpoints:
         return {}
     found = await _pages(session, "cinder", "/v3/attachments?all_tenants=1", "attachments", "volume 3.27")
@@ -142,7 +142,7 @@ async def _attached(session: Session) -> dict[str, str]:
 async def _pages(
     session: Session, service: str, path: str, key: str, version: str = "", marker: str = "id"
 ) -> list[dict[str, Any]]:
-    """The whole of a list that is given in pages."""
+    """All pages of a paginated list."""
     found: list[dict[str, Any]] = []
     url = f"{path}&limit={_PAGE}"
     while page := await _listed(session, service, url, key, version):

@@ -1,6 +1,6 @@
-"""Fences that interfere with a drill: those that reboot its target before the heal, and those that come late.
+"""Handles fences that interfere with a drill: one that reboots the target before the heal, and one that arrives late.
 
-One that could not reach a host is tried ever since, and finds it on its way back.
+Pacemaker keeps retrying a failed fence, which can then power the host off while it rejoins.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from fournines.hosts import FENCED_S, Host, Power
 
 
 def rebooted(fault: Fault, hosts: Sequence[Host]) -> list[str]:
-    """Names of the hosts whose power that fault has cut, and that are on again: the fence action was `reboot`."""
+    """The hosts whose power the fault has cut, but that are on again because the fence action was `reboot`."""
     parts = fault.parts([host.name for host in hosts])
     cut = {name for part, names in parts if isinstance(part, PowerLoss) for name in names}
     found: list[str] = []
@@ -28,15 +28,15 @@ def rebooted(fault: Fault, hosts: Sequence[Host]) -> list[str]:
 
 
 class LateFences:
-    """Switches hosts on again that such a fence has switched off."""
+    """Powers on the hosts that a late fence has powered off."""
 
     def __init__(self, hosts: Sequence[Host], now: Callable[[], float] = time.monotonic) -> None:
         self._hosts = hosts
         self._now = now
         self._off_since: dict[str, float] = {}
 
-    def undone(self) -> list[str]:
-        """Names of those that are switched on now: `FENCED_S` after they were first seen off."""
+    def power_on_due(self) -> list[str]:
+        """Power on each host that was first seen off at least `FENCED_S` ago, and return their names."""
         names: list[str] = []
         for host in self._hosts:
             try:
@@ -46,6 +46,6 @@ class LateFences:
                     host.power_on()
                     names.append(host.name)
             except HostError:
-                # Whether it comes back is judged by the wait for a healthy cloud, which asks again.
+                # Retried on the next call. The wait for a healthy cloud reports a host that stays down.
                 continue
         return names

@@ -1,5 +1,7 @@
-"""What probes leave in a cloud: rows, objects, images, guests, volumes. It goes after a drill, and before one: the last
-may have been killed."""
+"""Removes the rows, objects, images, guests and volumes that probes create.
+
+This runs after a drill, and also before one, in case the previous drill was killed.
+"""
 
 from __future__ import annotations
 
@@ -18,60 +20,66 @@ from fournines.parallel import parallel
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Leftovers:
-    """Of these probes."""
+    """The cleanup for these probes."""
 
     probes: Sequence[Probe]
     api: Api
-    """Objects go through it."""
+    """Used to remove objects and guests."""
     members: Sequence[Host]
-    """Of the database: rows go through the first that answers."""
+    """The database members. Rows are deleted through the first that responds."""
     client: Host | None
-    """Images go through it; None: no probe makes any."""
+    """The Ceph client that removes RBD images. None: no probe creates any."""
     guests: bool
-    """Whether the cloud can have any: they are what else lasts there, with volumes and floating IPs."""
+    """Whether the cloud can run guests. If so, the probes' guests, volumes and floating IPs are removed."""
     note: Callable[[str, str], None]
-    """Hears what was done about rows, about images, about guests."""
+    """Receives a stage and a progress message."""
 
     def clear(self) -> None:
-        """Before they begin; and the bucket is made ready for them. Raises DrillError."""
-        parallel(call, (self._rows, self._images, self._lasting, partial(objects.ready, self.api, self.probes)))
+        """Before the probes start: remove all leftovers and prepare the bucket. Raises DrillError."""
+        parallel(call, (self._rows, self._images, self._guests, partial(objects.ready, self.api, self.probes)))
 
-    def quiet(self, failed: Callable[[str], None]) -> None:
-        """When they have ended, however: guests, which work and which audits would meet on their way out. `failed`
-        hears when that could not be done."""
+    def remove_guests(self, failed: Callable[[str], None]) -> None:
+        """After the probes stop: remove their guests, which would use CPU and confuse the audits.
+
+        `failed` receives a note if that fails.
+        """
         try:
-            self._lasting()
+            self._guests()
         except DrillError as error:
             failed(f"{error.message}; the next drill removes them")
 
     def remove(self) -> None:
-        """When they have ended. Raises DrillError."""
+        """After the audits: remove rows, images and objects. Raises DrillError."""
         parallel(call, (self._rows, self._images, partial(objects.remove, self.api, self.probes)))
 
-    def _lasting(self) -> None:
+    def _guests(self) -> None:
         if self.guests and (removed := cleanup.remove(self.api)):
             self.note("guests", f"removed {removed} guests, floating IPs and volumes of the probes")
 
     def _rows(self) -> None:
-        refused: list[str] = []
+        errors: list[str] = []
         for member in self.members:
             try:
                 removed = rows.remove(member, self.probes)
             except HostError as error:
-                refused.append(error.message)
+                errors.append(error.message)
                 continue
             if removed:
                 self.note("rows", f"removed {removed} rows of the probes")
             return
-        raise DrillError(f"could not remove the probes' rows: {'; '.join(refused)}", "see nines status")
+        raise DrillError(
+            f"could not remove the probes' rows: {'; '.join(errors)}", "see nines status", code="DRILL-CLEANUP-FAILED"
+        )
 
     def _images(self) -> None:
-        """Also those of a drill that was killed, unless just now."""
+        """Includes the images of a killed drill, once their watchers have timed out."""
         if self.client is None:
             return
         try:
             busy = blocks.remove(self.client)["busy"]
         except HostError as error:
-            raise DrillError(f"could not remove the probes' images: {error.message}", "see nines status") from None
+            raise DrillError(
+                f"could not remove the probes' images: {error.message}", "see nines status", code="DRILL-CLEANUP-FAILED"
+            ) from None
         if busy:
             self.note("images", f"{len(busy)} are still in use: the next drill removes them")

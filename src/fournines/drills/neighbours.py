@@ -1,5 +1,7 @@
-"""What strangers take of a lab's cores while a drill runs. A look before it and one after found nothing wrong with a
-drill in whose middle all daemons took twice their usual time, for minutes."""
+"""Monitors CPU contention from other tenants of a lab's machine throughout a drill.
+
+Checks before and after are not enough: the CPUs can run at half speed for minutes in between.
+"""
 
 from __future__ import annotations
 
@@ -20,29 +22,31 @@ from fournines.model.cloud import Cloud
 from fournines.state import State
 
 SLOW = 0.7
-"""Share of their usual speed below which cores are worth a word: budgets are for those on which they were measured."""
+"""Relative CPU speed below which the report gets a note: the budgets assume the reference speed."""
 STOLEN = 0.03
-"""Share of a drill's time from which it is worth a word that a hypervisor took the cores. It does so in bursts."""
+"""Fraction of the drill's duration above which steal time, which comes in bursts, gets a note."""
 _EVERY_S = 2.0
-"""A glimpse takes 7 ms of a core; the cgroups of ten hosts took 15 to 18 ms of one of half the usual speed."""
-_LOOKS = 5
-"""So many must have found them slow: a single one often does."""
+"""A speed sample costs 7 ms of CPU. Reading the cgroups of ten hosts costs 15 to 18 ms at half the reference speed."""
+_MIN_SLOW_SAMPLES = 5
+"""Slow samples needed for a note. A single slow sample is common."""
 
 
 def notes(paces: Sequence[float], stolen_s: float, lasted_s: float) -> Iterator[str]:
-    """`paces`: of the cores, at even steps. `stolen_s`: for so long each of them was somebody else's."""
-    if len(slow := [each for each in paces if each < SLOW]) >= _LOOKS:
+    """Notes on slow CPUs. `paces`: evenly spaced speed samples. `stolen_s`: steal time per core."""
+    if len(slow := [each for each in paces if each < SLOW]) >= _MIN_SLOW_SAMPLES:
         how = f"{median(slow):.0%} of their usual speed for {len(slow) / len(paces):.0%} of the time"
-        yield f"cores had {how}: what came late may be this machine's doing"
+        yield f"CPUs ran at {how}: this machine may have caused delays"
     if stolen_s > STOLEN * lasted_s:
-        yield f"this machine's hypervisor took the cores for {stolen_s:.1f} s: what came late may be its doing"
+        yield f"hypervisor steal time was {stolen_s:.1f} s per core: this machine may have caused delays"
 
 
 @contextmanager
-def watched(cloud: Cloud, state: State, note: Callable[[str], None], file: Path) -> Generator[None]:
-    """`note` hears the `notes` of that time at its end, and those of `core_usage`, whose steps go into the file as
-    they come. Nothing of real hosts, whose cores are not this machine's. Containers that are reached over SSH may share
-    them, but have no cgroups of a lab: there it is known how busy the cores were, and not with what."""
+def monitoring(cloud: Cloud, state: State, note: Callable[[str], None], file: Path) -> Generator[None]:
+    """Record CPU usage into `file` during the block, then pass this module's and `core_usage`'s notes to `note`.
+
+    Does nothing for real hosts, which have their own CPUs. Containers reached over SSH may share this machine's CPUs
+    but have no lab cgroups, so only the total usage is recorded for them.
+    """
     if cloud.fidelity != "container":
         yield
         return
@@ -52,24 +56,24 @@ def watched(cloud: Cloud, state: State, note: Callable[[str], None], file: Path)
         return core_usage.Reading(time.monotonic(), cores.times(), cpu_seconds(lab) if lab else None)
 
     steps: list[core_usage.Step] = []
-    first, over = read(), threading.Event()
+    first, done = read(), threading.Event()
 
-    def look() -> None:
+    def record() -> None:
         before = first
         with file.open("a", encoding="utf-8", buffering=1) as lines:
-            while not over.wait(_EVERY_S):
+            while not done.wait(_EVERY_S):
                 now = read()
-                steps.append(core_usage.between(before, now, cores.glimpse()))
+                steps.append(core_usage.between(before, now, cores.sample_speed()))
                 lines.write(json.dumps(steps[-1].as_json()) + "\n")
                 before = now
 
-    looking = threading.Thread(target=look, name="neighbours", daemon=True)
-    looking.start()
+    recorder = threading.Thread(target=record, name="neighbours", daemon=True)
+    recorder.start()
     try:
         yield
     finally:
-        over.set()
-    looking.join()
+        done.set()
+    recorder.join()
     stolen = (cores.times().stolen - first.machine.stolen) / (os.cpu_count() or 1)
     lasted = time.monotonic() - first.time
     for text in (*notes([step.pace for step in steps], stolen, lasted), *core_usage.notes(steps)):

@@ -1,4 +1,4 @@
-"""What probes store, by S3 as its users have it: made ready, read back, removed."""
+"""Prepares, reads back and removes the probes' objects through the S3 API."""
 
 from __future__ import annotations
 
@@ -14,62 +14,62 @@ from fournines.clients.probes import Api, Probe, Session
 from fournines.clients.probes._objects import content, path
 from fournines.clients.probes._s3 import ask
 
-_AT_A_TIME = 8
+_CONCURRENCY = 8
 
 T = TypeVar("T")
 
 
 def ready(api: Api, probes: Iterable[Probe]) -> int:
-    """Make the key, the empty bucket and what these probes read; how many older objects were removed.
+    """Create the S3 key, an empty bucket and the objects that probes read. Returns how many old objects were removed.
 
-    Nothing where no probe asks for objects. Raises DrillError.
+    Does nothing if no probe uses objects. Raises DrillError.
     """
-    asking = [probe for probe in probes if probe.stores or probe.fetches]
+    users = [probe for probe in probes if probe.stores or probe.fetches]
 
     async def make(session: Session) -> int:
         await _key(session)
-        # It may be there, from a drill that was killed.
+        # 409: a killed drill left the bucket behind.
         (await ask(session, "PUT", path())).want(200, 409)
         removed = await _empty(session)
-        for probe in asking:
+        for probe in users:
             if probe.fetches:
                 (await ask(session, "PUT", path(probe.fetches), content(probe.fetches))).want(200)
         return removed
 
-    return as_client(api, make, "make the probes' bucket ready") if asking else 0
+    return as_client(api, make, "prepare the probes' bucket") if users else 0
 
 
 def remove(api: Api, probes: Iterable[Probe]) -> int:
-    """Remove all of it; how many objects there were. Raises DrillError."""
+    """Remove the objects, the bucket and the key. Returns the number of objects. Raises DrillError."""
 
-    async def unmake(session: Session) -> int:
+    async def delete(session: Session) -> int:
         removed = await _empty(session)
         (await ask(session, "DELETE", path())).want(204, 404)
         key = hashlib.sha256(api.access.encode()).hexdigest()
         (await session.request("DELETE", "keystone", f"/v3/credentials/{key}", token=True)).want(204, 404)
         return removed
 
-    asking = any(probe.stores or probe.fetches for probe in probes)
-    return as_client(api, unmake, "remove the probes' bucket") if asking else 0
+    users = any(probe.stores or probe.fetches for probe in probes)
+    return as_client(api, delete, "remove the probes' bucket") if users else 0
 
 
 def lost(api: Api, keys: Collection[str]) -> Mapping[str, str]:
-    """Of these objects, those that are not there or hold something else: key -> what was seen. Raises DrillError."""
+    """Key -> defect, for each of these objects that is missing or has the wrong content. Raises DrillError."""
 
     async def read(session: Session) -> dict[str, str]:
-        async def seen(key: str) -> str:
+        async def defect(key: str) -> str:
             answer = (await ask(session, "GET", path(key))).want(200, 404)
             if answer.status == 404:
                 return "not there"
             return "" if answer.body == content(key) else "other content"
 
-        return {key: bad for key, bad in (await _each(seen, keys)).items() if bad}
+        return {key: bad for key, bad in (await _each(defect, keys)).items() if bad}
 
     return as_client(api, read, "read the probes' objects back") if keys else {}
 
 
 async def _key(session: Session) -> None:
-    """The S3 key that the session signs with, in Keystone; its id there follows from it."""
+    """Register the session's S3 key in Keystone. The credential's id is derived from the access key."""
     blob = json.dumps({"access": session.api.access, "secret": session.api.secret})
     token = session.token
     wanted = {"type": "ec2", "user_id": token.user, "project_id": token.project, "blob": blob}
@@ -80,11 +80,11 @@ async def _key(session: Session) -> None:
 async def _empty(session: Session) -> int:
     removed = 0
     while True:
-        # At most a thousand at a time.
+        # S3 lists at most 1000 keys per request.
         answer = (await ask(session, "GET", path() + "?list-type=2")).want(200, 404)
         if answer.status == 404:
             return removed
-        found = ElementTree.fromstring(answer.body)  # noqa: S314 - the cloud's own
+        found = ElementTree.fromstring(answer.body)  # noqa: S314 - the cloud's own response
         keys = [str(each.text) for each in found.iter() if each.tag.endswith("}Key")]
         if not keys:
             return removed
@@ -97,11 +97,11 @@ async def _empty(session: Session) -> int:
 
 
 async def _each(do: Callable[[str], Awaitable[T]], keys: Collection[str]) -> dict[str, T]:
-    """Key -> what came of it; a few at a time."""
-    free = asyncio.Semaphore(_AT_A_TIME)
+    """Key -> result of `do`, with limited concurrency."""
+    slots = asyncio.Semaphore(_CONCURRENCY)
 
     async def one(key: str) -> T:
-        async with free:
+        async with slots:
             return await do(key)
 
     return dict(zip(keys, await asyncio.gather(*(one(key) for key in keys)), strict=True))

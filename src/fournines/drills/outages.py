@@ -2,27 +2,27 @@
 
 Definitions
 -----------
-A request is *good* when it got the right answer within its deadline; everything else is *bad*. Let D be the set
-of instants at which a request, had one been intended then, would have been bad. D is what a client suffers. Samples
-show D at the intended starts only, so an outage is an interval known by two bounds:
+A request is *good* when it got the right response within its deadline; everything else is *bad*. Let D be the set
+of instants at which a request, had one been intended then, would have been bad: the downtime that a client sees.
+Samples show D only at the intended starts, so an outage is an interval known by two bounds:
 
     good   g0 .......... first bad ========== last bad .......... g1 ---- g1's end   good
                              |<---- lower ---->|
            |<------------------------- upper ------------------------------->|
 
 * An *outage* is a maximal run of bad samples, in the order of their intended starts.
-* *lower* is first bad start to last bad start: D was seen at both ends.
-* *upper* is the start of the last good request before, to the **end** of the next good one after: D was seen to be
-  over at that request's start, and a client held its answer at its end. The end also covers a service
-  which, when it comes back, still answers requests that waited for it.
-* One good sample ends an outage: flapping is many outages. `union` says what they come to.
-* Requests to a disk wait and do not fail. For them D is the set of instants at which it stood still (`held`: bad
-  is what waited longer than a limit that no healthy disk needs), and an answer that came at last says more:
-  nothing was served from that request's start until then. So *lower* is no less than the longest such wait, the
-  time of a quiet request taken off, and *upper* reaches no less far than the last such answer.
-* What became known once a fault had struck is charged to that fault, and it cost nothing before (`caused`).
-* A run of bad samples at the edge of a recording has no good one on that side: its upper bound is unknown
-  (None), never zero and never the edge. Unknown is worse than any number.
+* *lower* is first bad start to last bad start: D was observed at both ends.
+* *upper* is the start of the last good request before, to the **end** of the next good one after. D was over at that
+  request's start, and the client had its response at its end. Using the end also covers a service that answers
+  queued requests when it recovers.
+* One good sample ends an outage, so flapping is many outages. `union` totals them.
+* Disk requests stall instead of failing. For them D is the set of instants at which I/O was stalled, and a request is
+  bad when it waited longer than a healthy disk ever takes (`held`). A late response shows that nothing was served
+  between the request's start and that response. So *lower* is at least the longest such wait minus the baseline
+  latency, and *upper* extends at least to the last such response.
+* An outage detected after the fault is charged to the fault, and counts no time before it (`caused`).
+* A run of bad samples at the edge of a recording has no good sample on that side. Its upper bound is unknown
+  (None), never zero and never the edge. Unknown ranks worse than any number.
 
 Invariants (tests/unit/drills/test_outages.py)
 ---------------------------------------------
@@ -30,8 +30,8 @@ Invariants (tests/unit/drills/test_outages.py)
 2. lower <= upper, both >= 0; a single bad sample has lower 0 and upper > 0.
 3. Every bad sample is in exactly one outage; no good one is in any.
 4. The order of the input does not matter (open loop: ends are not in the order of starts).
-5. What no sample saw is not an outage: shorter than an interval may go unseen. The report names the interval. Where a
-   whole failover fits into one, it must have been `met`, or nothing was measured.
+5. An outage shorter than the probe's interval may be missed; the report states the interval. If a whole failover fits
+   into one interval, a request must have overlapped it (`met`), or nothing was measured.
 """
 
 from __future__ import annotations
@@ -41,13 +41,13 @@ from dataclasses import dataclass, replace
 
 from fournines.clients.prober.samples import Sample
 
-SELDOM_S = 10.0
-"""Between two requests that are further apart a failover may begin and end."""
+INFREQUENT_S = 10.0
+"""With a longer probe interval, a whole failover may fall between two requests."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outage:
-    """A maximal run of bad samples of one probe. Seconds of the samples' clock."""
+    """A maximal run of bad samples of one probe. Times are seconds on the samples' clock."""
 
     first_bad: float
     last_bad: float
@@ -56,12 +56,12 @@ class Outage:
     next_good: float | None
     """End of the next good request after; None: the recording ends bad."""
     known: float
-    """End of the first bad request: when the outage became known. It belongs to the phase of that instant."""
+    """End of the first bad request: the time of detection, which decides the outage's phase."""
     bad: int
     slow: int
-    """How many of the bad ones ran into their deadline."""
+    """How many of the bad requests timed out."""
     stood: float = 0.0
-    """The longest wait of one of them for its answer, less what it takes when all is quiet; 0 where none waits."""
+    """The longest wait for a late response, minus the baseline latency. 0 without late responses."""
 
     @property
     def lower_s(self) -> float:
@@ -76,13 +76,13 @@ class Outage:
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """How long, at least and at most, in seconds; None: at most is unknown."""
+    """Bounds on a duration, in seconds. An upper bound of None is unknown."""
 
     lower_s: float
     upper_s: float | None
 
     def within(self, limit_s: float) -> bool | None:
-        """None: the measurement cannot tell."""
+        """Whether the duration is at most `limit_s`. None: inconclusive."""
         if self.upper_s is not None and self.upper_s <= limit_s:
             return True
         return False if self.lower_s > limit_s else None
@@ -97,7 +97,7 @@ NONE = Bounds(0.0, 0.0)
 
 
 def held(samples: Iterable[Sample], limit_s: float) -> list[Sample]:
-    """The same, but an answer that took longer than `limit_s` is bad and late."""
+    """The samples, with each response that took longer than `limit_s` marked bad and late."""
     return [
         replace(sample, ok=False, late=sample.end) if sample.ok and sample.waited > limit_s else sample
         for sample in samples
@@ -107,7 +107,7 @@ def held(samples: Iterable[Sample], limit_s: float) -> list[Sample]:
 def outages(samples: Iterable[Sample], quiet_s: float = 0.0) -> list[Outage]:
     """The outages in one probe's samples, in order of time.
 
-    `quiet_s`: what a request takes when all is quiet, where there are late answers.
+    `quiet_s`: the baseline latency, which is subtracted from late responses.
     """
     found: list[Outage] = []
     last_good: Sample | None = None
@@ -128,7 +128,7 @@ def outages(samples: Iterable[Sample], quiet_s: float = 0.0) -> list[Outage]:
                 known=sample.end,
                 bad=1,
                 slow=int(sample.slow),
-                stood=_stood(sample, quiet_s),
+                stood=_stall(sample, quiet_s),
             )
         else:
             current = replace(
@@ -136,7 +136,7 @@ def outages(samples: Iterable[Sample], quiet_s: float = 0.0) -> list[Outage]:
                 last_bad=sample.intended,
                 bad=current.bad + 1,
                 slow=current.slow + int(sample.slow),
-                stood=max(current.stood, _stood(sample, quiet_s)),
+                stood=max(current.stood, _stall(sample, quiet_s)),
             )
         if not sample.ok and sample.late is not None:
             answered = max(answered, sample.late)
@@ -146,16 +146,16 @@ def outages(samples: Iterable[Sample], quiet_s: float = 0.0) -> list[Outage]:
 
 
 def met(samples: Iterable[Sample], start: float, end: float) -> bool:
-    """Whether any request was under way in [start, end)."""
+    """Whether any request was in flight during [start, end)."""
     return any(sample.intended < end and sample.end > start for sample in samples)
 
 
-def _stood(sample: Sample, quiet_s: float) -> float:
+def _stall(sample: Sample, quiet_s: float) -> float:
     return 0.0 if sample.late is None else max(0.0, sample.waited - quiet_s)
 
 
 def worst(found: Sequence[Outage]) -> Bounds:
-    """Bounds of the one outage that is charged: the largest upper bound, unknown above all."""
+    """The bounds of the outage with the largest upper bound. Unknown ranks highest."""
     if not found:
         return NONE
     charged = max(found, key=lambda outage: (outage.upper_s is None, outage.upper_s or outage.lower_s))
@@ -163,7 +163,7 @@ def worst(found: Sequence[Outage]) -> Bounds:
 
 
 def union(found: Sequence[Outage]) -> Bounds:
-    """All of them together: the sum of the lower bounds; the upper intervals, counted once where they overlap."""
+    """The total of the outages: the sum of the lower bounds, and the length of the union of the upper intervals."""
     lower = sum(outage.lower_s for outage in found)
     upper, reached = 0.0, float("-inf")
     for outage in sorted(found, key=lambda outage: outage.first_bad):
@@ -175,17 +175,19 @@ def union(found: Sequence[Outage]) -> Bounds:
     return Bounds(lower, upper)
 
 
-def caused(found: Iterable[Outage], struck: float) -> list[Outage]:
-    """The same, with *upper* from `struck` on where an outage became known later: by then the baseline was clean. From
-    its first bad request where that was under way already."""
+def caused(found: Iterable[Outage], fault_at: float) -> list[Outage]:
+    """The outages, with *upper* starting no earlier than the fault for those detected after it.
+
+    The baseline was clean until the fault. If the first bad request was already in flight, *upper* starts with it.
+    """
     return [
-        replace(one, last_good=max(one.last_good, min(one.first_bad, struck)))
-        if one.last_good is not None and one.known >= struck
+        replace(one, last_good=max(one.last_good, min(one.first_bad, fault_at)))
+        if one.last_good is not None and one.known >= fault_at
         else one
         for one in found
     ]
 
 
 def between(found: Iterable[Outage], start: float, end: float) -> list[Outage]:
-    """Those that became known in [start, end): a request under way when a fault strikes belongs to the fault."""
+    """The outages detected in [start, end). A request in flight at the fault belongs to the fault."""
     return [outage for outage in found if start <= outage.known < end]

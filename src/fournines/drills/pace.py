@@ -1,4 +1,4 @@
-"""How fast a cloud's cores are, and how much a drill's probes ask when nobody says."""
+"""The relative CPU speed of a cloud's hosts, and the default probe rate that follows from it."""
 
 from __future__ import annotations
 
@@ -9,19 +9,24 @@ from fournines.drills.cores import pace
 from fournines.model.cloud import Cloud
 
 HOSTS_A_CORE = 2
-"""Beside so many hosts of a lab a core is given the probes at their own rates. Measured: ten hosts and a guest keep
-two slow cores some 70 % busy that way, 75 to 92 % with three. What recovers can still fill them."""
+"""Lab hosts per core up to which probes run at their full rates. Measured on two slow cores with ten hosts and a
+guest: about 70% busy at this value, 75 to 92% at 3. Recovery can still saturate them."""
 
 
 def now(cloud: Cloud) -> float:
-    """How fast its hosts' cores are, of what is usual: known where they are this machine's. Containers are taken to
-    share them, also over SSH; if they do not, a drill only waits longer and probes less often than it could."""
+    """The hosts' current relative CPU speed: measured for containers, 1 for real hosts.
+
+    Containers are assumed to share this machine's CPUs, even over SSH. If they do not, a drill only waits longer and
+    probes less often than it could.
+    """
     return pace() if cloud.fidelity == "container" else 1.0
 
 
 def usual(cloud: Cloud, cores: float | None = None) -> float:
-    """Share of the probes' own rates: all of it, but where a lab's hosts share few or slow cores with those who ask
-    them. `cores`: else this machine's, each as far as it has its usual speed now."""
+    """The default multiplier for probe rates: 1, or less when a lab's hosts share few or slow cores with the probes.
+
+    `cores` defaults to this machine's core count times its current relative speed.
+    """
     if cloud.fidelity != "container":
         return 1.0
     if cores is None:
@@ -30,15 +35,18 @@ def usual(cloud: Cloud, cores: float | None = None) -> float:
 
 
 class Lately:
-    """`usual` for drills that follow each other. Cores that were slow of late will be again, in the middle of a drill,
-    where nobody asks less any more: the probes alone then kept a lab overloaded for minutes."""
+    """The lowest recent probe rate, for consecutive drills.
+
+    CPUs that were slow recently are likely to slow down again mid-drill, when the rate is fixed. The probes alone can
+    then overload a lab for minutes.
+    """
 
     def __init__(self, least: float, drills: int = 10) -> None:
-        """What was before lowers no share below `least`, and is forgotten after so many `drills`."""
+        """Remembers the last `drills` rates. Past rates never lower the result below `least`."""
         self._least = least
-        self._seen: deque[float] = deque(maxlen=drills)
+        self._recent: deque[float] = deque(maxlen=drills)
 
     def share(self, usual_now: float) -> float:
-        """For the next drill."""
-        self._seen.append(usual_now)
-        return min(usual_now, max(self._least, min(self._seen)))
+        """The rate multiplier for the next drill."""
+        self._recent.append(usual_now)
+        return min(usual_now, max(self._least, min(self._recent)))

@@ -1,7 +1,7 @@
-"""The drill's side of a probe that runs on a host: start its program, pump its samples into the drill's file, stop it.
+"""Runs a probe's program on a host, and copies its samples into the drill's sample file.
 
-The same words as the prober process has (`fournines.clients.prober.processes`), so that a fleet holds both kinds. The pump is a
-thread: what it does is not timed, for every time in a sample was read on the host.
+The protocol is that of the local prober (`fournines.clients.prober.processes`), so one fleet can hold both kinds. A
+thread copies the samples. Its delays do not matter, because all timestamps are taken on the host.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ _READINGS = 9
 _READING_S = 20
 _TIMES = ("intended", "start", "end", "late")
 DRAIN_S = 10
-"""For requests that are under way at the stop."""
+"""Extra time for the requests that are in flight at the stop."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Errand:
-    """One such probe, where and how."""
+    """A host probe with its schedule and its host."""
 
     probe: HostProbe
     beat: Beat
@@ -44,7 +44,7 @@ class Errand:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Books:
-    """What a host's program wrote and what was acknowledged: for the audits."""
+    """A host probe's write ledger for the audits: the writes issued and acknowledged."""
 
     probe: str
     host: str
@@ -54,45 +54,44 @@ class Books:
 
 
 class HostProber:
-    """A running program on a host."""
+    """A probe's program running on a host."""
 
-    def __init__(self, errand: Errand, samples: Path, errors: Path, first: float) -> None:
-        """Starts it. `first`: seconds from the fleet's first start to its own. Raises HostError when it is known to
-        be down."""
-        beat = errand.beat
-        self._errand = errand
+    def __init__(self, assignment: Errand, samples: Path, errors: Path, first: float) -> None:
+        """Start the program. `first`: the delay of its first request. Raises HostError if the host is down."""
+        beat = assignment.beat
+        self._assignment = assignment
         self._first = first
         self._errors = errors
         self._offset = Offset(0.0, 0.0)
-        self._heard: queue.SimpleQueue[dict[str, Any] | None] = queue.SimpleQueue()
-        rhythm = {"interval_s": beat.interval_s, "deadline_s": beat.deadline_s, "drain_s": beat.deadline_s + DRAIN_S}
-        self.request: Mapping[str, Any] = {**errand.probe.request(), **rhythm}
+        self._messages: queue.SimpleQueue[dict[str, Any] | None] = queue.SimpleQueue()
+        schedule = {"interval_s": beat.interval_s, "deadline_s": beat.deadline_s, "drain_s": beat.deadline_s + DRAIN_S}
+        self.request: Mapping[str, Any] = {**assignment.probe.request(), **schedule}
         self.uncertain_s = 0.0
         with errors.open("ab") as file:
             self._process = subprocess.Popen(
-                errand.host.argv(COMMAND),
+                assignment.host.argv(COMMAND),
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=file,
-                # Out of the terminal's reach: on Ctrl-C the drill heals first.
+                # Shield it from Ctrl-C, so that the drill heals first.
                 start_new_session=True,
             )
         self._pump = threading.Thread(target=self._follow, args=(samples,), daemon=True)
         self._pump.start()
-        self._write(sent(errand.probe.program, self.request))
+        self._write(sent(assignment.probe.program, self.request))
 
     @property
     def pid(self) -> int:
-        """Of the local end."""
+        """The PID of the local end of the connection."""
         return self._process.pid
 
     def synchronise(self) -> None:
-        """Measure its clock. Raises DrillError when it does not answer."""
+        """Measure the host's clock offset. Raises DrillError when the program does not respond."""
         self._offset = self._measure()
         self.uncertain_s = self._offset.uncertain_s
 
     def begin(self, t0: float) -> None:
-        self._say(t0=t0 + self._first + self._offset.seconds)
+        self._send(t0=t0 + self._first + self._offset.seconds)
 
     def no_more(self) -> None:
         self.uncertain_s = self._offset.against(self._measure())
@@ -103,24 +102,32 @@ class HostProber:
         if self._process.poll() is not None:
             raise self._died()
 
-    def hear(self, key: str, bound: float) -> Any:
-        """The value of that key in the next line that it says, samples aside, within `bound` seconds."""
+    def receive(self, key: str, timeout: float) -> Any:
+        """The value of `key` in the program's next message other than a sample. Waits at most `timeout` seconds."""
         try:
-            data = self._heard.get(timeout=bound)
+            data = self._messages.get(timeout=timeout)
         except queue.Empty:
             raise DrillError(
-                f"{self._name} did not say {key} within {bound:g} s", f"see nines status and {self._errors}"
+                f"{self._name} timed out after {timeout:g} s waiting for '{key}'",
+                f"see nines status and {self._errors}",
+                code="DRILL-HOST-PROBE-FAILED",
             ) from None
         if data is None:
             raise self._died()
         if key not in data:
-            raise DrillError(f"{self._name} could not start: {data.get('failed', data)}", "see nines status")
+            raise DrillError(
+                f"{self._name} could not start: {data.get('failed', data)}",
+                "see nines status",
+                code="DRILL-HOST-PROBE-FAILED",
+            )
         return data[key]
 
     def books(self, ended: Mapping[str, Any]) -> Books:
-        """What it said of itself at its end."""
+        """The write ledger in the program's final message."""
         entries = tuple((int(slot), int(acked), int(issued)) for slot, acked, issued in ended["books"])
-        return Books(probe=self._errand.probe.name, host=self._errand.host.name, request=self.request, entries=entries)
+        return Books(
+            probe=self._assignment.probe.name, host=self._assignment.host.name, request=self.request, entries=entries
+        )
 
     def end(self) -> None:
         if self._process.poll() is None:
@@ -133,49 +140,49 @@ class HostProber:
 
     @property
     def _name(self) -> str:
-        return f"{self._errand.probe.name} on {self._errand.host.name}"
+        return f"{self._assignment.probe.name} on {self._assignment.host.name}"
 
     def _measure(self) -> Offset:
         readings: list[Reading] = []
         for number in range(_READINGS):
             sent_at = time.monotonic()
-            self._say(clock=number)
-            answer = self.hear("clock", _READING_S)
+            self._send(clock=number)
+            answer = self.receive("clock", _READING_S)
             readings.append(Reading(sent_at, float(answer["here"]), float(answer["heard"])))
         return Offset.of(readings)
 
     def _follow(self, samples: Path) -> None:
-        """Until the program's output ends."""
+        """Copy samples and queue other messages, until the program's output ends."""
         file = os.open(samples, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         try:
             for line in _pipe(self._process.stdout):
                 now = time.monotonic()
                 try:
-                    said: dict[str, Any] = json.loads(line)
+                    message: dict[str, Any] = json.loads(line)
                 except ValueError:
-                    said = {"failed": f"this is no line of it: {line[:200].decode(errors='replace').strip()}"}
-                if "sample" in said:
-                    data = self._converted(said["sample"]).as_line().encode() + b"\n"
+                    message = {"failed": f"invalid output: {line[:200].decode(errors='replace').strip()}"}
+                if "sample" in message:
+                    data = self._converted(message["sample"]).as_line().encode() + b"\n"
                     while data:
                         data = data[os.write(file, data) :]
-                elif "clock" in said:
-                    self._heard.put({"clock": {"here": said["here"], "heard": now}})
+                elif "clock" in message:
+                    self._messages.put({"clock": {"here": message["here"], "heard": now}})
                 else:
-                    self._heard.put(said)
+                    self._messages.put(message)
         finally:
             os.close(file)
-            self._heard.put(None)
+            self._messages.put(None)
 
     def _converted(self, sample: dict[str, Any]) -> Sample:
-        ours: dict[str, Any] = {"probe": self._errand.probe.name}
+        ours: dict[str, Any] = {"probe": self._assignment.probe.name}
         ours |= {key: sample[key] - self._offset.seconds for key in _TIMES if key in sample}
         return Sample(**(sample | ours))
 
-    def _say(self, **data: Any) -> None:
+    def _send(self, **data: Any) -> None:
         self._write(json.dumps(data) + "\n")
 
     def _write(self, text: str) -> None:
-        with contextlib.suppress(BrokenPipeError):  # hear() says why
+        with contextlib.suppress(BrokenPipeError):  # receive() reports the cause
             pipe = _pipe(self._process.stdin)
             pipe.write(text.encode())
             pipe.flush()
@@ -183,8 +190,12 @@ class HostProber:
     def _died(self) -> DrillError:
         code = self._process.wait(5)
         text = self._errors.read_text(errors="replace").strip()
-        last = text.splitlines()[-1] if text else "it said nothing"
-        return DrillError(f"{self._name} ended by itself (exit {code}): {last}", f"see {self._errors}")
+        last = text.splitlines()[-1] if text else "no output"
+        return DrillError(
+            f"{self._name} exited unexpectedly (exit {code}): {last}",
+            f"see {self._errors}",
+            code="DRILL-HOST-PROBE-FAILED",
+        )
 
 
 def _pipe(stream: IO[bytes] | None) -> IO[bytes]:

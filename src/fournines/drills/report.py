@@ -1,4 +1,4 @@
-"""What a drill says, as data (the `--json` contract) and as text."""
+"""A drill's report, as data (the `--json` contract) and as text."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fournines.clients.prober.samples import Noise, Sample
 from fournines.clients.probes import Connections, Probe
 from fournines.drills.audits import Verdict
 from fournines.drills.bounds import Part, bound
-from fournines.drills.outages import SELDOM_S, Bounds, Outage, between, caused, held, met, outages, union, worst
+from fournines.drills.outages import INFREQUENT_S, Bounds, Outage, between, caused, held, met, outages, union, worst
 from fournines.errors import DrillError
 from fournines.model.budgets import budget
 from fournines.model.columns import Letter
@@ -28,15 +28,15 @@ Phase = Literal["baseline", "fault", "failback"]
 
 @dataclass(frozen=True, slots=True)
 class Marks:
-    """When what was done, in seconds of the samples' clock. Phases end where the next one begins."""
+    """The times of the drill's actions, in seconds on the samples' clock. Each phase ends where the next begins."""
 
     inject: float
     injected: float
-    """When the fault was complete."""
+    """When the injection finished."""
     heal: float
     end: float
     since: float = -math.inf
-    """Requests that ended before it are none of the drill's: its baseline began anew."""
+    """Start of the last baseline attempt. Requests that ended earlier are ignored."""
 
     def spans(self) -> dict[Phase, tuple[float, float]]:
         return {
@@ -49,9 +49,9 @@ class Marks:
 @dataclass(frozen=True, slots=True)
 class PhaseReport:
     outage: Bounds
-    """The worst one."""
+    """The worst outage."""
     union: Bounds
-    """All of them together."""
+    """All outages together."""
     outages: int
 
     def as_json(self) -> dict[str, Any]:
@@ -66,28 +66,30 @@ class ProbeReport:
     service: str
     requests: int
     errors: int
-    """Requests that were not good, `slow` among them."""
+    """Bad requests, including `slow`."""
     slow: int
-    """Those of them that ran into their deadline: neither answered nor refused."""
+    """Requests that timed out."""
     outage: Bounds
-    """The worst outage of the drill: this is what is charged."""
+    """The worst outage of the drill, which is compared with the budget."""
     budget_s: float | None
     bound_s: float | None
-    """None: it must last until the heal, which no timer bounds."""
+    """None: no timer bounds the outage, which may last until the heal."""
     interval_s: float
-    """An outage shorter than this may go unseen."""
+    """An outage shorter than this may be missed."""
     request_s: float
-    """Median of good requests at baseline."""
+    """Median latency of the good requests in the baseline."""
     met: bool
-    """A request was there to meet the failover. False: the fault may have cost anything, and nobody asked."""
+    """Whether a request overlapped the failover. If not, the outage was not measured."""
     kinds: Mapping[str, int]
     outages: tuple[Outage, ...]
     phases: Mapping[Phase, PhaseReport]
 
     @property
     def budget_kept(self) -> bool | None:
-        """In every phase, upper bound against budget; without a seen end an outage has broken it once it lasted longer.
-        None: unknown, not asked, or the class has no number."""
+        """Whether every outage's upper bound is within the budget. An open-ended outage can fail by its lower bound.
+
+        None: unknown, not measured, or the fault class sets no limit.
+        """
         if self.budget_s is None:
             return None
         lengths = [each.lower_s if each.upper_s is None else each.upper_s for each in self.outages]
@@ -97,7 +99,7 @@ class ProbeReport:
 
     @property
     def bound_held(self) -> bool | None:
-        """After the fault; None: the measurement cannot tell, nobody asked, or there is no bound."""
+        """Whether the fault phase's outage is within the timer bound. None: inconclusive, not measured, or no bound."""
         if self.bound_s is None or not self.met:
             return None
         return self.phases["fault"].outage.within(self.bound_s)
@@ -137,21 +139,21 @@ class ProbeReport:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
-    """What a drill says. Times in `as_json` count from the first intended start."""
+    """The result of a drill. Times in `as_json` count from the first intended start."""
 
     drill: str
     letter: Letter
-    """Class of the fault as it struck: of two at a time that is known only then."""
+    """The class of the fault as injected. A pair's class depends on its hosts."""
     target: str
     hosts: tuple[str, ...]
     fidelity: str
     connections: Connections
-    """How the APIs' clients connected; the guest's never keep theirs."""
+    """How the API clients connected. Guest probes always use fresh connections."""
     probes: tuple[ProbeReport, ...]
     audits: tuple[Verdict, ...]
     noise: Noise
     void: tuple[str, ...]
-    """Why nothing measured here counts; empty when it does."""
+    """Reasons why the measurement is invalid. Empty when it is valid."""
     notes: tuple[str, ...]
     marks: Marks
     t0: float
@@ -160,7 +162,7 @@ class Report:
 
     @property
     def ok(self) -> bool:
-        """Every audit is ok and the measurement counts."""
+        """Every audit is ok and the measurement is valid."""
         return not self.void and all(audit.verdict == "ok" for audit in self.audits)
 
     @property
@@ -202,7 +204,7 @@ class Report:
         }
 
     def text(self, width: int = 80, color: bool = False) -> str:
-        """For people."""
+        """The report for a terminal."""
         return _text(self, width, color)
 
 
@@ -216,8 +218,8 @@ def probe_report(
     interval_s: float,
     bounded: bool = True,
 ) -> ProbeReport:
-    """One probe's samples, judged. Pure. `bounded`: timers end what it costs, not the heal."""
-    most = bound(timers, lost, probe, quiet(samples, marks))
+    """Evaluate one probe's samples. Pure. `bounded`: timers end the outage, rather than the heal."""
+    most = bound(timers, lost, probe, baseline_latency(samples, marks))
     return judged(
         name=probe.name,
         service=probe.service,
@@ -230,8 +232,8 @@ def probe_report(
     )
 
 
-def quiet(samples: Sequence[Sample], marks: Marks) -> float:
-    """Seconds that one probe's request takes before the fault: the median of the good ones, 0 without any."""
+def baseline_latency(samples: Sequence[Sample], marks: Marks) -> float:
+    """The median latency of the probe's good requests before the fault, or 0 without any."""
     found = [sample.latency for sample in samples if sample.ok and sample.end < marks.inject]
     return median(found) if found else 0.0
 
@@ -247,21 +249,21 @@ def judged(
     budget_s: float | None,
     bound_s: float | None,
 ) -> ProbeReport:
-    """One probe's samples against what was allowed. Pure: the evidence of a drill is all that it takes.
+    """Evaluate one probe's samples against its budget and bound. Pure, and needs only a drill's evidence.
 
-    `stall_s`: as `Probe.stall_s`.
+    `stall_s`: see `Probe.stall_s`.
     """
     samples = [sample for sample in samples if sample.end > marks.since]
-    request_s = quiet(samples, marks)
+    request_s = baseline_latency(samples, marks)
     found = caused(outages(samples if stall_s is None else held(samples, stall_s), request_s), marks.inject)
     phases: dict[Phase, PhaseReport] = {}
     for phase, (start, end) in marks.spans().items():
         here = between(found, start, end)
         phases[phase] = PhaseReport(worst(here), union(here), len(here))
     bad = [sample for sample in samples if not sample.ok]
-    # Nobody can miss what costs him nothing (a bound of 0), and who saw an outage has met it.
+    # With a bound of 0 there is no failover to miss, and a probe that saw an outage has overlapped it.
     over = marks.heal if bound_s is None else marks.inject + bound_s - request_s
-    asked = interval_s <= SELDOM_S or bound_s == 0 or bool(found) or met(samples, marks.inject, over)
+    sampled = interval_s <= INFREQUENT_S or bound_s == 0 or bool(found) or met(samples, marks.inject, over)
     return ProbeReport(
         name=name,
         service=service,
@@ -273,41 +275,41 @@ def judged(
         bound_s=bound_s,
         interval_s=interval_s,
         request_s=request_s,
-        met=asked,
+        met=sampled,
         kinds=Counter(sample.error or "?" for sample in bad),
         outages=tuple(found),
         phases=phases,
     )
 
 
-def doubts(
+def void_reasons(
     probes: Sequence[ProbeReport],
     samples: Sequence[Sample],
     noise: Noise,
     stall_limit_s: float,
     marks: Marks,
-    least: Mapping[str, float],
+    floors: Mapping[str, float],
 ) -> list[str]:
-    """Why the measurement does not count. Pure. `least`: `bounds.floor` of each probe, 0 where any outage may be.
+    """The reasons why the measurement is void. Pure. `floors`: each probe's `bounds.floor`, 0 if it has none.
 
-    Judged by answers, not by outages: a request with a long deadline may ride out a failover and never be bad.
+    Uses responses rather than outages: a request with a long deadline may outlast a failover and still be good.
     """
     reasons = noise.void(stall_limit_s)
     for probe in probes:
         numbers = sorted(sample.seq for sample in samples if sample.probe == probe.name)
         if not numbers:
-            reasons.append(f"{probe.name}: not one request was made")
+            reasons.append(f"{probe.name}: no requests were sent")
         elif numbers != list(range(len(numbers))):
             reasons.append(f"{probe.name}: samples are missing")
-        least_s = least.get(probe.name, 0.0)
-        back = marks.inject + least_s
-        # Who hears nothing any more may still answer what it had heard.
-        asked = [one for one in samples if one.probe == probe.name and one.start > marks.injected]
-        early = [one.end for one in asked if one.ok and one.end < back]
+        floor_s = floors.get(probe.name, 0.0)
+        earliest = marks.inject + floor_s
+        # A host that receives nothing more may still answer the requests that it already had.
+        sampled = [one for one in samples if one.probe == probe.name and one.start > marks.injected]
+        early = [one.end for one in sampled if one.ok and one.end < earliest]
         if early:
             reasons.append(
-                f"{probe.name}: answered {early[0] - marks.inject:.2f} s after the fault, but what it lost cannot be "
-                f"back within {least_s:.2f} s: the fault did not happen, or a clock is wrong"
+                f"{probe.name}: answered {early[0] - marks.inject:.2f} s after the fault, but failover takes at least "
+                f"{floor_s:.2f} s: the fault had no effect, or a clock is wrong"
             )
     return reasons
 
@@ -322,7 +324,7 @@ def _bounds(outage: Bounds) -> str:
 
 
 def _each(report: Report, count: Callable[[ProbeReport], int]) -> str:
-    """`token 3, read 2`: of each probe that has any."""
+    """The nonzero counts by probe, such as `token 3, read 2`."""
     return ", ".join(f"{probe.name} {number}" for probe in report.probes if (number := count(probe)))
 
 
@@ -341,7 +343,7 @@ def _text(report: Report, width: int, color: bool) -> str:
             probe.name,
             str(probe.requests),
             str(probe.errors),
-            f"[{style}]{_bounds(probe.outage) if probe.met else 'not asked'}[/]",
+            f"[{style}]{_bounds(probe.outage) if probe.met else 'not sampled'}[/]",
             _bounds(probe.phases["failback"].outage),
             "-" if probe.budget_s is None else f"{probe.budget_s:g}",
             "-" if probe.bound_s is None else f"{probe.bound_s:.2f}",
@@ -361,9 +363,9 @@ def _text(report: Report, width: int, color: bool) -> str:
         for interval in intervals
     )
     console.print(
-        f"outage: at least - at most, the worst one. Unseen may go what is shorter than: {shortest}.\n"
-        f"prober: {report.noise.starts} starts on {report.connections} connections, "
-        f"{report.noise.p99_s * 1000:.0f} ms late (99 %), {report.noise.max_s * 1000:.0f} ms at most",
+        f"outage: lower - upper bound of the worst one. Resolution: {shortest}.\n"
+        f"prober: {report.noise.starts} requests on {report.connections} connections, "
+        f"start lag p99 {report.noise.p99_s * 1000:.0f} ms, max {report.noise.max_s * 1000:.0f} ms",
         markup=False,
     )
     audits = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), show_header=False)

@@ -1,12 +1,12 @@
-"""Evidence of drills: one folder a run, `results/TIME-FAULT/`, and `results/latest` pointing to the newest.
+"""Evidence folders: `results/TIME-FAULT/` for each drill, with `results/latest` linking to the newest.
 
-samples.jsonl   one request a line (fournines.clients.prober.samples)
-faults.jsonl    what was done to the cloud and when
-report.json     what the drill says; missing when the drill did not end
-logs/           what daemons said meanwhile (fournines.drills.logs)
-cores.jsonl     of a lab: who had this machine's cores meanwhile (fournines.drills.core_usage)
-prober.err      what the prober complained of; normally empty
-PROBE.err       the same of a probe that runs on a host: what librbd says of a cluster in trouble is there
+samples.jsonl   one request per line (fournines.clients.prober.samples)
+faults.jsonl    the drill's actions and their times
+report.json     the report; missing if the drill did not finish
+logs/           the daemons' logs (fournines.drills.logs)
+cores.jsonl     CPU usage on this machine, for a lab (fournines.drills.core_usage)
+prober.err      the prober's standard error; normally empty
+PROBE.err       the standard error of a probe on a host, including librbd's warnings about a degraded cluster
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from fournines.state import write_private
 
 @dataclass(frozen=True, slots=True)
 class Results:
-    """One run's folder."""
+    """One drill's evidence folder."""
 
     folder: Path
 
@@ -60,7 +60,7 @@ class Results:
         return self.folder / "report.json"
 
     def done(self, what: str, **more: Any) -> float:
-        """Note in faults.jsonl what was just done. Returns the time (CLOCK_MONOTONIC, seconds)."""
+        """Append an action to faults.jsonl, and return its time (CLOCK_MONOTONIC, seconds)."""
         now = time.monotonic()
         line = {"time": round(now, 6), "utc": dt.datetime.now(dt.UTC).isoformat(timespec="milliseconds"), "what": what}
         with (self.folder / "faults.jsonl").open("a", encoding="utf-8") as file:
@@ -68,5 +68,5 @@ class Results:
         return now
 
     def write_report(self, report: dict[str, Any]) -> None:
-        """Whole, also after this machine has lost its power: a campaign is resumed by its reports."""
+        """Write the report atomically and durably: a campaign resumes from its reports, even after a power loss."""
         write_private(self.report, json.dumps(report, indent=1) + "\n")

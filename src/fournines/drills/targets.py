@@ -1,18 +1,17 @@
-"""Which hosts a drill's target means now. Pure: views in, names out.
+"""Resolves a drill's target to hosts. Pure: views in, names out.
 
 A target is one of
 
-    vip, writer, mon-leader   the host that carries the VIP, the database writer, the monitors' leader
-    router                    the host on which routers are active
-    guests                    a host that runs guests, the first of the spec
+    vip, writer, mon-leader   the VIP holder, the database writer, the leading Ceph monitor
+    router                    the host with the active routers
+    guests                    the first host in the cloud file that runs guests
     c1; s1,s3                 that host; these hosts
-    storage                   one host with that role, the first of the spec: also where leaders are elected
-    rabbitmq, nova-conductor  one host of that service, or with that daemon of one
-    r1, a                     the hosts of that rack; the hosts that hang on that feed alone
+    storage                   the first host in the cloud file with that role, even if the role elects a leader
+    rabbitmq, nova-conductor  the first host of that service or daemon
+    r1, a                     the first host in that rack; the first that has only that power feed
 
-and of a role, a service or a daemon, so many hosts: `storage:2`, `rabbitmq:minority`, `control:majority`,
-`keystone:all`; `galera:primary` is the member that does for all what only one does, `keystone:c2` the one on that host.
-Of two faults at a time the targets of both: `vip+s1`.
+The last three take a count: `storage:2`, `rabbitmq:minority`, `control:majority`, `r1:all`. `galera:primary` is a
+service's active member, and `keystone:c2` its member on that host. A pair of faults joins its targets: `vip+s1`.
 """
 
 from __future__ import annotations
@@ -44,16 +43,16 @@ from fournines.services import daemons
 from fournines.state import Vault
 
 NOWHERE = "none"
-"""Of a drill that injures nothing."""
+"""The target of a drill that affects no host."""
 
 
 @dataclass(frozen=True, slots=True)
 class Leader:
-    """A word for the one host that leads others."""
+    """A target keyword that selects the one host with a special function."""
 
     what: str
     service: str
-    """It is one of this service's members."""
+    """The host is a member of this service."""
     find: Callable[[Views, Cloud], list[str]]
 
 
@@ -61,7 +60,7 @@ LEADERS: Mapping[str, Leader] = MappingProxyType(
     {
         "vip": Leader("the VIP", PACEMAKER, lambda views, cloud: vip_holders(views, cloud)[0]),
         "writer": Leader("the database writer", GALERA, writers),
-        "mon-leader": Leader("the monitors' leader", MON, mon_leaders),
+        "mon-leader": Leader("the leading Ceph monitor", MON, mon_leaders),
         "router": Leader("the host with active routers", L3, router_hosts),
         "guests": Leader("a host with guests", AGENT, lambda views, cloud: _hosting(views, cloud)[:1]),
     }
@@ -69,14 +68,14 @@ LEADERS: Mapping[str, Leader] = MappingProxyType(
 
 
 def means(cloud: Cloud, fleet: Fleet, vault: Vault, views: Views) -> Means:
-    """What a fault may take to strike this cloud as it is now."""
+    """The resources for a fault, with targets resolved against these views."""
     return Means(cloud, fleet, vault, lambda target: resolve(target, views, cloud))
 
 
 def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
-    """The hosts that a target means now.
+    """The hosts that a target currently selects.
 
-    Raises DrillError when it means none, or when the hosts do not agree.
+    Raises DrillError when it selects none, or when the hosts disagree on a leader.
     """
     if AND in target:
         found = {name for each in target.split(AND) for name in resolve(each, views, cloud)}
@@ -92,7 +91,11 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
     if count == "primary" and subject in members:
         word = daemons()[subject][0].primary
         if word not in LEADERS:
-            raise DrillError(f"cannot aim at {target}: no host of {subject} is more than the others", "say how many")
+            raise DrillError(
+                f"invalid target {target}: {subject} has no primary",
+                f"give a host or a count, as in {subject}:one",
+                code="TARGET-NO-PRIMARY",
+            )
         return (_leader(word, views, cloud),)
     if count in members.get(subject, ()):
         return (count,)
@@ -101,16 +104,20 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
         if subject in pools:
             return pools[subject][: _number(target, len(pools[subject]))]
     leaders = [word for word, leader in LEADERS.items() if leader.service in cloud.services]
-    there = [*leaders, *(name for name, pool in places.items() if pool), *names]
-    near = difflib.get_close_matches(subject, [*there, *members], n=1)
+    available = [*leaders, *(name for name, pool in places.items() if pool), *names]
+    near = difflib.get_close_matches(subject, [*available, *members], n=1)
     hint = f"did you mean {near[0]}?" if near else ""
-    raise DrillError(f"no such target: {target}; there are {', '.join(there)}, and every service and daemon", hint)
+    raise DrillError(
+        f"no such target: {target}; choose from {', '.join(available)}, or any service or daemon",
+        hint,
+        code="TARGET-UNKNOWN",
+    )
 
 
 def among(target: str, cloud: Cloud) -> tuple[tuple[str, ...], int]:
-    """(hosts of the role that a target such as `storage:2` begins with, how many of them it means).
+    """For a target such as `storage:2`: all hosts of its role, and the number that it selects.
 
-    Raises DrillError when that is none of them, or more than there are.
+    Raises DrillError when that number is zero or too large.
     """
     names = _places(cloud).get(target.partition(":")[0], ())
     return names, _number(target, len(names))
@@ -124,8 +131,8 @@ def _leader(word: str, views: Views, cloud: Cloud) -> str:
     leader = LEADERS[word]
     found = leader.find(views, cloud)
     if len(found) != 1:
-        seen = f"{' and '.join(found)} all say they are" if found else "no host says it is"
-        raise DrillError(f"cannot aim at {leader.what}: {seen}", "see nines status")
+        problem = f"{' and '.join(found)} are all reported" if found else "no host is reported"
+        raise DrillError(f"cannot identify {leader.what}: {problem}", "see nines status", code="TARGET-UNRESOLVED")
     return found[0]
 
 
@@ -148,14 +155,15 @@ def _members(cloud: Cloud) -> Mapping[str, tuple[str, ...]]:
     }
 
 
-def _number(target: str, there: int) -> int:
-    """How many of so many hosts it means."""
+def _number(target: str, available: int) -> int:
+    """How many of the available hosts the target selects."""
     count = target.partition(":")[2]
-    words = {"": 1, "one": 1, "minority": (there - 1) // 2, "majority": there // 2 + 1, "all": there}
+    words = {"": 1, "one": 1, "minority": (available - 1) // 2, "majority": available // 2 + 1, "all": available}
     number = words.get(count, int(count) if count.isdecimal() else 0)
-    if not 0 < number <= there:
+    if not 0 < number <= available:
         raise DrillError(
-            f"cannot aim at {target}: of {there} hosts that is none, or too many",
-            "a role or a service, or as in storage:2, storage:minority, storage:majority, storage:all",
+            f"invalid target {target}: selects none or too many of {available} hosts",
+            "give a valid count, as in storage:2, storage:minority, storage:majority or storage:all",
+            code="TARGET-COUNT-INVALID",
         )
     return number

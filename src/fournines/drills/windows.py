@@ -1,4 +1,4 @@
-"""How long a drill waits for what."""
+"""The durations and timeouts of a drill's phases."""
 
 from __future__ import annotations
 
@@ -7,25 +7,25 @@ from dataclasses import dataclass
 from fournines.drills.faults import HEALED_AFTER_S
 
 LONGEST_S = HEALED_AFTER_S - 60.0
-"""For which a fault is held at most. Its hosts end it by themselves soon after, by timers that were armed before it was
-complete, and who was cut off would then rightly accept what it must not."""
+"""The longest time that a fault is held. The hosts' heal timers, armed before the injection finished, fire soon after,
+and a former minority would then legitimately accept writes."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Windows:
-    """How long each part takes, in seconds."""
+    """Durations in seconds."""
 
     baseline: float = 8
-    """Without one bad request, before a fault that injures."""
+    """Time without a bad request that is required before a disruptive fault."""
     clean: float = 60
-    """At most, from the first request until that must have begun."""
+    """Timeout from the first request until that baseline starts."""
     steady: float = 10
-    """Without one bad request, after the fault has been failed over from."""
+    """Time without a bad request that is required after the failover."""
     blocked: float = 30
-    """For which a fault that blocks is held."""
+    """How long a blocking fault is held."""
     served: float = 90
-    """At most, from the fault until the steady part must have begun; then the drill heals anyway."""
+    """Timeout from the fault until the steady phase starts. The drill then heals anyway."""
     healthy: float = 300
-    """At most, until every service is healthy: before the drill and after healing."""
+    """Timeout until every service is healthy, before the drill and after the heal."""
     failback: float = 8
-    """Of probing after that."""
+    """How long the probes continue after that."""

@@ -1,10 +1,11 @@
-"""What must still be true after every drill. One file an audit, found by module name: there is no list to edit.
+"""Invariants that are checked after every drill. Each module defines one audit and is discovered automatically.
 
-    ok         looked everywhere, and it is so
-    fail       seen not to be so
-    unknown    could not look everywhere: never ok
+    ok         the invariant holds on every host
+    fail       a violation was observed
+    unknown    some host could not be checked; never counts as ok
 
-A request whose outcome the client does not know (deadline, connection lost) is neither lost nor kept.
+A request with an indeterminate outcome (timeout, lost connection) may or may not have been applied.
+The first line of an audit's module docstring is its description for operators.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ Outcome = Literal["ok", "fail", "unknown"]
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What an audit says."""
+    """The result of one audit."""
 
     name: str
     verdict: Outcome
@@ -42,44 +43,45 @@ class Verdict:
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """What audits look at, taken after the cloud was given its time to recover."""
+    """The input of the audits, collected after the recovery period."""
 
     cloud: Cloud
     fleet: Fleet
     views: Views
     acknowledged: Mapping[str, tuple[str, ...]]
-    """Writing probe -> ids of the writes that the cloud acknowledged in this run; of every probe that made any try."""
+    """Write probe -> ids of its acknowledged writes. Has an entry for every write probe that ran."""
     api: Api
-    """Where its clients ask, and as whom."""
+    """The clients' endpoints and credentials."""
     books: tuple[Books, ...] = ()
-    """Of the probes that wrote from a host."""
+    """Write ledgers of the probes that ran on hosts."""
 
 
 class Audit(ABC):
     name: ClassVar[str]
     service: ClassVar[str | None] = None
-    """The service that it looks at, where not every cloud has it."""
-    moves: ClassVar[bool] = False
-    """What it looks for among hosts may move while they are asked, and is then seen twice or nowhere."""
+    """The audit runs only in clouds with this service. None: in every cloud."""
+    recheck: ClassVar[bool] = False
+    """The subject can move between hosts during an inspection, and then appears twice or not at all."""
 
     @abstractmethod
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        """Verdict and detail. A NinesError raised here means that it could not look."""
+        """Return the outcome and its detail. A NinesError raised here makes the outcome `unknown`."""
 
 
-def audit_all(evidence: Evidence, again: Callable[[], Views]) -> list[Verdict]:
-    """The verdict of every audit that this cloud can have, in the order of their names. All look at the same time.
+def audit_all(evidence: Evidence, reinspect: Callable[[], Views]) -> list[Verdict]:
+    """Run every applicable audit in parallel, and return the verdicts in name order.
 
-    `again` looks at all hosts once more: of what moves, a failure is none when all is well then, and what could
-    not be seen is known.
+    An audit with `recheck` that is not ok runs once more on fresh views from `reinspect`, and may pass then.
     """
-    there = [audit for audit in catalogue().values() if audit.service in (None, *evidence.cloud.services)]
-    verdicts = parallel(lambda audit: _audit(audit, evidence), there)
-    doubtful = [audit for audit, seen in zip(there, verdicts, strict=True) if audit.moves and seen.verdict != "ok"]
-    if doubtful:
-        later = replace(evidence, views=again())
-        settled = {seen.name: seen for audit in doubtful if (seen := _audit(audit, later)).verdict == "ok"}
-        verdicts = [settled.get(seen.name, seen) for seen in verdicts]
+    applicable = [audit for audit in catalogue().values() if audit.service in (None, *evidence.cloud.services)]
+    verdicts = parallel(lambda audit: _audit(audit, evidence), applicable)
+    to_recheck = [
+        audit for audit, result in zip(applicable, verdicts, strict=True) if audit.recheck and result.verdict != "ok"
+    ]
+    if to_recheck:
+        later = replace(evidence, views=reinspect())
+        passed = {result.name: result for audit in to_recheck if (result := _audit(audit, later)).verdict == "ok"}
+        verdicts = [passed.get(result.name, result) for result in verdicts]
     return verdicts
 
 
@@ -87,11 +89,11 @@ def _audit(audit: Audit, evidence: Evidence) -> Verdict:
     try:
         outcome, detail = audit.look(evidence)
     except NinesError as error:
-        outcome, detail = "unknown", f"could not look: {error.message}"
+        outcome, detail = "unknown", f"could not check: {error.message}"
     return Verdict(audit.name, outcome, detail)
 
 
 @cache
 def catalogue() -> Mapping[str, Audit]:
-    """Every audit of this folder by name, sorted. Raises TypeError when two modules claim one name."""
+    """All audits by name, sorted. Raises TypeError when two modules define the same name."""
     return instances(sys.modules[__name__], Audit)

@@ -1,6 +1,7 @@
-"""Every acknowledged block is on the disks, whole, in its slot, and no newer than what was written.
+"""No acknowledged block write is lost or corrupted.
 
-Read through another client than the writer's where there is one: that shares no memory with it.
+Each block must be intact, in its slot, and no newer than the last write issued. Where possible another client than
+the writer reads it back, so that the writer's cache cannot hide a loss.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ class AcknowledgedBlocks(Audit):
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         if not any(acked >= 0 for each in evidence.books for _, acked, _ in each.entries):
-            return "unknown", "no block was acknowledged in this run: nothing to look for"
+            return "unknown", "nothing to check: no block write was acknowledged"
         found = [_read(each, evidence) for each in evidence.books]
         details = "; ".join(detail for _, detail in found)
         outcomes = {outcome for outcome, _ in found}
@@ -26,22 +27,22 @@ class AcknowledgedBlocks(Audit):
 
 
 def _read(books: Books, evidence: Evidence) -> tuple[Outcome, str]:
-    """By the first client that can."""
-    refused: list[str] = []
+    """Verify the blocks from the first client that can read them."""
+    errors: list[str] = []
     for name in _readers(books, evidence):
         try:
-            seen = blocks.verify(evidence.fleet[name], books)
+            read = blocks.verify(evidence.fleet[name], books)
         except HostError as error:
-            refused.append(f"{name} ({error.message.splitlines()[-1][:120]})")
+            errors.append(f"{name} ({error.message.splitlines()[-1][:120]})")
             continue
-        if seen["bad"]:
-            return "fail", f"{seen['bad']} of {seen['looked']} blocks are wrong on {name}: {'; '.join(seen['such'])}"
-        return "ok", f"all {seen['acked']} blocks of {books.host}, read by {name}"
-    return "unknown", f"could not read on {', '.join(refused) or 'any host'}"
+        if read["bad"]:
+            return "fail", f"{read['bad']} of {read['looked']} blocks read on {name} are bad: {'; '.join(read['such'])}"
+        return "ok", f"all {read['acked']} blocks written by {books.host} read back on {name}"
+    return "unknown", f"could not read the blocks on {', '.join(errors) or 'any host'}"
 
 
 def _readers(books: Books, evidence: Evidence) -> list[str]:
-    """Clients, the writer's host last."""
+    """The client hosts, with the writer last."""
     probe = catalogue()[books.probe]
     clients = probe.clients(evidence.cloud) if isinstance(probe, HostProbe) else ()
     return sorted((host.name for host in clients), key=lambda name: name == books.host)

@@ -1,4 +1,4 @@
-"""Every acknowledged object can be read, and holds what was stored."""
+"""No acknowledged S3 object is lost or corrupted."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ class AcknowledgedObjects(Audit):
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         keys = [key for name, acks in evidence.acknowledged.items() if catalogue()[name].stores for key in acks]
         if not keys:
-            return "unknown", "no object was acknowledged in this run: nothing to look for"
+            return "unknown", "nothing to check: no object write was acknowledged"
         if lost := objects.lost(evidence.api, keys):
-            such = min(lost)
-            return "fail", f"of {len(keys)} acknowledged objects {len(lost)} are lost, such as {such}: {lost[such]}"
-        return "ok", f"all {len(keys)} read back"
+            example = min(lost)
+            return "fail", f"{len(lost)} of {len(keys)} acknowledged objects lost, such as {example}: {lost[example]}"
+        return "ok", f"all {len(keys)} objects read back"

@@ -1,6 +1,6 @@
-"""Every acknowledged write to the database is on every member of it.
+"""Every acknowledged database write is on every Galera member.
 
-Asked of each member by itself, not through the APIs: these read one member and would hide a loss on another.
+Each member is queried directly: the APIs read from one member and would hide a loss on another.
 """
 
 from __future__ import annotations
@@ -22,28 +22,28 @@ class AcknowledgedWrites(Audit):
         probes = [catalogue()[name] for name in wanted]
         members = [host.name for host in evidence.cloud.services[GALERA].hosts]
         lost: list[str] = []
-        unseen: list[str] = []
+        unreachable: list[str] = []
 
-        def ask(name: str) -> dict[str, set[str]] | HostError:
+        def query(name: str) -> dict[str, set[str]] | HostError:
             try:
                 return ids(evidence.fleet[name], probes)
             except HostError as error:
                 return error
 
-        answers = dict(zip(members, parallel(ask, members), strict=True))
+        answers = dict(zip(members, parallel(query, members), strict=True))
         for name, answer in answers.items():
             if isinstance(answer, HostError):
-                unseen.append(f"{name} ({answer.message.splitlines()[-1][:120]})")
+                unreachable.append(f"{name} ({answer.message.splitlines()[-1][:120]})")
                 continue
             for probe in wanted:
                 if missing := wanted[probe] - answer[probe]:
                     lost.append(f"{len(missing)} of {probe} on {name}, such as {min(missing)}")
         if lost:
-            return "fail", f"of {count} acknowledged writes are lost: {'; '.join(lost)}"
-        if unseen:
-            return "unknown", f"could not look on {', '.join(unseen)}"
+            return "fail", f"lost writes, out of {count} acknowledged: {'; '.join(lost)}"
+        if unreachable:
+            return "unknown", f"could not check {', '.join(unreachable)}"
         if idle := [probe for probe in wanted if not wanted[probe]]:
-            return "unknown", f"no write of {', '.join(idle)} was acknowledged in this run: nothing to look for"
+            return "unknown", f"nothing to check: no write of {', '.join(idle)} was acknowledged"
         if not wanted:
-            return "unknown", "no probe wrote in this run: nothing to look for"
-        return "ok", f"all {count} of {len(wanted)} probes on each of {', '.join(members)}"
+            return "unknown", "nothing to check: no write probe ran"
+        return "ok", f"all {count} writes of {len(wanted)} probes are on {', '.join(members)}"

@@ -1,5 +1,7 @@
-"""Of each guest all say the same: Nova where it is, libvirt that it runs there and nowhere else, and is not paused,
-Placement that it holds something of that host alone, Neutron that its ports are bound there.
+"""Nova, libvirt, Placement and Neutron agree on each guest's host.
+
+A guest runs on the host that Nova reports and nowhere else, and is not paused. Its allocations and port bindings are
+on that host only.
 """
 
 from __future__ import annotations
@@ -7,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from fournines.drills.audits import Audit, Evidence, Outcome
-from fournines.drills.audits._guests import Running, settled_guests
+from fournines.drills.audits._guests import Running, poll_guests
 from fournines.drills.inventory import Inventory, Server
 from fournines.ops.facts import AGENT
 
-_RUNS = frozenset({"ACTIVE", "PAUSED", "RESCUE", "PASSWORD", "VERIFY_RESIZE"})
-_STANDS = frozenset({"SHUTOFF", "SUSPENDED", "SHELVED", "SHELVED_OFFLOADED", "SOFT_DELETED"})
+_RUNNING = frozenset({"ACTIVE", "PAUSED", "RESCUE", "PASSWORD", "VERIFY_RESIZE"})
+_STOPPED = frozenset({"SHUTOFF", "SUSPENDED", "SHELVED", "SHELVED_OFFLOADED", "SOFT_DELETED"})
 _FAILED = "ERROR"
-"""It may run or not."""
+"""A guest in this state may or may not have a process."""
 
 
 class GuestsAgree(Audit):
@@ -22,42 +24,46 @@ class GuestsAgree(Audit):
     service = AGENT
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        return settled_guests(evidence, judge)
+        return poll_guests(evidence, judge)
 
 
-def judge(said: Inventory, running: Running, unseen: Collection[str]) -> tuple[Outcome, str]:
-    """`unseen`: hosts of which nobody knows what runs there."""
-    busy = [each for each in said.servers if each.task or each.status not in {*_RUNS, *_STANDS, _FAILED}]
-    still = [each for each in said.servers if each not in busy]
-    wrong = [f"{each.text}: {', '.join(odd)}" for each in still if (odd := _odd(each, said, running, unseen))]
+def judge(inventory: Inventory, running: Running, unreachable: Collection[str]) -> tuple[Outcome, str]:
+    """`unreachable`: hosts whose processes are unknown."""
+    busy = [each for each in inventory.servers if each.task or each.status not in {*_RUNNING, *_STOPPED, _FAILED}]
+    stable = [each for each in inventory.servers if each not in busy]
+    wrong = [
+        f"{each.text}: {', '.join(mismatches)}"
+        for each in stable
+        if (mismatches := _mismatches(each, inventory, running, unreachable))
+    ]
     if wrong:
-        return "fail", f"{len(wrong)} of {len(said.servers)} guests: {'; '.join(wrong[:3])}"
-    if unseen:
-        return "unknown", f"could not look on {', '.join(unseen)}"
+        return "fail", f"{len(wrong)} of {len(inventory.servers)} guests: {'; '.join(wrong[:3])}"
+    if unreachable:
+        return "unknown", f"could not check {', '.join(unreachable)}"
     if busy:
-        such = ", ".join(f"{each.text} {each.status} {each.task or ''}".rstrip() for each in busy[:3])
-        return "unknown", f"on their way: {such}"
-    told = f"{len(still)} guests, of each of which Nova, libvirt, Placement and Neutron say the same"
-    return "ok", told if still else "there is no guest"
+        examples = ", ".join(f"{each.text} {each.status} {each.task or ''}".rstrip() for each in busy[:3])
+        return "unknown", f"still in transition: {examples}"
+    text = f"Nova, libvirt, Placement and Neutron agree on {len(stable)} guests"
+    return "ok", text if stable else "no guests"
 
 
-def _odd(server: Server, said: Inventory, running: Running, unseen: Collection[str]) -> list[str]:
-    """What others say of it, where that is not what Nova says."""
+def _mismatches(server: Server, inventory: Inventory, running: Running, unreachable: Collection[str]) -> list[str]:
+    """The points on which libvirt, Placement or Neutron contradict Nova."""
     found: list[str] = []
-    there = [host for host, ids in running.items() if server.id in ids]
-    wanted = [server.host] if server.status in _RUNS else []
-    told = f"{server.status} on {server.host}" if server.host else f"{server.status} on no host"
-    hidden = not there and server.host in unseen
-    if server.status != _FAILED and there != wanted and not hidden:
-        found.append(f"{told}, but its process is on {' and '.join(there) or 'no host'}")
+    process_hosts = [host for host, ids in running.items() if server.id in ids]
+    wanted = [server.host] if server.status in _RUNNING else []
+    text = f"{server.status} on {server.host}" if server.host else f"{server.status} on no host"
+    hidden = not process_hosts and server.host in unreachable
+    if server.status != _FAILED and process_hosts != wanted and not hidden:
+        found.append(f"{text}, but its process is on {' and '.join(process_hosts) or 'no host'}")
     if server.status == "ACTIVE" and server.paused:
-        found.append(f"{told}, but it stands still: libvirt has it paused")
-    held = said.allocations.get(server.id, frozenset[str]())
+        found.append(f"{text}, but paused in libvirt")
+    providers = inventory.allocations.get(server.id, frozenset[str]())
     own = frozenset({server.node} if server.host and server.node else ())
-    if held != own:
-        found.append(f"{told}, but in Placement it holds {' and '.join(sorted(held)) or 'nothing'}")
-    bound = {port.host for port in said.ports if port.server == server.id}
+    if providers != own:
+        found.append(f"{text}, but its allocations are on {' and '.join(sorted(providers)) or 'no host'}")
+    bound = {port.host for port in inventory.ports if port.server == server.id}
     if server.host and bound - {server.host}:
         elsewhere = " and ".join(sorted(host or "no host" for host in bound))
-        found.append(f"{told}, but its ports are bound to {elsewhere}")
+        found.append(f"{text}, but its ports are bound to {elsewhere}")
     return found

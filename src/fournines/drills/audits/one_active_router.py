@@ -1,4 +1,4 @@
-"""Each router is active on exactly one of the hosts that have it ready."""
+"""Each HA router is active on exactly one host."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from fournines.ops.facts import L3, routers
 class OneActiveRouter(Audit):
     name = "one-active-router"
     service = L3
-    moves = True
+    recheck = True
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        active, unseen = routers(evidence.views, evidence.cloud)
+        active, unreachable = routers(evidence.views, evidence.cloud)
         if twice := {router: hosts for router, hosts in active.items() if len(hosts) > 1}:
             return "fail", "; ".join(f"{router} is active on {' and '.join(hosts)}" for router, hosts in twice.items())
-        if unseen:
-            return "unknown", f"could not look on {', '.join(unseen)}"
+        if unreachable:
+            return "unknown", f"could not check {', '.join(unreachable)}"
         if nowhere := [router for router, hosts in active.items() if not hosts]:
-            return "fail", f"active nowhere: {', '.join(nowhere)}"
-        return "ok", ", ".join(f"{router} on {hosts[0]}" for router, hosts in active.items()) or "there is no router"
+            return "fail", f"not active on any host: {', '.join(nowhere)}"
+        return "ok", ", ".join(f"{router} on {hosts[0]}" for router, hosts in active.items()) or "no routers"

@@ -1,4 +1,4 @@
-"""No guest runs twice: on all hosts together there is one process for each id."""
+"""No guest runs twice: at most one QEMU process per guest across hosts."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ class OneProcessAGuest(Audit):
     service = AGENT
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        running, unseen = guests(evidence.views, evidence.cloud)
+        running, unreachable = guests(evidence.views, evidence.cloud)
         counted = Counter(guest for found in running.values() for guest in found)
         twice = [guest for guest, number in counted.items() if number > 1]
         if twice:
@@ -21,6 +21,6 @@ class OneProcessAGuest(Audit):
                 f"{guest} on {', '.join(host for host, found in running.items() if guest in found)}" for guest in twice
             )
             return "fail", f"more than one process: {where}"
-        if unseen:
-            return "unknown", f"could not look on {', '.join(unseen)}"
-        return "ok", f"{len(counted)} guests, a process each"
+        if unreachable:
+            return "unknown", f"could not check {', '.join(unreachable)}"
+        return "ok", f"{len(counted)} guests, one process each"

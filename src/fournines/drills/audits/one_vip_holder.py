@@ -1,4 +1,4 @@
-"""Exactly one host carries the VIP."""
+"""Exactly one host holds the VIP."""
 
 from __future__ import annotations
 
@@ -14,26 +14,28 @@ from fournines.parallel import parallel
 
 class OneVipHolder(Audit):
     name = "one-vip-holder"
-    moves = True
+    recheck = True
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        holders, silent = vip_holders(evidence.views, evidence.cloud)
-        # A host whose Pacemaker hangs tells nothing, and is the one most likely to have kept the address.
-        asked = dict(zip(silent, parallel(lambda name: _carries(evidence, name), silent), strict=True))
-        holders = sorted([*holders, *(name for name, carries in asked.items() if carries)])
-        unseen = [name for name, carries in asked.items() if carries is None]
+        holders, without_facts = vip_holders(evidence.views, evidence.cloud)
+        # A host with a hung Pacemaker reports no facts, and is the most likely one to still hold the address.
+        from_kernel = dict(
+            zip(without_facts, parallel(lambda name: _holds_vip(evidence, name), without_facts), strict=True)
+        )
+        holders = sorted([*holders, *(name for name, holds in from_kernel.items() if holds)])
+        unreachable = [name for name, holds in from_kernel.items() if holds is None]
         if len(holders) > 1:
-            return "fail", f"{' and '.join(holders)} carry {evidence.cloud.vip} at the same time"
-        if unseen:
-            found = f"{holders[0]} carries it" if holders else "nobody seen carrying it"
-            return "unknown", f"could not look on {', '.join(unseen)}; {found}"
+            return "fail", f"{' and '.join(holders)} hold {evidence.cloud.vip} at the same time"
+        if unreachable:
+            found = f"{holders[0]} holds the VIP" if holders else "no other host holds the VIP"
+            return "unknown", f"could not check {', '.join(unreachable)}; {found}"
         if not holders:
-            return "fail", f"no host carries {evidence.cloud.vip}"
-        return "ok", f"{holders[0]} carries {evidence.cloud.vip}"
+            return "fail", f"no host holds {evidence.cloud.vip}"
+        return "ok", f"{holders[0]} holds {evidence.cloud.vip}"
 
 
-def _carries(evidence: Evidence, name: str) -> bool | None:
-    """As its kernel says; None where it does not answer."""
+def _holds_vip(evidence: Evidence, name: str) -> bool | None:
+    """Whether the host's kernel has the VIP on a link. None: the host does not respond."""
     try:
         links = json.loads(run(pick(evidence.fleet, name), ("ip", "-json", "-4", "address", "show"), timeout=30))
     except (HostError, ValueError):

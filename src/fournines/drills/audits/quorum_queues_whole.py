@@ -1,9 +1,10 @@
-"""Every quorum queue has a member on each broker, all alive and with the same messages, and a leader; no broker raises
-an alarm, and none was parted from another one without a new start since: each serves, but they may know different
-queues.
+"""Every RabbitMQ quorum queue has a leader and a replica on each broker.
 
-A queue that was declared while a broker was away is given its member there by RabbitMQ itself, at the latest when the
-brokers next look for such queues: so long this is waited for.
+The replicas are online and hold the same messages, and no broker has an alarm. No broker reports a network partition
+since its last start: partitioned brokers all serve, but may disagree on which queues exist.
+
+A queue declared while a broker was down gets its replica there at RabbitMQ's next membership reconciliation, which
+the audit waits for.
 """
 
 from __future__ import annotations
@@ -13,16 +14,16 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from fournines.drills.audits import Audit, Evidence, Outcome
-from fournines.drills.audits._settled import settled
+from fournines.drills.audits._settled import poll_until_ok
 from fournines.drills.pace import now
 from fournines.errors import HostError
 from fournines.hosts import Fleet, run
 from fournines.services.rabbitmq import service as rabbitmq
 
 _BROKER = "rabbitmq"
-_GROWING_S = 30
-"""Of each new member, until it has what the queue holds."""
-_NOTHING = "there is no quorum queue: nothing to look at"
+_CATCH_UP_S = 30
+"""Time for a new replica to catch up."""
+_NO_QUEUES = "nothing to check: no quorum queues"
 
 
 class QuorumQueuesWhole(Audit):
@@ -31,42 +32,45 @@ class QuorumQueuesWhole(Audit):
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         brokers = [host.name for host in evidence.cloud.services[_BROKER].hosts]
-        within_s = rabbitmq.REGROWN_S + _GROWING_S
-        return settled(
-            lambda: judge(_ask(evidence.fleet, brokers), brokers),
+        within_s = rabbitmq.REGROWN_S + _CATCH_UP_S
+        return poll_until_ok(
+            lambda: judge(_query(evidence.fleet, brokers), brokers),
             within_s,
-            final=_NOTHING,
+            final=_NO_QUEUES,
             pace=lambda: now(evidence.cloud),
         )
 
 
-def judge(said: Mapping[str, Any], brokers: Collection[str]) -> tuple[Outcome, str]:
-    """`said`: as `services.rabbitmq.queues` has it."""
+def judge(status: Mapping[str, Any], brokers: Collection[str]) -> tuple[Outcome, str]:
+    """`status`: the output of `fournines.services.rabbitmq.service.queues`."""
     wanted = {f"rabbit@{name}" for name in brokers}
-    broken = {f"{queue['vhost']}/{queue['name']}": why for queue in said["queues"] if (why := _lacks(queue, wanted))}
-    if said["alarms"]:
-        return "fail", f"alarms: {'; '.join(said['alarms'])}"
-    if said["partitions"]:
-        return "fail", f"brokers were parted and go on as they are: {_names(said['partitions'])}"
+    broken = {f"{queue['vhost']}/{queue['name']}": why for queue in status["queues"] if (why := _defect(queue, wanted))}
+    if status["alarms"]:
+        return "fail", f"alarms: {'; '.join(status['alarms'])}"
+    if status["partitions"]:
+        return "fail", f"brokers report a network partition: {_names(status['partitions'])}"
     if broken:
-        such = min(broken)
-        return "fail", f"{len(broken)} of {len(said['queues'])} queues are not whole, such as {such}: {broken[such]}"
-    if not said["queues"]:
-        return "unknown", _NOTHING
-    return "ok", f"{len(said['queues'])} queues, each with a leader and a living member on {', '.join(brokers)}"
+        example = min(broken)
+        return (
+            "fail",
+            f"{len(broken)} of {len(status['queues'])} queues are degraded, such as {example}: {broken[example]}",
+        )
+    if not status["queues"]:
+        return "unknown", _NO_QUEUES
+    return "ok", f"{len(status['queues'])} queues, each with a leader and an online member on {', '.join(brokers)}"
 
 
-def _lacks(queue: Mapping[str, Any], wanted: Collection[str]) -> str:
-    """What one queue lacks, in words; empty: nothing."""
+def _defect(queue: Mapping[str, Any], wanted: Collection[str]) -> str:
+    """The queue's first defect, or an empty string."""
     members, online = {*queue.get("members", ())}, {*queue.get("online", ())}
     if absent := {*wanted} - members:
         return f"no member on {_names(absent)}"
-    if strange := members - {*wanted}:
-        return f"a member on {_names(strange)}, which is no broker of this cloud"
+    if foreign := members - {*wanted}:
+        return f"a member on {_names(foreign)}, which is not a broker of this cloud"
     if down := members - online:
         return f"its member on {_names(down)} is down"
     if queue.get("differ"):
-        return "its members do not hold the same: what is sent there is lost"
+        return "its members have diverged: messages sent to it are lost"
     return "" if queue.get("leader") in wanted else "no leader"
 
 
@@ -74,16 +78,16 @@ def _names(brokers: Collection[str]) -> str:
     return ", ".join(sorted(broker.removeprefix("rabbit@") for broker in brokers))
 
 
-def _ask(fleet: Fleet, brokers: Collection[str]) -> Mapping[str, Any]:
-    """By the first broker that answers. Raises HostError."""
-    refused: list[str] = []
+def _query(fleet: Fleet, brokers: Collection[str]) -> Mapping[str, Any]:
+    """Queue status from the first broker that responds. Raises HostError."""
+    errors: list[str] = []
     for name in brokers:
         command = rabbitmq.queues(name)
         try:
-            said = run(fleet[name], command.argv, stdin=command.stdin, timeout=command.timeout)
-            return json.loads(said)
+            status = run(fleet[name], command.argv, stdin=command.stdin, timeout=command.timeout)
+            return json.loads(status)
         except HostError as error:
-            refused.append(error.message.splitlines()[-1][:120])
+            errors.append(error.message.splitlines()[-1][:120])
         except ValueError:
-            refused.append(f"{name}: this is no answer")
-    raise HostError(", ".join(brokers), "; ".join(refused))
+            errors.append(f"{name}: invalid JSON output")
+    raise HostError(", ".join(brokers), "; ".join(errors), code="AUDIT-READ-FAILED")

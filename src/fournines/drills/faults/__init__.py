@@ -1,8 +1,10 @@
-"""An injury. One file a fault, found by module name: there is no list to edit. A file may be no more than another
-fault with a target of its own and what that may cost: then a drill has a name for it.
+"""Faults. Each module defines one and is discovered automatically.
 
-`heal` is always safe to repeat, also where nothing was ever injected: a drill heals before it begins, when it is
-done, and on every way out.
+A module may only give another fault its own name, default target and budget class. The first line of a fault's module
+docstring is its description for operators.
+
+`heal` must be idempotent, and safe when nothing was injected: a drill heals before it starts, after the fault, and on
+every exit path.
 """
 
 from __future__ import annotations
@@ -27,54 +29,54 @@ from fournines.registry import instances
 from fournines.state import Vault
 
 AND = "+"
-"""Between two faults that strike together, and between their targets."""
+"""Separates two simultaneous faults, and their targets."""
 BOOT_S = 600.0
-"""A server tests its memory for minutes before it boots."""
+"""A server's memory test alone can take minutes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Means:
-    """What a fault may take to strike, besides its targets."""
+    """The resources that a fault may use besides its target hosts."""
 
     cloud: Cloud
     fleet: Fleet
     vault: Vault
     aim: Callable[[str], Sequence[str]]
-    """Hosts that a target means now. Raises DrillError."""
+    """Resolves a target to its current hosts. Raises DrillError."""
 
 
 Cut = Literal["apart", "together"] | None
-"""Each target by itself, or targets from all but each other."""
+"""`apart`: each target is isolated alone. `together`: the targets still reach each other."""
 
 
 class Fault(ABC):
-    """One kind of injury. Instances hold no more than what they are aimed at: what is injured is seen on the hosts."""
+    """One kind of fault. An instance holds only its targeting; whether it is injected is state on the hosts."""
 
     name: ClassVar[str]
     letter: Letter
     """Class in the budget table."""
     silences: ClassVar[bool] = False
-    """The target says nothing more from the instant of the fault: all that it carried must fail over."""
+    """The target goes silent at once, so everything on it must fail over."""
     severs: ClassVar[bool] = False
-    """The target lives and may still be asked, but not all that it carried goes on there."""
+    """The target stays up and may still get requests, but some of its functions stop."""
     cuts: ClassVar[Cut] = None
-    """How it separates targets that live from all others."""
+    """How the fault partitions live targets from the other hosts."""
     bounded: ClassVar[bool] = True
-    """What it costs follows from timers."""
+    """The configured timers bound the outage."""
     stops: str = ""
-    """The service of which it ends a daemon on the target, not one of its `helpers`, and nothing else there."""
+    """The service of which one daemon (not one of its `helpers`) stops on the target, while the rest keeps running."""
     hangs: ClassVar[bool] = False
-    """That daemon does not end: it keeps its connections and says nothing more."""
+    """That daemon does not exit: it keeps its connections open but stops responding."""
     service: str = ""
-    """The service on a member of which it acts, where `stops` may not say so."""
+    """The service on whose member the fault acts, where `stops` may not name it."""
     ends_guests: ClassVar[bool] = False
-    """The processes of the target's guests end, and none of its daemons."""
+    """The target's guest processes die, but none of its daemons."""
     blocks: ClassVar[bool] = False
-    """Nothing fails over: what it takes must not be served until it is healed."""
+    """No failover is possible: the affected service must stay stopped until the heal."""
     unfenced: ClassVar[bool] = False
-    """Nobody can make sure that the target is off."""
+    """The target cannot be fenced."""
     target: ClassVar[str] = ""
-    """Where it strikes unless told otherwise, as `fournines.drills.targets.resolve` reads it."""
+    """The default target, in the syntax of `fournines.drills.targets`."""
 
     @property
     def injures(self) -> bool:
@@ -82,46 +84,50 @@ class Fault(ABC):
 
     @property
     def kind(self) -> str:
-        """What drills are counted together: its name, and of a daemon's fault which one it strikes."""
+        """The key by which drills are grouped: the name, plus the daemon for a daemon fault."""
         return self.name
 
     def parts(self, names: Sequence[str]) -> Sequence[tuple[Fault, Sequence[str]]]:
-        """The faults that it is made of, and which of its hosts each of them strikes."""
+        """The component faults, each with its share of the hosts."""
         return ((self, names),)
 
     def aimed(self, target: str) -> Fault:
-        """The fault as it strikes that target. Raises DrillError where it strikes no such thing."""
+        """The fault specialised for that target. Raises DrillError when it does not apply to the target."""
         return self
 
     def clashes(self, other: Fault) -> bool:
-        """Whether one host cannot suffer both: they strike the same."""
+        """Whether both faults affect the same thing, and so cannot be combined on one host."""
         return self.name == other.name
 
     def choices(self, cloud: Cloud) -> Sequence[Sequence[str]]:
-        """What a campaign may aim it at: the targets of each class. None: where it strikes follows from the rest."""
+        """The targets that a campaign may choose, grouped by fault class. Empty: the campaign derives them."""
         return ()
 
     def equipped(self, means: Means, names: Sequence[str]) -> Fault:
-        """Itself with what it takes to strike the hosts of these names, and to heal takes not. Changes nothing. Raises
-        DrillError where that does not exist."""
+        """The fault, bound to the resources that it needs to inject on these hosts. `heal` must also work unbound.
+
+        Has no side effects. Raises DrillError when a resource is missing.
+        """
         return self
 
     def possible(self, targets: Sequence[Host]) -> None:
-        """Raises DrillError, saying why, when these hosts cannot suffer it. Changes nothing."""
+        """Raise DrillError, with the reason, if the fault cannot be injected on these hosts. Has no side effects."""
         return
 
     @abstractmethod
     def inject(self, targets: Sequence[Host]) -> None:
-        """Injure the targets; returns when it is so. Raises HostError."""
+        """Inject the fault, and return once it is in effect. Raises HostError."""
 
     @abstractmethod
     def heal(self, targets: Sequence[Host]) -> None:
-        """Undo it on the targets; returns when it is so. Idempotent. Raises HostError."""
+        """Undo the fault, and return once it is undone. Idempotent. Raises HostError."""
 
 
 def switched_on(host: Host) -> bool:
-    """Whether it was on. One that was fenced on the way is switched on now, and comes back without what was done to
-    it; so is one whose mains a killed drill has left cut. Raises HostError."""
+    """Power the host on if it is off, and return whether it was already on. Raises HostError.
+
+    A fenced host boots without the injected fault. Mains power that a killed drill left cut is restored first.
+    """
     if isinstance(host, Power) and host.power() == "off":
         if isinstance(host, Mains):
             host.restore_mains()
@@ -131,8 +137,10 @@ def switched_on(host: Host) -> bool:
 
 
 def booted(host: Host) -> None:
-    """Wait until a host that is on takes commands, `BOOT_S` at most. Fences of real hosts reset them, and a server is
-    on long before it answers."""
+    """Wait at most `BOOT_S` until a powered-on host accepts commands.
+
+    Fencing reboots a real host, and a server reports On long before it responds.
+    """
     end = time.monotonic() + BOOT_S
     while isinstance(host, Power):
         try:
@@ -140,20 +148,22 @@ def booted(host: Host) -> None:
                 run(host, ["true"], timeout=10)
             return
         except HostError:
-            # Who needs its answer asks for it, and says why there is none.
+            # The caller's next command reports the error.
             if time.monotonic() >= end:
                 return
             time.sleep(FENCED_S)
 
 
 def undo_on(hosts: Sequence[Host], command: Sequence[str], timeout: float = 60) -> None:
-    """Run what undoes a fault on these hosts; one that was fenced before, or is meanwhile, is switched on instead.
-    Raises HostError, when all others are healed."""
+    """Run an undo command on these hosts. A host that is fenced before or during the command is powered on instead.
+
+    Raises HostError, after all other hosts are healed.
+    """
     parallel(lambda host: undo(host, lambda: run(host, command, timeout=timeout)), hosts)
 
 
 def undo(host: Host, how: Callable[[], object]) -> None:
-    """The same of one host: `how` runs it there."""
+    """`undo_on` for one host, where `how` runs the command."""
     for last in (False, True):
         if not switched_on(host):
             return
@@ -163,18 +173,18 @@ def undo(host: Host, how: Callable[[], object]) -> None:
         except HostError:
             if last or not isinstance(host, Power):
                 raise
-            # What a fence has struck is off by then.
+            # If a fence interrupted the command, the host is off after this delay.
             time.sleep(FENCED_S)
 
 
 @cache
 def catalogue() -> Mapping[str, Fault]:
-    """Every fault of this folder by name, sorted. Raises TypeError when two modules claim one name."""
+    """All faults by name, sorted. Raises TypeError when two modules define the same name."""
     return instances(sys.modules[__name__], Fault)
 
 
 def recorded(name: str, target: str) -> Fault | None:
-    """The fault that evidence calls so, as it struck that target; None: this version of nines has no such thing."""
+    """The fault that an evidence folder names, aimed at its target. None if this version does not know it."""
     try:
         return named(name).aimed(target)
     except DrillError:
@@ -182,13 +192,15 @@ def recorded(name: str, target: str) -> Fault | None:
 
 
 def recorded_letter(written: str, known: Fault | None) -> str:
-    """Class of a drill of which evidence says that. Before there was N its faults were written down as `-`, by which
-    their outages would pass for noise."""
+    """The class of a recorded drill.
+
+    Evidence from before class N existed has `-` for those faults, which would count their outages as noise.
+    """
     return known.letter if known and written in ("", "-") else written
 
 
 def named(name: str) -> Fault:
-    """The fault of that name, or of two names the two together. Raises DrillError naming those that there are."""
+    """The fault with that name; `A+B` gives a pair. Raises DrillError, listing the known faults."""
     one, also, other = name.partition(AND)
     if also:
         from fournines.drills.faults._pair import both
@@ -199,5 +211,7 @@ def named(name: str) -> Fault:
         return faults[name]
     near = difflib.get_close_matches(name, faults, n=1)
     raise DrillError(
-        f"no such fault: {name}; there are {', '.join(sorted(faults))}", f"did you mean {near[0]}?" if near else ""
+        f"no such fault: {name}; choose from {', '.join(sorted(faults))}",
+        f"did you mean {near[0]}?" if near else "",
+        code="FAULT-UNKNOWN",
     )

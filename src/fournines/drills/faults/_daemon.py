@@ -1,4 +1,4 @@
-"""Faults of one daemon: of any that a service declares, or of those that a subclass names."""
+"""Base class for faults of one daemon: any that a service declares, or one that a subclass fixes."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from fournines.model.columns import Letter
 from fournines.services import daemons
 
 _RUNNING = 'systemctl list-units --plain --no-legend --state=running "$1" | head -n 1 | cut -d " " -f 1'
-STRUCK = f"""
+FIND_UNIT = f"""
 unit=$({_RUNNING})
-[ -n "$unit" ] || {{ echo "no $1 runs" >&2; exit 1; }}
+[ -n "$unit" ] || {{ echo "$1 is not running" >&2; exit 1; }}
 """
-"""Shell that sets `unit` to the first running one of the pattern `$1`, or fails."""
+"""Shell fragment that sets `unit` to the first running unit that matches `$1`, or fails."""
 
 
 class DaemonFault(Fault):
-    """Strikes one unit on each target."""
+    """Affects one unit on each target."""
 
     subject: str = ""
-    """The name by which it was aimed."""
+    """The daemon or service name in the target."""
     units: str = ""
-    """Pattern: one that runs is struck, all that are enabled are healed. None: `aimed` says which."""
+    """Unit pattern. The fault hits one running match, the heal covers all enabled ones. Empty: set by `aimed`."""
 
     @property
     def kind(self) -> str:
@@ -39,16 +39,18 @@ class DaemonFault(Fault):
         return True
 
     def aimed(self, target: str) -> Fault:
-        """Itself where it has a daemon of its own. Else `target` begins with the name of a daemon or of a service, of
-        which its main one is meant: `rabbitmq:primary`, `nova-conductor`."""
+        """Take the daemon from `target`, unless the subclass fixes one.
+
+        The target starts with a daemon, or a service for its main daemon: `nova-conductor`, `rabbitmq:primary`.
+        """
         if self.units:
             return self
         subject = target.partition(":")[0]
         known = daemons()
         if subject not in known:
             near = difflib.get_close_matches(subject, known, n=1)
-            hint = f"did you mean {near[0]}?" if near else f"such as {self.name} --target galera:primary"
-            raise DrillError(f"{self.name} strikes a daemon, and {subject} is none", hint)
+            hint = f"did you mean {near[0]}?" if near else f"for example: {self.name} --target galera:primary"
+            raise DrillError(f"{self.name} needs a daemon, and {subject} is not one", hint, code="TARGET-NOT-A-DAEMON")
         service, unit = known[subject]
         aimed = copy.copy(self)
         aimed.subject = subject
@@ -57,12 +59,12 @@ class DaemonFault(Fault):
         return aimed
 
     def clashes(self, other: Fault) -> bool:
-        """Nothing of a daemon is left to strike once it has been, and the heal of one starts it below the other."""
+        """Two faults on one daemon clash: the second finds it down, and healing one restarts it under the other."""
         same = isinstance(other, DaemonFault) and self.units == other.units
         return same or super().clashes(other)
 
     def choices(self, cloud: Cloud) -> Sequence[Sequence[str]]:
-        """Of each daemon that it may strike the member on each host, and the one that is more than the others."""
+        """For each eligible daemon: its member on each host, and its primary if it has one."""
         found: dict[Letter, list[str]] = {}
         for name, hosts in self.subjects(cloud) if not self.units else ():
             service, unit = daemons()[name]
@@ -71,18 +73,22 @@ class DaemonFault(Fault):
         return [targets for _, targets in sorted(found.items())]
 
     def subjects(self, cloud: Cloud) -> Iterator[tuple[str, Sequence[Specified]]]:
-        """(name, hosts) of every daemon that the cloud runs itself, by one name each."""
+        """(name, hosts) of every daemon that the cloud itself runs, without aliases."""
         for name, (service, unit) in daemons().items():
-            there = cloud.services.get(service.name)
+            placement = cloud.services.get(service.name)
             alias = name != unit.removesuffix(".service").removesuffix("@*")
-            if not alias and there is not None and unit in service.units(cloud):
-                yield name, there.hosts
+            if not alias and placement is not None and unit in service.units(cloud):
+                yield name, placement.hosts
 
     def letter_of(self, fault_class: Letter) -> Letter:
-        """Its class, of a daemon whose sudden end is of that one."""
+        """This fault's class, for a daemon whose crash has `fault_class`."""
         return fault_class
 
     def possible(self, targets: Sequence[Host]) -> None:
         for host in targets:
             if not run(host, ["sh", "-c", _RUNNING, "nines", self.units]).strip():
-                raise DrillError(f"no {self.units} runs on {host.name}", "aim at a host on which it does")
+                raise DrillError(
+                    f"{self.units} is not running on {host.name}",
+                    "choose a host on which it runs",
+                    code="TARGET-NOT-RUNNING",
+                )

@@ -1,8 +1,8 @@
-"""Faults of an OSD's disk, as its daemon meets them: each read, write and flush there is answered late, or wrongly.
+"""Base class for OSD disk faults: each read, write and flush of the daemon is delayed or fails.
 
-By strace, which changes what the kernel answers one process (`onhost/tamper_disk.py`). Device mapper or FUSE would have
-to be put under the OSD before it starts, and a lab's kernel may have neither; this strikes one that runs, on any host,
-and leaves the disk itself alone. Requests by AIO pass as they are: none is acknowledged before the flush behind it.
+The fault uses strace's syscall injection (`onhost/tamper_disk.py`). Device mapper or FUSE would have to be set up
+before the OSD starts, and a lab's kernel may have neither. strace works on a running OSD on any host, and leaves the
+disk untouched. AIO requests are not intercepted, but none is acknowledged before the flush that follows it.
 """
 
 from __future__ import annotations
@@ -11,15 +11,15 @@ from collections.abc import Sequence
 
 from fournines.drills.faults import Fault
 from fournines.drills.faults._daemon import DaemonFault
-from fournines.drills.faults._resource_pressure import Burden
+from fournines.drills.faults._resource_pressure import PressureFault
 from fournines.errors import DrillError
 from fournines.hosts import Host, run
 
 
-class DiskFault(Burden, DaemonFault):
-    """Of the first OSD that runs on each target. `arguments`: what is done to each call, as strace's `inject` says it.
+class DiskFault(PressureFault, DaemonFault):
+    """Affects the first running OSD of each target. `arguments` is the action of strace's `--inject`.
 
-    Heal: the disk is as it was, and systemd starts an OSD again that has ended.
+    Heal: strace ends, and systemd restarts the OSD if it has exited.
     """
 
     target = "storage"
@@ -34,4 +34,6 @@ class DiskFault(Burden, DaemonFault):
         super().possible(targets)
         for host in targets:
             if not run(host, ["sh", "-c", "command -v strace || true"]).strip():
-                raise DrillError(f"{host.name} has no strace", "nines apply installs it")
+                raise DrillError(
+                    f"strace is not installed on {host.name}", "nines apply installs it", code="FAULT-NEEDS-STRACE"
+                )

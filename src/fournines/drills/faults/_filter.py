@@ -1,7 +1,7 @@
-"""Faults of what a host hears and says: packets dropped by nftables on the host itself, whose links keep their carrier.
+"""Base class for network faults that drop packets with nftables on the target, whose links keep their carrier.
 
-Each has a table of its own, before all others. The operator's way in (SSH) and the loopback stay. A timer
-on the host removes the table, armed before. A host that is fenced comes back without.
+Each fault has its own table, which runs before all others. SSH and loopback traffic always pass. A timer on the host,
+armed before the table is loaded, removes it. A fenced host boots without the table.
 """
 
 from __future__ import annotations
@@ -10,36 +10,36 @@ from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 
 from fournines.drills.faults import Fault, undo_on
-from fournines.drills.faults._timer import armed, disarmed
+from fournines.drills.faults._timer import arm_timer, disarm_timer
 from fournines.hosts import Host, run
 from fournines.hosts.ssh import SshHost
 
 
 class Filter(Fault):
-    """Heal: every packet passes, and the host is on, though it was fenced."""
+    """Heal: remove the table, or power the host on if it was fenced."""
 
     @abstractmethod
     def dropped(self, host: Host, targets: Sequence[Host]) -> Mapping[str, Sequence[str]]:
-        """Of a target: hook (`input` or `output`) -> rules that drop what passes there."""
+        """The drop rules for one target, by hook (`input` or `output`)."""
 
     def inject(self, targets: Sequence[Host]) -> None:
-        tables = [(host, self.table(self.dropped(host, targets), _way_in(host))) for host in targets]
+        tables = [(host, self.table(self.dropped(host, targets), _ssh_ports(host))) for host in targets]
         for host, text in tables:
-            run(host, ["sh", "-ec", f"{armed(self.name, self._delete)}\nnft -f -"], stdin=text)
+            run(host, ["sh", "-ec", f"{arm_timer(self.name, self._delete)}\nnft -f -"], stdin=text)
 
     def heal(self, targets: Sequence[Host]) -> None:
-        script = f"{self._delete} 2> /dev/null || true\n{disarmed(self.name)}"
+        script = f"{self._delete} 2> /dev/null || true\n{disarm_timer(self.name)}"
         undo_on(targets, ["sh", "-c", script])
 
-    def table(self, dropped: Mapping[str, Sequence[str]], way_in: str) -> str:
-        """What `nft -f` adds. `way_in`: ports that stay open."""
+    def table(self, dropped: Mapping[str, Sequence[str]], ssh_ports: str) -> str:
+        """The input for `nft -f`. `ssh_ports` stay open."""
         chains = ""
         for hook, rules in dropped.items():
-            near, ssh = ("iif", "dport") if hook == "input" else ("oif", "sport")
+            interface, ssh = ("iif", "dport") if hook == "input" else ("oif", "sport")
             lines = [
                 f"type filter hook {hook} priority raw - 10; policy accept;",
-                f"{near} lo accept",
-                f"tcp {ssh} {{ {way_in} }} accept",
+                f"{interface} lo accept",
+                f"tcp {ssh} {{ {ssh_ports} }} accept",
                 *rules,
             ]
             chains += f"  chain {hook} {{\n" + "".join(f"    {line}\n" for line in lines) + "  }\n"
@@ -54,5 +54,5 @@ class Filter(Fault):
         return f"nft delete table {self._table}"
 
 
-def _way_in(host: Host) -> str:
+def _ssh_ports(host: Host) -> str:
     return host.way_in if isinstance(host, SshHost) else "22"

@@ -1,7 +1,7 @@
-"""Faults of a daemon's files: others are laid over them by mounts, and the daemon is told to take them.
+"""Base class for faults that bind-mount other files over a daemon's own, and make the daemon load them.
 
-What lies below is never touched. So the good files are back as soon as the mounts are gone: by the heal, by the host's
-own timer, by its power. A host that is fenced comes back without.
+The original files are never modified. They are back as soon as the mounts are gone: after the heal, the host's heal
+timer, or a reboot (including one by a fence).
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Literal, Self
 
 from fournines.drills.faults import Means, undo_on
 from fournines.drills.faults._daemon import DaemonFault
-from fournines.drills.faults._timer import armed, disarmed
+from fournines.drills.faults._timer import arm_timer, disarm_timer
 from fournines.errors import DrillError
 from fournines.hosts import Host, run
 from fournines.model.cloud import Host as Specified
@@ -24,9 +24,9 @@ from fournines.model.resources import Resource, Unit
 from fournines.programs import on_host
 from fournines.services import catalogue
 
-# A unit that is not enabled is Pacemaker's, which starts it where it likes.
-# What is armed goes before anything is started: only the mounts are the fault, and what does not come up is seen by
-# whoever waits for it.
+# A unit that is not enabled is managed by Pacemaker, which decides where it starts.
+# The timer is disarmed before anything starts: only the mounts are the fault, and the wait for a healthy cloud reports
+# a daemon that fails to start.
 _UNDO = """
 how= unit= others=
 if cd {folder} 2> /dev/null; then
@@ -40,13 +40,13 @@ fi
 {disarm}
 [ -n "$unit" ] && [ "$how" != nothing ] || exit 0
 systemctl reset-failed "$unit" 2> /dev/null || true
-# What reloads a daemon may be refused for what is wrong with it.
+# A reload may be refused because of the injected fault.
 if [ "$how" = reload ] && systemctl is-active --quiet "$unit" && systemctl reload "$unit"; then
     :
 elif systemctl is-enabled --quiet "$unit"; then
     systemctl --no-block restart "$unit"
 fi
-# What requires it went down with it, and does not come back with it: Pacemaker with Corosync.
+# Dependent units stop with this one but do not restart with it, such as Pacemaker with Corosync.
 if systemctl is-enabled --quiet "$unit"; then
     for each in $others; do
         if systemctl is-enabled --quiet "$each"; then systemctl --no-block start "$each"; fi
@@ -57,38 +57,40 @@ fi
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What a daemon of one host is made to take."""
+    """The file changes for one host's daemon."""
 
     units: tuple[str, ...]
-    """The first of them that runs is struck."""
+    """Candidates: the first running one is affected."""
     files: Mapping[str, Mapping[str, str]]
-    """Path -> `content` that it seems to have, or what seems to stand before it (`prepend`)."""
+    """Path -> its replacement `content`, or text to `prepend`."""
     how: Literal["reload", "restart", "nothing"]
-    """Nothing: it reads them anew whenever it needs them."""
+    """`nothing`: the daemon rereads the files on each use."""
 
 
-class LaidOver(DaemonFault):
-    """Heal: the daemon has its own files again, and is started with them."""
+class OverlayFault(DaemonFault):
+    """Heal: unmount the replacements, and reload or restart the daemon."""
 
     down: bool = False
-    """It must not run with them."""
+    """The daemon is expected to fail with the changed files."""
     _changes: Mapping[str, Change] | None = None
 
     @abstractmethod
     def change(self, means: Means, host: Specified, units: Sequence[Unit], resources: Sequence[Resource]) -> Change:
-        """Of one host: its units that are struck, and all that the service wants there. Raises DrillError."""
+        """The change for one host, given the targeted units and all of the service's resources. Raises DrillError."""
 
     def equipped(self, means: Means, names: Sequence[str]) -> Self:
-        """Raises DrillError where there is nothing to lay over."""
+        """Raises DrillError when a host has no file to replace."""
         changes: dict[str, Change] = {}
         for name in names:
             host = means.cloud.host(name)
             if host not in means.cloud.services[self.service].hosts:
-                raise DrillError(f"{name} has no {self.service}", "aim at a host that has")
+                raise DrillError(
+                    f"{name} has no {self.service}", "choose a host that runs it", code="TARGET-UNSUITABLE"
+                )
             resources = list(catalogue()[self.service].resources(means.cloud, host, means.vault))
             units = [each for each in resources if isinstance(each, Unit) and fnmatch(each.name, self.units)]
             if not units:
-                raise DrillError(f"{name} has no {self.units}", "aim at a host that has")
+                raise DrillError(f"{name} has no {self.units}", "choose a host that runs it", code="TARGET-UNSUITABLE")
             changes[name] = self.change(means, host, units, resources)
         equipped = copy.copy(self)
         equipped._changes = changes
@@ -99,16 +101,16 @@ class LaidOver(DaemonFault):
             raise TypeError(f"{self.name} was not equipped")
         for host in targets:
             change = self._changes[host.name]
-            asked = {
+            request = {
                 "folder": self._folder,
                 "undo": self._undo,
-                "arm": armed(self.name, f"sh {self._folder}/undo"),
+                "arm": arm_timer(self.name, f"sh {self._folder}/undo"),
                 "files": change.files,
                 "units": change.units,
                 "how": change.how,
                 "down": self.down,
             }
-            run(host, ["python3", "-c", on_host("lay_over.py")], stdin=json.dumps(asked), timeout=150)
+            run(host, ["python3", "-c", on_host("lay_over.py")], stdin=json.dumps(request), timeout=150)
 
     def heal(self, targets: Sequence[Host]) -> None:
         undo_on(targets, ["sh", "-ec", self._undo], timeout=150)
@@ -119,6 +121,6 @@ class LaidOver(DaemonFault):
 
     @property
     def _undo(self) -> str:
-        # As a mount's root is told: below the filesystem that is mounted at /run.
+        # mountinfo gives a bind mount's root relative to its filesystem, here /run.
         root = self._folder.removeprefix("/run")
-        return _UNDO.format(folder=self._folder, root=root, disarm=disarmed(self.name))
+        return _UNDO.format(folder=self._folder, root=root, disarm=disarm_timer(self.name))

@@ -1,8 +1,8 @@
-"""Two faults at a time, as one: the second strikes while the first holds. Named `FIRST+SECOND`, and aimed likewise.
+"""Two simultaneous faults as one, named and targeted `FIRST+SECOND`. The second is injected while the first is active.
 
-It is judged by the budgets of both as long as the cloud may survive it. Where both together take more members of a
-service than it can lose, or a host is gone and cannot be fenced that ran what must never run twice, it may stop: then
-nothing may be lost, and all must be back unattended.
+The budgets of both apply as long as the cloud can survive the pair. Service may stop (class X) when the pair takes more
+members of a service than it can spare, or when a lost host cannot be fenced and ran something that must never run
+twice. Then no data may be lost, and recovery must be automatic.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ from fournines.services import catalogue
 
 
 class Pair(Fault):
-    """What `both` makes. Heals the second, then the first."""
+    """The result of `both`. Heals the second fault, then the first."""
 
     first: ClassVar[Fault]
     second: ClassVar[Fault]
     aims: tuple[str, str] = ("", "")
-    """Target of each."""
-    struck: tuple[Sequence[str], Sequence[str]] | None = None
-    """Hosts of each, once it is equipped."""
+    """The target of each fault."""
+    hosts_of_each: tuple[Sequence[str], Sequence[str]] | None = None
+    """The hosts of each fault, set by `equipped`."""
 
     @property
     def injures(self) -> bool:
@@ -38,7 +38,7 @@ class Pair(Fault):
         return f"{self.first.kind}{AND}{self.second.kind}"
 
     def parts(self, names: Sequence[str]) -> Sequence[tuple[Fault, Sequence[str]]]:
-        of_each = self.struck or (names, names)
+        of_each = self.hosts_of_each or (names, names)
         return ((self.first, of_each[0]), (self.second, of_each[1]))
 
     def aimed(self, target: str) -> Fault:
@@ -49,15 +49,19 @@ class Pair(Fault):
         return made
 
     def equipped(self, means: Means, names: Sequence[str]) -> Fault:
-        struck = (means.aim(self.aims[0]), means.aim(self.aims[1]))
-        again = {*struck[0]} & {*struck[1]}
-        if again and (self.first.silences or self.first.clashes(self.second)):
-            who = ", ".join(sorted(again))
-            raise DrillError(f"{self.name}: {who} cannot suffer the second after the first", "aim at different hosts")
-        first, second = self.first.equipped(means, struck[0]), self.second.equipped(means, struck[1])
-        may_stop = _is_too_much(means.cloud, ((first, struck[0]), (second, struck[1])))
+        hosts_of_each = (means.aim(self.aims[0]), means.aim(self.aims[1]))
+        shared = {*hosts_of_each[0]} & {*hosts_of_each[1]}
+        if shared and (self.first.silences or self.first.clashes(self.second)):
+            shared_names = ", ".join(sorted(shared))
+            raise DrillError(
+                f"{self.name}: cannot inject both faults on {shared_names}",
+                "choose different hosts",
+                code="TARGET-CONFLICT",
+            )
+        first, second = self.first.equipped(means, hosts_of_each[0]), self.second.equipped(means, hosts_of_each[1])
+        may_stop = _exceeds_redundancy(means.cloud, ((first, hosts_of_each[0]), (second, hosts_of_each[1])))
         made = both(first, second, may_stop=may_stop)
-        made.aims, made.struck = self.aims, struck
+        made.aims, made.hosts_of_each = self.aims, hosts_of_each
         return made
 
     def possible(self, targets: Sequence[Host]) -> None:
@@ -74,10 +78,10 @@ class Pair(Fault):
             self.second.heal(targets)
             rest = self.first
         except HostError:
-            # A host may need the first healed to be switched on.
+            # Powering a host on may require the first fault to be healed.
             self.first.heal(targets)
             rest = self.second
-        # A real host is on minutes before it takes the commands of the other heal.
+        # A real host accepts the other heal's commands only minutes after it is powered on.
         parallel(booted, off)
         rest.heal(targets)
 
@@ -87,7 +91,7 @@ class Pair(Fault):
 
 
 def both(one: Fault, other: Fault, *, may_stop: bool = False) -> Pair:
-    """The second of them strikes while the first holds. `may_stop`: too much is gone."""
+    """Combine two faults. `may_stop`: together they exceed the cloud's redundancy."""
     heavier = max((one, other), key=lambda fault: SEVERITY.index(fault.letter))
     letter_of_both: Letter = "X" if may_stop else heavier.letter
 
@@ -98,7 +102,7 @@ def both(one: Fault, other: Fault, *, may_stop: bool = False) -> Pair:
         silences = one.silences or other.silences
         severs = one.severs or other.severs
         unfenced = one.unfenced or other.unfenced
-        # Each has its timers where it costs something; together they are not what those were made for.
+        # The timers bound a single failure, not two that overlap.
         bounded = one.bounded and other.bounded and not (one.injures and other.injures)
         blocks = may_stop or one.blocks or other.blocks
         target = AND.join((one.target, other.target)) if one.target and other.target else one.target or other.target
@@ -106,8 +110,8 @@ def both(one: Fault, other: Fault, *, may_stop: bool = False) -> Pair:
     return Both()
 
 
-def _is_too_much(cloud: Cloud, parts: Sequence[tuple[Fault, Sequence[str]]]) -> bool:
-    """Whether some service cannot be served before the heal."""
+def _exceeds_redundancy(cloud: Cloud, parts: Sequence[tuple[Fault, Sequence[str]]]) -> bool:
+    """Whether some service stays unavailable until the heal."""
     unfenced = {name for fault, names in parts if fault.unfenced for name in names}
     gone = {name for fault, names in parts if fault.silences or fault.severs for name in names}
     for placement in cloud.services.values():
@@ -117,7 +121,7 @@ def _is_too_much(cloud: Cloud, parts: Sequence[tuple[Fault, Sequence[str]]]) -> 
         stopped = {name for fault, names in parts if fault.stops == placement.name for name in names}
         lost = [host for host in placement.hosts if host.name in gone | stopped]
         spread = catalogue()[placement.name].spread(cloud)
-        # One member that is the only one is lost by one fault alone, which is judged alone.
+        # A service with a single member is lost by one fault alone, and that fault's own class applies.
         several = len(placement.hosts) > 1 and placement.strategy.supervisor != "elsewhere"
         if several and len({spread.domain_of(host) for host in lost}) > spread.spare:
             return True

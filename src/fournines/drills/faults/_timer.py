@@ -1,7 +1,7 @@
-"""Whoever injures a host may be gone before he heals it: so the host does, by a timer that is armed before the injury.
+"""Heal timers. The drill may die before it heals, so each host undoes a fault itself, by a timer armed beforehand.
 
-Fragments of shell for a host's root. A host that loses power forgets the timer: what the timer undoes must be gone with
-the power too, as packet filters, mounts and processes are.
+The functions return shell fragments to run as root. A power loss clears the timer, so it must clear the fault too, as
+it does packet filters, mounts and processes.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from fournines.hosts import Host, Links, run
 from fournines.parallel import parallel
 
 HEALED_AFTER_S = 300
-"""More than a drill ever holds a fault."""
+"""Longer than any drill holds a fault."""
 _PREFIX = "nines-heals-"
-BURDENS = "nines-burdens-"
-"""So begin the units whose end heals the host."""
+PRESSURE_PREFIX = "nines-burdens-"
+"""Name prefix of the units whose stop heals the host."""
 _UNDO_ALL = f"""
-systemctl stop '{BURDENS}*.service' 2> /dev/null || true
+systemctl stop '{PRESSURE_PREFIX}*.service' 2> /dev/null || true
 systemctl list-units --plain --no-legend '{_PREFIX}*.timer' 2> /dev/null | cut -d ' ' -f 1 | while read -r timer; do
     systemctl start --wait "${{timer%.timer}}.service" || true
     systemctl stop "$timer" 2> /dev/null || true
@@ -27,17 +27,16 @@ done
 """
 
 
-def armed(name: str, undo: str) -> str:
-    """Have the host run `undo`, a program and its arguments as a shell reads them, in so many seconds. A timer of one
-    name at a time."""
+def arm_timer(name: str, undo: str) -> str:
+    """Shell that runs the command line `undo` after `HEALED_AFTER_S`. Only one timer per name can exist."""
     return (
         f"systemd-run --quiet --collect --unit={_unit(name)} --on-active={HEALED_AFTER_S} "
         f"--timer-property=AccuracySec=1s \\\n    {undo}"
     )
 
 
-def disarmed(name: str) -> str:
-    """The timer of that name is no more. Safe to repeat."""
+def disarm_timer(name: str) -> str:
+    """Shell that cancels the timer of that name. Idempotent."""
     unit = _unit(name)
     return (
         f"systemctl stop {unit}.timer 2> /dev/null || true\nsystemctl reset-failed {unit}.service 2> /dev/null || true"
@@ -45,7 +44,7 @@ def disarmed(name: str) -> str:
 
 
 def undo_all(hosts: Iterable[Host]) -> None:
-    """Whatever killed runs have left armed there is undone now. A host that does not answer is left to its timers."""
+    """Undo every fault that a killed drill left on these hosts. An unreachable host is left to its own timers."""
 
     def undo(host: Host) -> None:
         with contextlib.suppress(HostError):

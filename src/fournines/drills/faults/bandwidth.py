@@ -1,6 +1,7 @@
-"""A host's links carry ten megabits a second each way, as when a port came up at the lowest of its speeds.
+"""Limit a host's traffic to 10 Mbit/s in each direction.
 
-What is above is dropped, not queued: TCP slows down to it.
+This models a port that negotiated its lowest speed. Excess packets are dropped, not queued, and TCP slows down to the
+limit. No timer bounds the outage: it lasts while demand exceeds the limit.
 """
 
 from __future__ import annotations
@@ -15,8 +16,6 @@ _BURST_KILOBYTES = 64
 
 
 class Bandwidth(Filter):
-    """No timer bounds what it costs: it lasts as long as more is to be carried than is."""
-
     name = "bandwidth"
     letter = "B"
     target = "control"

@@ -1,6 +1,6 @@
-"""Isolation of a host whose links look well: nothing reaches it and nothing of it is heard, but it keeps its carrier.
+"""Drop all packets to and from a host, while its links stay up.
 
-As when a switch forwards nothing any more. `host-isolate` takes the carrier too, as when a cable is pulled.
+This models a switch that stops forwarding. `host-isolate` also removes the carrier, like a pulled cable.
 """
 
 from __future__ import annotations

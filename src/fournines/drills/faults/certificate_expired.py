@@ -1,7 +1,7 @@
-"""A member shows a certificate that has expired, as when its renewal was forgotten: connections that stand go on, and
-no new one is trusted by anybody who looks.
+"""Give one daemon an expired TLS certificate.
 
-It is of the cloud's own authority and for the right names: nothing is wrong with it but its date.
+Established connections continue, and new ones fail verification. The certificate is signed by the cloud's CA and has
+the right names: only its dates are wrong. No timer bounds the outage, because a TCP health check still passes.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from fournines.drills.faults import Means
-from fournines.drills.faults._overlay import Change, LaidOver
+from fournines.drills.faults._overlay import Change, OverlayFault
 from fournines.errors import DrillError
 from fournines.model.cloud import Cloud
 from fournines.model.cloud import Host as Specified
@@ -17,15 +17,13 @@ from fournines.model.resources import Resource, Unit
 from fournines.services import catalogue
 
 
-class CertificateExpired(LaidOver):
-    """No timer bounds what it costs: a check that only connects finds nothing wrong."""
-
+class CertificateExpired(OverlayFault):
     name = "certificate-expired"
     letter = "B"
     bounded = False
 
     def subjects(self, cloud: Cloud) -> Iterator[tuple[str, Sequence[Specified]]]:
-        """The main daemon of each service that shows one."""
+        """The main daemon of each service that serves a certificate."""
         for name, placement in cloud.services.items():
             service = catalogue()[name]
             hosts = [host for host in placement.hosts if any(one.port for one in service.certificates(cloud, host))]
@@ -37,15 +35,19 @@ class CertificateExpired(LaidOver):
         reloaded = {path for unit in units for path in unit.reload_reads}
         every = {path for each in resources if isinstance(each, Unit) for path in (*each.reads, *each.reload_reads)}
         service = catalogue()[self.service]
-        # What no unit is told to read, its main daemon reads at each handshake, as etcd and RabbitMQ do.
+        # A certificate that no unit lists is reread by the main daemon at each handshake, as etcd and RabbitMQ do.
         main = service.log_units[0] in {unit.name for unit in units}
-        shown = [
+        served = [
             one
             for one in service.certificates(means.cloud, host)
             if one.port and (one.path in read | reloaded or (main and one.path not in every))
         ]
-        if not shown:
-            raise DrillError(f"{units[0].name} on {host.name} shows no certificate", "aim at one that does")
-        files = {one.path: {"content": "".join(means.vault.expired(one.name, one.addresses))} for one in shown}
+        if not served:
+            raise DrillError(
+                f"{units[0].name} on {host.name} serves no TLS certificate",
+                "choose a daemon that serves one",
+                code="TARGET-UNSUITABLE",
+            )
+        files = {one.path: {"content": "".join(means.vault.expired(one.name, one.addresses))} for one in served}
         how = "restart" if files.keys() & read else "reload" if files.keys() & reloaded else "nothing"
         return Change(tuple(unit.name for unit in units), files, how)

@@ -1,6 +1,7 @@
-"""A compute host that nobody can manage any more, while its guests go on: storage and their own networks reach it.
+"""Cut a compute host off the management network; its guests keep running.
 
-The dangerous one. Whoever starts those guests elsewhere must first be sure that they are gone here.
+The storage and tenant networks still reach the host. This is the split-brain case: the host must be fenced before its
+guests are evacuated.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Power loss of a compute host, and of its guests with it."""
+"""Cut the power of a compute host that runs guests."""
 
 from __future__ import annotations
 

@@ -1,21 +1,21 @@
-"""A host whose processors are taken: everything there gets what a busy loop on each leaves. It lives, and answers late.
+"""Saturate a host's CPUs with high-priority busy loops.
 
-The loops have the highest priority that is no real-time one. What has as high a one, as Corosync, is not starved with
-the others, and says that all is well. Hosts of a lab have their share of the cores each, and no more is taken.
+The host stays up and responds slowly. The loops have the highest non-real-time priority. Daemons of equal or higher
+priority, such as Corosync, are not starved and still report a healthy node. A lab host loses only its own CPU share.
+
+No timer bounds the outage: the slow host gets requests until it takes itself out of service (`outlier.py`).
 """
 
 from __future__ import annotations
 
-from fournines.drills.faults._resource_pressure import Burden
+from fournines.drills.faults._resource_pressure import PressureFault
 
 
-class CpuStarvation(Burden):
-    """No timer bounds what it costs: what answers late is served from, until its host refuses (`outlier.py`)."""
-
+class CpuStarvation(PressureFault):
     name = "cpu-starvation"
     letter = "D"
     severs = True
     bounded = False
     program = "take_processors.py"
-    # By its weight among the units where systemd shares the processors out, and by its priority where it does not.
+    # CPUWeight applies where systemd uses the cgroup CPU controller, and Nice where it does not.
     properties = ("Nice=-20", "CPUWeight=10000")

@@ -1,6 +1,6 @@
-"""A one-way cut: a host is heard and hears nothing.
+"""Drop all packets to a host, but none from it (one-way partition).
 
-Its word that it lives still reaches the others, so who only listens believes it.
+Its heartbeats still arrive, so a peer that only listens considers it alive.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""SIGKILL of Neutron's agent for DHCP. Its servers go on without it."""
+"""Kill Neutron's DHCP agent with SIGKILL.
+
+Its DHCP servers keep running.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""An OSD's disk dies under it: reads, writes and flushes end with EIO, also each time that the OSD is started again."""
+"""Fail one OSD's disk reads, writes and flushes with EIO.
+
+The errors persist across restarts. The OSD aborts at its first flush, and is detected like a killed one.
+"""
 
 from __future__ import annotations
 
@@ -6,8 +9,6 @@ from fournines.drills.faults._disk import DiskFault
 
 
 class DiskError(DiskFault):
-    """The OSD ends itself at its first flush, and is missed as one that was killed."""
-
     name = "disk-error"
     letter = "F"
     stops = "ceph-osd"

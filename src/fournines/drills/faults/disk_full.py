@@ -1,16 +1,18 @@
-"""No space is left under the database of a host. It can commit nothing there, and may wait for space without end."""
+"""Fill the file system of a host's database (real hosts only).
+
+The member cannot commit, and may wait for space forever. No timer bounds the outage: the member stays in the cluster
+until its host takes itself out of service (`outlier.py`).
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fournines.drills.faults._resource_pressure import Burden, refuse_shared
+from fournines.drills.faults._resource_pressure import PressureFault, refuse_shared
 from fournines.hosts import Host
 
 
-class DiskFull(Burden):
-    """No timer bounds what it costs: a member that waits keeps its place, until its host leaves (`outlier.py`)."""
-
+class DiskFull(PressureFault):
     name = "disk-full"
     letter = "C"
     target = "writer"

@@ -1,4 +1,8 @@
-"""An OSD's disk takes a tenth of a second more for each read, write and flush: ten times a hard disk's seek."""
+"""Delay one OSD's disk reads, writes and flushes by 100 ms each.
+
+That is ten times a hard disk's seek. Nothing fails over: the OSD still answers heartbeats, so Ceph keeps it, and every
+write with a replica on it waits.
+"""
 
 from __future__ import annotations
 
@@ -6,8 +10,6 @@ from fournines.drills.faults._disk import DiskFault
 
 
 class DiskSlow(DiskFault):
-    """Nothing fails over: Ceph keeps an OSD that answers its heartbeats, and each write with a copy there waits."""
-
     name = "disk-slow"
     letter = "F"
     service = "ceph-osd"

@@ -1,7 +1,8 @@
-"""No name server answers a host. Names of the cloud's own are in every host's /etc/hosts: nobody may notice.
+"""Drop a host's DNS traffic.
 
-That is what it shows: a daemon that looks up a name of its own making at each request would hang for seconds. Guests
-ask the servers of their networks, in namespaces of their own, which go on.
+Clients must not notice, because the cloud's names are in every host's /etc/hosts. The drill exposes any daemon that
+resolves another name on each request, and so would hang for seconds. Guests are unaffected: their DNS servers run in
+separate network namespaces.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""The BMC of a host answers none who would fence the host. While the host lives, nobody needs to.
+"""Make a host's BMC unreachable for fencing.
 
-Packets to it are dropped where they come from, on every member that fences. The operator still reaches it.
+This is harmless while the host is up. Packets to the BMC are dropped on every Pacemaker member. The operator still
+reaches it.
 """
 
 from __future__ import annotations
@@ -24,10 +25,12 @@ class FenceDeviceDead(Filter):
     _devices: Sequence[tuple[str, int]] = ()
 
     def equipped(self, means: Means, names: Sequence[str]) -> Self:
-        """Raises DrillError for a host that has none."""
+        """Raises DrillError for a host without a BMC."""
         found = [(name, means.cloud.host(name).bmc) for name in names]
         if without := [name for name, bmc in found if bmc is None]:
-            raise DrillError(f"{without[0]} has no BMC: nobody fences it anyway", "aim at a host that has one")
+            raise DrillError(
+                f"{without[0]} has no BMC, so it is never fenced", "choose a host with a BMC", code="FAULT-NEEDS-BMC"
+            )
         equipped = copy.copy(self)
         equipped._members = [means.fleet[host.name] for host in means.cloud.services[self.service].hosts]
         equipped._devices = [(bmc.address, bmc.port) for _, bmc in found if bmc]

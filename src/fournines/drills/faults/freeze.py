@@ -1,7 +1,8 @@
-"""SIGSTOP of a daemon: it keeps its connections and its port, and says nothing more. The kernel goes on accepting.
+"""Hang one daemon with SIGSTOP.
 
-What asks a daemon whether it lives finds out about this one, what only watches its process does not. The host has it go
-on by itself in the end.
+The daemon keeps its connections and its port, and the kernel still accepts new connections. A health check detects
+this; process supervision does not. The heal, or the host's heal timer, sends SIGCONT unless the daemon's supervisor has
+replaced it.
 """
 
 from __future__ import annotations
@@ -9,31 +10,29 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fournines.drills.faults import undo_on
-from fournines.drills.faults._daemon import STRUCK, DaemonFault
-from fournines.drills.faults._timer import armed, disarmed
+from fournines.drills.faults._daemon import FIND_UNIT, DaemonFault
+from fournines.drills.faults._timer import arm_timer, disarm_timer
 from fournines.hosts import Host, run
 from fournines.model.columns import Letter
 
-_FREEZE = f"""{STRUCK}
-{armed("freeze", 'systemctl kill --signal=CONT "$unit"')}
+_FREEZE = f"""{FIND_UNIT}
+{arm_timer("freeze", 'systemctl kill --signal=CONT "$unit"')}
 systemctl kill --kill-whom=all --signal=STOP "$unit"
 """
-# A unit that was stopped meanwhile has nobody to be told.
+# Signalling fails for a unit that was stopped meanwhile.
 _THAW = f"""
 systemctl list-units --plain --no-legend "$1" | cut -d ' ' -f 1 |
 while read -r unit; do
     systemctl kill --kill-whom=all --signal=CONT "$unit" 2> /dev/null || true
 done
-{disarmed("freeze")}
+{disarm_timer("freeze")}
 """
 _HUNG: dict[Letter, Letter] = {"A": "B", "O": "F"}
-"""Class of a daemon that dies -> of one that hangs, where that is another: connections are not refused, so a request
-waits until a check has run out, and peers of an OSD until its heartbeats are missed."""
+"""Class of a daemon's crash -> class of its hang, where they differ. Connections are not refused, so requests wait
+for a health check to time out, and an OSD's peers for its heartbeats."""
 
 
 class Freeze(DaemonFault):
-    """Heal: it goes on, unless whoever watches over it has replaced it."""
-
     name = "freeze"
     letter = "B"
     hangs = True

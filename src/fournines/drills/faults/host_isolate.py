@@ -1,6 +1,6 @@
-"""Isolation: a host lives, and no network reaches it. Heal: the networks do, and it is on, though it was fenced.
+"""Take down all network links of a running host.
 
-Each host has its own timer that heals it, armed before the cut: whoever broke it may be gone by then.
+The host's heal timer is armed before the cut. The heal restores the links, or powers the host on if it was fenced.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ class HostIsolate(Fault):
     silences = True
     cuts = "apart"
     networks: ClassVar[tuple[str, ...]] = ()
-    """Those that do not reach it; none: all."""
+    """The networks to cut. Empty: all."""
 
     def possible(self, targets: Sequence[Host]) -> None:
         for host in targets:
             if not isinstance(host, Links):
-                raise DrillError(f"nines cannot cut the links of {host.name}")
+                raise DrillError(f"cannot cut the links of {host.name}", code="FAULT-NEEDS-LINK-CONTROL")
 
     def inject(self, targets: Sequence[Host]) -> None:
         self.possible(targets)
@@ -39,5 +39,5 @@ class HostIsolate(Fault):
 
 
 def _restore(host: Host) -> None:
-    # One that is off takes no command, and comes back without.
+    # A powered-off host accepts no command, and boots with its links up.
     undo(host, host.restore_links if isinstance(host, Links) else lambda: None)

@@ -1,4 +1,7 @@
-"""SIGKILL of the process of each guest on a host. Whoever watches over guests starts them again there."""
+"""Kill the QEMU process of every guest on a host with SIGKILL.
+
+The heal does nothing: instance HA must restart the guests in place.
+"""
 
 from __future__ import annotations
 
@@ -8,14 +11,12 @@ from fournines.drills.faults import Fault
 from fournines.hosts import Host, run
 
 _KILL = """
-pids=$(pgrep --full -- '^[^ ]*qemu-system[^ ]* .*-uuid ') || { echo 'no guest runs there' >&2; exit 1; }
+pids=$(pgrep --full -- '^[^ ]*qemu-system[^ ]* .*-uuid ') || { echo 'no guest is running' >&2; exit 1; }
 kill -KILL $pids
 """
 
 
 class InstanceKill(Fault):
-    """Heal: nothing to undo. What brings guests back must do so by itself."""
-
     name = "instance-kill"
     letter = "H"
     service = "nova-compute"

@@ -1,4 +1,7 @@
-"""SIGKILL of Neutron's agent for L3. Keepalived, addresses and the proxy for metadata serve on without it."""
+"""Kill Neutron's L3 agent with SIGKILL.
+
+keepalived, the routers' addresses and the metadata proxy keep working.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""SIGKILL of the monitor that leads. Disks need none while nothing changes."""
+"""Kill the leading Ceph monitor with SIGKILL.
+
+Block I/O needs no monitor while the cluster map is unchanged.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A one-way cut: a host hears and is not heard."""
+"""Drop all packets from a host, but none to it (one-way partition)."""
 
 from __future__ import annotations
 

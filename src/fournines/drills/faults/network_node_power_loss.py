@@ -1,4 +1,4 @@
-"""Power loss of the network host on which routers are active: another one that has them ready takes over."""
+"""Cut the power of the network host with the active routers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""No fault: what a drill then shows is the harness's own noise."""
+"""Inject nothing, to measure the noise of the drill itself."""
 
 from __future__ import annotations
 

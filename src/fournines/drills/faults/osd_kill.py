@@ -1,4 +1,4 @@
-"""SIGKILL of one OSD."""
+"""Kill one Ceph OSD with SIGKILL."""
 
 from __future__ import annotations
 

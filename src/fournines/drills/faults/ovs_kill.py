@@ -1,4 +1,7 @@
-"""SIGKILL of ovs-vswitchd where routers are active: a switch in user space forwards nothing until it is back."""
+"""Kill ovs-vswitchd with SIGKILL on the host with the active routers.
+
+A userspace datapath forwards nothing until the daemon is back.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Three of ten packets to a host are lost, as behind a dying cable or a full switch. Nothing fails: it gets slow."""
+"""Drop 30% of the packets to a host.
+
+This models a failing cable or a congested switch: the host gets slow but does not fail. No timer bounds the outage,
+because TCP retransmits until the client times out.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +16,6 @@ PERCENT = 30
 
 
 class PacketLoss(Filter):
-    """No timer bounds what it costs: connections are tried again for as long as their clients have patience."""
-
     name = "packet-loss"
     letter = "B"
     target = "control"
@@ -23,7 +25,7 @@ class PacketLoss(Filter):
     def inject(self, targets: Sequence[Host]) -> None:
         for host in targets:
             if isinstance(host, Sharing):
-                # A controller that leaves ends its daemons and loads them again: a real one on its own cores.
+                # A controller that ejects itself reloads its daemons. A real one would do that on its own CPUs.
                 host.give_way_while(str(OUT), LATER)
         super().inject(targets)
 

@@ -1,7 +1,7 @@
-"""A partition: the targets are cut off from every other host of the cloud, and not from each other nor from clients.
+"""Partition the targets from the other hosts, but not from clients.
 
-The dangerous one for what decides by majority: a minority that holds the VIP is still asked by everybody, and must
-accept nothing.
+The targets still reach each other. This is the split-brain case for quorum services: a minority that holds the VIP
+still gets every request, and must accept no write.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from fournines.errors import DrillError
 from fournines.hosts import Host, run
 
 _CLOUD = "nft list set inet fournines links"
-"""The addresses of all hosts, as the firewall has them."""
+"""Lists the addresses of all hosts, from the firewall's set."""
 
 
 class Partition(Filter):
@@ -27,6 +27,8 @@ class Partition(Filter):
         listed = run(host, ["sh", "-c", _CLOUD]).partition("elements = {")[2].partition("}")[0]
         others = sorted({address.strip() for address in listed.split(",")} - own)
         if not others:
-            raise DrillError(f"no host is left to cut {host.name} off from", "name fewer hosts")
+            raise DrillError(
+                f"cannot partition {host.name}: every host is a target", "name fewer hosts", code="TARGET-COUNT-INVALID"
+            )
         hosts = f"{{ {', '.join(others)} }}"
         return {"input": [f"ip saddr {hosts} drop"], "output": [f"ip daddr {hosts} drop"]}

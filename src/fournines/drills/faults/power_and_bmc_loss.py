@@ -1,8 +1,8 @@
-"""A host loses power together with its BMC, as when its power supplies or their feed fail: it cannot be fenced.
+"""Cut the power of a host and its BMC, so that fencing fails.
 
-The BMC is cut off from the hosts that fence, as by `fence-device-dead`, and then the power goes. The operator still
-reaches the BMC, which is how the heal powers the host on. Whatever waits for a fence (guests, instance HA) stays down
-until the heal, or until `nines lost HOST`.
+This models a failure of the power supplies or their feed. The BMC is first cut off from the hosts that fence, as in
+`fence-device-dead`. The operator still reaches it, which lets the heal power the host on. Whatever waits for a fence
+(guests, instance HA) stays down until the heal, or until `nines lost HOST`.
 """
 
 from __future__ import annotations
@@ -44,7 +44,9 @@ class PowerAndBmcLoss(Fault):
         self._power.inject(targets)
 
     def heal(self, targets: Sequence[Host]) -> None:
-        """Of the hosts that fence too, where it is equipped. The filter first: it runs no command on a host that it
-        has just powered on."""
+        """Heal the filter first, so that no command runs on a host that was just powered on.
+
+        If the fault is equipped, this also covers the hosts that fence.
+        """
         self._bmc.heal(targets)
         self._power.heal(targets)

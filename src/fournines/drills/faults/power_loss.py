@@ -1,7 +1,8 @@
-"""Power loss: the host dies at once and silently, while its BMC lives and reports Off, so fencing succeeds.
+"""Cut a host's power.
 
-A lab's host stays off until the heal. A real one is switched off through its BMC, and a fence that reboots powers it on
-again. `power-and-bmc-loss` takes the BMC too.
+The host dies at once and silently. Its BMC stays up and reports Off, so fencing succeeds; `power-and-bmc-loss` takes
+the BMC too. A lab host stays off until the heal. A real host is powered off through its BMC, and a fence with the
+reboot action powers it on again.
 """
 
 from __future__ import annotations
@@ -23,12 +24,14 @@ class PowerLoss(Fault):
         for host in targets:
             if not isinstance(host, Power):
                 raise DrillError(
-                    f"nines cannot cut the power of {host.name}: it has no BMC", "give the host a bmc in the spec"
+                    f"cannot cut the power of {host.name}: it has no BMC",
+                    "add the host's bmc to the cloud file",
+                    code="FAULT-NEEDS-BMC",
                 )
 
     def inject(self, targets: Sequence[Host]) -> None:
         self.possible(targets)
-        # As the mains go and come: for all at the same time.
+        # In parallel, like a real power failure.
         parallel(_cut, targets)
 
     def heal(self, targets: Sequence[Host]) -> None:
@@ -44,6 +47,6 @@ def _cut(host: Host) -> None:
 
 def _restore(host: Host) -> None:
     if isinstance(host, Mains):
-        # Also of one that is on: whoever cut them may have been killed just then.
+        # Even if the host is on: the drill that cut its mains may have been killed at that moment.
         host.restore_mains()
     switched_on(host)

@@ -1,4 +1,4 @@
-"""SIGKILL of a RADOS Gateway."""
+"""Kill one RADOS Gateway with SIGKILL."""
 
 from __future__ import annotations
 

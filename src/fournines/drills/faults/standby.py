@@ -1,7 +1,7 @@
-"""Standby: Pacemaker takes all that it keeps from the host, as before maintenance. Heal: the host may have it back.
+"""Put a host in Pacemaker standby, as before maintenance.
 
-No injury: no request may fail, neither now nor when the host is taken back. Which the host does by itself in the end:
-Pacemaker would remember it for ever.
+No request may fail, either when its resources move away or when the heal ends the standby. Standby is persistent, so
+the host's heal timer ends it if the drill dies.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import shlex
 from collections.abc import Sequence
 
 from fournines.drills.faults import Fault
-from fournines.drills.faults._timer import armed, disarmed
+from fournines.drills.faults._timer import arm_timer, disarm_timer
 from fournines.hosts import Host, run
 from fournines.model.steps import Command
 from fournines.services.pacemaker.service import standby
@@ -24,11 +24,11 @@ class Standby(Fault):
     def inject(self, targets: Sequence[Host]) -> None:
         for host in targets:
             end = f"crm_attribute --quiet --node {host.name} --name standby --delete"
-            _run(host, standby(on=True), before=armed(self.name, end))
+            _run(host, standby(on=True), before=arm_timer(self.name, end))
 
     def heal(self, targets: Sequence[Host]) -> None:
         for host in targets:
-            _run(host, standby(on=False), after=disarmed(self.name))
+            _run(host, standby(on=False), after=disarm_timer(self.name))
 
 
 def _run(host: Host, command: Command, before: str = "", after: str = "") -> None:

@@ -1,4 +1,4 @@
-"""Isolation of one host of disks."""
+"""Take down all network links of one storage host."""
 
 from __future__ import annotations
 

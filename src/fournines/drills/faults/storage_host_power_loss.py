@@ -1,4 +1,4 @@
-"""Power loss of one host of disks: its copies and its monitor are gone, the others serve."""
+"""Cut the power of one storage host, with its OSDs and its monitor."""
 
 from __future__ import annotations
 

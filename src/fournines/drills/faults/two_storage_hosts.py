@@ -1,4 +1,7 @@
-"""Power loss of two hosts of disks: too few copies live, so nothing may be acknowledged until the power returns."""
+"""Cut the power of two storage hosts, so that block I/O must pause.
+
+Too few replicas remain, so no write may be acknowledged until the power returns.
+"""
 
 from __future__ import annotations
 

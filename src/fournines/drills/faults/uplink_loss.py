@@ -1,4 +1,7 @@
-"""The uplink of the network host on which routers are active is dead; all else reaches that host as before."""
+"""Take down the external uplink of the host with the active routers.
+
+Its other networks stay up.
+"""
 
 from __future__ import annotations
 

@@ -1,14 +1,14 @@
-"""Have files of this host seem others, by mounts over them, and its daemons take them.
+"""Bind-mount replacements over files of this host, and make a daemon load them.
 
 The request is one JSON object on standard input:
 
-    folder  a new one below /run, where what is laid over is kept
-    undo    text of a shell script that undoes it, put there as `undo`
-    arm     shell that has it run in time
+    folder  a new directory under /run for the replacements
+    undo    a shell script that undoes the change, saved there as `undo`
+    arm     a shell command that arms the heal timer
     files   path -> {"content": text} or {"prepend": text}
-    units   the first that runs is told to take them
-    how     reload, where that is enough, or restart; or nothing, where it reads them anew each time
-    down    whether it must not run with them
+    units   candidates: the first running one loads the files
+    how     reload, restart, or nothing if the daemon rereads the files on each use
+    down    whether the daemon is expected to fail with them
 """
 
 from __future__ import annotations
@@ -26,74 +26,75 @@ _STATE = ("ActiveState", "SubState", "NRestarts", "MainPID", "ExecMainStartTimes
 
 
 def main() -> None:
-    asked = json.load(sys.stdin)
-    unit = next((each for each in asked["units"] if _said(each)["SubState"] == "running"), None)
+    request = json.load(sys.stdin)
+    unit = next((each for each in request["units"] if _show(each)["SubState"] == "running"), None)
     if unit is None:
-        sys.exit(f"no {' nor '.join(asked['units'])} runs")
-    folder = asked["folder"]
+        sys.exit(f"{' or '.join(request['units'])} is not running")
+    folder = request["folder"]
     os.mkdir(folder, 0o700)
-    for name, text in (("undo", asked["undo"]), ("unit", f"{' '.join((asked['how'], unit, *requiring(unit)))}\n")):
+    for name, text in (("undo", request["undo"]), ("unit", f"{' '.join((request['how'], unit, *dependents(unit)))}\n")):
         with open(f"{folder}/{name}", "w", encoding="utf-8") as file:
             file.write(text)
-    subprocess.run(["sh", "-ec", asked["arm"]], check=True)
-    for number, (path, change) in enumerate(asked["files"].items()):
-        lay(f"{folder}/{number}", os.path.realpath(path), change)
-    if asked["how"] == "nothing":
+    subprocess.run(["sh", "-ec", request["arm"]], check=True)
+    for number, (path, change) in enumerate(request["files"].items()):
+        mount_over(f"{folder}/{number}", os.path.realpath(path), change)
+    if request["how"] == "nothing":
         return
-    if not asked["down"]:
-        if asked["how"] == "restart":
+    if not request["down"]:
+        if request["how"] == "restart":
             subprocess.run(["systemctl", "--no-block", "restart", unit], check=True)
         elif subprocess.run(["systemctl", "reload", unit], check=False).returncode:
-            # A restart instead would be another fault under this one's name.
-            sys.exit(f"{unit} refused to reload them")
+            # Falling back to a restart would inject a different fault.
+            sys.exit(f"{unit} failed to reload the replaced files")
         return
     subprocess.run(["systemctl", "stop", unit], check=True)
-    before = _said(unit)
+    before = _show(unit)
     subprocess.run(["systemctl", "--no-block", "start", unit], check=True)
     end = time.monotonic() + _DOWN_WITHIN_S
-    while not is_down(before, _said(unit)):
+    while not is_down(before, _show(unit)):
         if time.monotonic() > end:
-            sys.exit(f"{unit} runs with what it should refuse")
+            sys.exit(f"{unit} still runs with the invalid files")
         time.sleep(0.2)
 
 
-def lay(making: str, path: str, change: dict[str, str]) -> None:
-    """A file of the same owner and mode that is seen at `path` from now on."""
-    shutil.copy2(path, making)
+def mount_over(replacement: str, path: str, change: dict[str, str]) -> None:
+    """Create the changed file at `replacement`, with the original's owner and mode, and mount it over `path`."""
+    shutil.copy2(path, replacement)
     owner = os.stat(path)
-    os.chown(making, owner.st_uid, owner.st_gid)
-    with open(making, "r+", encoding="utf-8") as file:
+    os.chown(replacement, owner.st_uid, owner.st_gid)
+    with open(replacement, "r+", encoding="utf-8") as file:
         text = change["content"] if "content" in change else change["prepend"] + file.read()
         file.seek(0)
         file.truncate()
         file.write(text)
-    subprocess.run(["mount", "--bind", making, path], check=True)
+    subprocess.run(["mount", "--bind", replacement, path], check=True)
 
 
-def requiring(unit: str) -> list[str]:
-    """Active units that systemd stops with this one, and does not start again with it."""
+def dependents(unit: str) -> list[str]:
+    """Active units that systemd stops with this one, but does not restart with it."""
     found: list[str] = []
-    ways = ("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf")
+    relations = ("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf")
     todo = [unit]
     while todo:
-        said = _said(todo.pop(), ways)
-        for other in sorted({name for way in ways for name in said.get(way, "").split()} - {unit, *found}):
-            if _said(other)["ActiveState"] in ("active", "activating", "reloading"):
+        shown = _show(todo.pop(), relations)
+        for other in sorted(
+            {name for relation in relations for name in shown.get(relation, "").split()} - {unit, *found}
+        ):
+            if _show(other)["ActiveState"] in ("active", "activating", "reloading"):
                 found.append(other)
                 todo.append(other)
     return found
 
 
 def is_down(before: dict[str, str], now: dict[str, str]) -> bool:
-    """Whether the unit has failed since it was to be started; or its new main process has ended, for which something
-    that is to follow its start may still wait."""
+    """Whether the unit has failed since its start, or its new main process has exited while ExecStartPost waits."""
     if now["ActiveState"] == "failed" or now["SubState"].startswith("auto-restart"):
         return True
     began = now["ExecMainStartTimestampMonotonic"] != before["ExecMainStartTimestampMonotonic"]
     return now["NRestarts"] != before["NRestarts"] or (began and now["MainPID"] == "0")
 
 
-def _said(unit: str, properties: Sequence[str] = _STATE) -> dict[str, str]:
+def _show(unit: str, properties: Sequence[str] = _STATE) -> dict[str, str]:
     show = ["systemctl", "show", unit, f"--property={','.join(properties)}"]
     lines = subprocess.run(show, check=True, capture_output=True, text=True).stdout.splitlines()
     return dict(line.split("=", 1) for line in lines)

@@ -1,7 +1,7 @@
-"""`step_clock.py FILE SECONDS`: step the clock of this host. `step_clock.py FILE back`: set it as if it never had been.
+"""`step_clock.py FILE SECONDS` steps this host's clock. `step_clock.py FILE back` undoes the step.
 
-The file keeps by how much it was ahead of the raw time since boot, which no step changes, nor whoever slews the clock
-because of the step. Without the file there is nothing to set back.
+FILE stores the original offset from CLOCK_MONOTONIC_RAW, which neither the step nor NTP's slewing changes. Without
+FILE there is nothing to undo.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ _NS = 1_000_000_000
 def main(file: str, how: str) -> None:
     if how != "back":
         ahead = time.clock_gettime_ns(time.CLOCK_REALTIME) - time.clock_gettime_ns(time.CLOCK_MONOTONIC_RAW)
-        with open(file, "x", encoding="ascii") as keep:
-            keep.write(str(ahead))
+        with open(file, "x", encoding="ascii") as state:
+            state.write(str(ahead))
         step = int(how) * _NS
     elif os.path.exists(file):
-        with open(file, encoding="ascii") as kept:
-            ahead = int(kept.read())
+        with open(file, encoding="ascii") as state:
+            ahead = int(state.read())
         os.unlink(file)
         step = 0
     else:

@@ -1,6 +1,7 @@
-"""`take_disk.py FOLDER`: take all space of the filesystem under a folder, and what is freed later, until killed.
+"""`take_disk.py FOLDER` fills the folder's file system, including space freed later, until it is killed.
 
-In a file without a name: the space is free again whatever ends this, the power included. Tells systemd when it has it.
+The file is unnamed, so the space is freed however the program ends, even by a power loss. Notifies systemd when the
+file system is full.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ _LARGEST, _SMALLEST = 1 << 30, 4096
 
 
 def fill(file: int, size: int) -> int:
-    """Let the open file, of so many bytes, take all that is free; its size then."""
+    """Grow the open file from `size` until no space is left, and return its new size."""
     step = _LARGEST
     while step >= _SMALLEST:
         try:

@@ -1,6 +1,6 @@
-"""Take all memory that is to be had but a fiftieth of the whole, and what is freed later, until this is killed.
+"""Allocates all available memory except 2% of the total, including memory freed later, until it is killed.
 
-Tells systemd when it has it.
+Notifies systemd when the memory is allocated.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ import time
 
 _CHUNK = 256 << 20
 _LEFT = 50
-"""One part of so many is left to all others: with nothing left the kernel would kill, first of all this."""
+"""1/50 of the memory stays free. With none left, the OOM killer would run, with this program as its largest target."""
 
 
 def wanted(meminfo: str) -> int:
-    """How many bytes to take, by the text of /proc/meminfo; not above 0: none."""
+    """Bytes to allocate, given the text of /proc/meminfo. Zero or less: none."""
     kilobytes = {line.split(":")[0]: int(line.split()[1]) for line in meminfo.splitlines() if line}
     return (kilobytes["MemAvailable"] - kilobytes["MemTotal"] // _LEFT) * 1024
 
@@ -28,7 +28,7 @@ def main() -> None:
         with open("/proc/meminfo", encoding="ascii") as file:
             more = wanted(file.read())
         if more >= mmap.PAGESIZE:
-            # Populated: memory that nobody has touched is not there.
+            # MAP_POPULATE, because untouched pages use no memory.
             flags = mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE
             held.append(mmap.mmap(-1, min(more, _CHUNK), flags=flags))
             continue

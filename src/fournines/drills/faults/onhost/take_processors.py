@@ -1,4 +1,4 @@
-"""One busy loop for each processor, until this is killed."""
+"""Runs one busy loop per CPU until it is killed."""
 
 from __future__ import annotations
 

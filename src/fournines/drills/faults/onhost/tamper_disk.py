@@ -1,6 +1,6 @@
-"""`tamper_disk.py HOW`: have strace do that to what the host's first OSD asks of its disks, until this is killed.
+"""`tamper_disk.py HOW` injects the strace action HOW into the disk I/O of the host's first OSD, until it is killed.
 
-Also to each process that systemd starts in its place. Tells systemd when the first one is struck.
+Reattaches whenever systemd restarts the OSD. Notifies systemd after the first attach.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ CALLS = "read,pread64,preadv,write,pwrite64,pwritev,fsync,fdatasync"
 
 
 def traced(pid: int) -> bool:
-    """Whether each of its threads is."""
+    """Whether every thread of the process is traced."""
     try:
         threads = [each.read_text() for each in Path(f"/proc/{pid}/task").glob("*/status")]
     except OSError:
@@ -26,8 +26,8 @@ def traced(pid: int) -> bool:
     return bool(threads) and not any("TracerPid:\t0\n" in each for each in threads)
 
 
-def strike(pid: int, paths: Sequence[str], how: str) -> subprocess.Popen[bytes]:
-    """strace, once it has that process or has ended: it does with the process, and where it cannot have it."""
+def attach(pid: int, paths: Sequence[str], how: str) -> subprocess.Popen[bytes]:
+    """Start strace, and return once it has attached or exited. It exits with the process, or if it cannot attach."""
     only = [f"--trace-path={path}" for path in paths]
     quietly = ["--follow-forks", "--quiet=all", f"--output={os.devnull}"]
     strace = subprocess.Popen(
@@ -42,8 +42,8 @@ def _systemctl(*words: str) -> str:
     return subprocess.run(["systemctl", *words], capture_output=True, text=True, check=True).stdout
 
 
-def _process(unit: str) -> int:
-    """Its main one, once there is any."""
+def _main_pid(unit: str) -> int:
+    """Wait until the unit has a main process, and return its PID."""
     while not (pid := int(_systemctl("show", "--value", "--property=MainPID", unit))):
         time.sleep(0.2)
     return pid
@@ -53,10 +53,10 @@ def main(how: str) -> None:
     unit = _systemctl("list-units", "--plain", "--no-legend", "--state=running", "ceph-osd@*.service").split()[0]
     number = unit.removeprefix("ceph-osd@").removesuffix(".service")
     disks = [os.path.realpath(link) for link in glob.glob(f"/var/lib/ceph/osd/ceph-{number}/block*")]
-    # Without a path strace would strike every file and socket.
+    # Without a path, strace would affect every file and socket.
     if not disks:
         sys.exit(f"{unit} has no disk")
-    strace = strike(_process(unit), disks, how)
+    strace = attach(_main_pid(unit), disks, how)
     if strace.poll():
         sys.exit(f"strace cannot attach to {unit}")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
@@ -64,7 +64,7 @@ def main(how: str) -> None:
     while True:
         strace.wait()
         time.sleep(0.2)
-        strace = strike(_process(unit), disks, how)
+        strace = attach(_main_pid(unit), disks, how)
 
 
 if __name__ == "__main__":
