@@ -1,4 +1,4 @@
-"""Hosts whose power and links are switched, and remember it."""
+"""Fake hosts that record changes to their power and links."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ class Bare:
 
 
 class Switched(Bare):
-    """A power switch and links that remember."""
+    """A host with power and link control."""
 
     def __init__(self) -> None:
         self.state: PowerState = "on"

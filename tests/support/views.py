@@ -1,4 +1,4 @@
-"""A cloud of three controllers and what an inspection of it may have seen."""
+"""A cloud of three controllers, and inspection results for it."""
 
 from __future__ import annotations
 
@@ -48,8 +48,8 @@ def cloud(vip: str = "10.0.0.10", port: int = 5000) -> Cloud:
     return Cloud("lab", "RegionOne", "cell1", 0.9999, "lab", {"management": network}, hosts, services)
 
 
-def well(vip: str = "c1", writer: str = "c1") -> dict[str, HostView]:
-    """All is well; that host carries the VIP, that one is the writer."""
+def healthy_views(vip: str = "c1", writer: str = "c1") -> dict[str, HostView]:
+    """A healthy cloud with the given VIP holder and database writer."""
     return {
         name: host(
             pacemaker=member({"vip": name == vip, "quorate": True, "online": ["c1", "c2", "c3"]}),
@@ -68,5 +68,5 @@ def galera(**changed: Any) -> dict[str, Any]:
 def with_facts(
     views: Mapping[str, HostView], name: str, service: str, facts: Mapping[str, Any] | None
 ) -> dict[str, HostView]:
-    """The same, but that member says this."""
+    """The views, with one member's facts replaced."""
     return {**views, name: host(**{**views[name].services, service: member(facts)})}

@@ -1,4 +1,4 @@
-"""A whole drill of block storage: the real probers and programs; hosts and librbd are stand-ins."""
+"""A whole block storage drill, with the real probers and programs but fake hosts and librbd."""
 
 from __future__ import annotations
 
@@ -26,19 +26,19 @@ STORAGE = ("s1", "s2", "s3")
 
 
 @dataclass
-class Stands(Fault):
-    """Nothing is answered for some seconds, or until it is healed."""
+class Stall(Fault):
+    """Block I/O stalls for some seconds, or until the heal."""
 
-    name = "stands"
+    name = "stall"
     letter = "F"
     silences = True
     target = "storage"
     ceph: LittleCeph
     seconds: float = 0.0
-    struck: list[list[str]] = field(default_factory=list[list[str]])
+    injected_on: list[list[str]] = field(default_factory=list[list[str]])
 
     def inject(self, targets: Sequence[Reached]) -> None:
-        self.struck.append([host.name for host in targets])
+        self.injected_on.append([host.name for host in targets])
         self.ceph.become("blocked")
         if self.seconds:
             threading.Timer(self.seconds, lambda: self.ceph.become("up")).start()
@@ -48,15 +48,15 @@ class Stands(Fault):
 
 
 @dataclass
-class StandsUntilHealed(Stands):
-    name = "stands-until-healed"
+class StallUntilHealed(Stall):
+    name = "stall-until-healed"
     letter = "Q"
     target = "storage:2"
     blocks = True
 
 
-class Both:
-    """A controller: a database member and a client of the disks."""
+class Controller:
+    """A controller that is both a database member and a Ceph client."""
 
     def __init__(self, name: str, keystone: LittleCloud, ceph: LittleCeph) -> None:
         self.name = name
@@ -69,16 +69,16 @@ class Both:
 
 
 def seen() -> Mapping[str, HostView]:
-    well = HostView(True, "", {name: ServiceView(Seen(True, "", 0.1), {}, "") for name in ("ceph", "ceph-osd")})
-    return {**views(), **dict.fromkeys(STORAGE, well)}
+    healthy = HostView(True, "", {name: ServiceView(Seen(True, "", 0.1), {}, "") for name in ("ceph", "ceph-osd")})
+    return {**views(), **dict.fromkeys(STORAGE, healthy)}
 
 
-def drilled(keystone: LittleCloud, ceph: LittleCeph, folder: Path, fault: Stands, **windows: float) -> dict[str, Any]:
+def drilled(keystone: LittleCloud, ceph: LittleCeph, folder: Path, fault: Stall, **windows: float) -> dict[str, Any]:
     here = cloud()
     control = tuple(replace(host, roles=frozenset({"control"})) for host in here.hosts)
     storage = tuple(replace(here.hosts[0], name=name, roles=frozenset({"storage"})) for name in STORAGE)
     services = {name: Placement(name, QUORUM, storage, (), ()) for name in ("ceph", "ceph-osd")}
-    fleet = {host.name: Both(host.name, keystone, ceph) for host in (*control, *storage)}
+    fleet = {host.name: Controller(host.name, keystone, ceph) for host in (*control, *storage)}
     run: Run = run_of(
         keystone,
         folder,
@@ -89,9 +89,9 @@ def drilled(keystone: LittleCloud, ceph: LittleCeph, folder: Path, fault: Stands
         look=seen,
         windows=Windows(baseline=3, steady=2, healthy=10, failback=3, **windows),
     )
-    # A drill in which this machine stalled is void, and is repeated.
+    # A stall of this machine voids a drill, so retry.
     for _ in range(5):
-        fault.struck.clear()
+        fault.injected_on.clear()
         shutil.rmtree(folder, ignore_errors=True)
         if not (report := run()).void:
             break
@@ -100,11 +100,11 @@ def drilled(keystone: LittleCloud, ceph: LittleCeph, folder: Path, fault: Stands
     return report.as_json()
 
 
-def test_a_storage_host_that_is_lost(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_loss_of_one_storage_host(keystone: LittleCloud, tmp_path: Path) -> None:
     ceph = LittleCeph(tmp_path / "ceph")
-    fault = Stands(ceph, seconds=6)
+    fault = Stall(ceph, seconds=6)
     data = drilled(keystone, ceph, tmp_path / "results", fault)
-    assert fault.struck == [["s1"]]
+    assert fault.injected_on == [["s1"]]
     probes = {probe["name"]: probe for probe in data["probes"]}
     for name in ("block-write", "block-read"):
         outage = probes[name]["phases"]["fault"]["outage"]
@@ -113,20 +113,20 @@ def test_a_storage_host_that_is_lost(keystone: LittleCloud, tmp_path: Path) -> N
         assert probes[name]["kinds"] == {"deadline": probes[name]["errors"]}
         assert probes[name]["budget_s"] == 30
         assert probes[name]["bound_s"] > 6
-    assert probes["token"]["bound_s"] == 0, "the APIs do not stand on it"
+    assert probes["token"]["bound_s"] == 0, "the APIs do not depend on storage"
     audits = {audit["name"]: audit["verdict"] for audit in data["audits"]}
     assert audits["acknowledged-blocks"] == "ok"
     assert "blocked-and-resumed" not in audits
     assert ceph.images() == [], "the probes' images are removed"
 
 
-def test_two_storage_hosts_that_are_lost(keystone: LittleCloud, tmp_path: Path) -> None:
-    """Standing still is what is asked of them; that nothing is lost, and that they go on."""
+def test_loss_of_two_storage_hosts(keystone: LittleCloud, tmp_path: Path) -> None:
+    """Writes must pause, lose nothing, and resume."""
     ceph = LittleCeph(tmp_path / "ceph")
     (ceph.folder / "volumes" / "fournines-probe-of-a-killed-drill").touch()
-    fault = StandsUntilHealed(ceph)
+    fault = StallUntilHealed(ceph)
     data = drilled(keystone, ceph, tmp_path / "results", fault, blocked=5)
-    assert fault.struck == [["s1", "s2"]]
+    assert fault.injected_on == [["s1", "s2"]]
     probes = {probe["name"]: probe for probe in data["probes"]}
     write = probes["block-write"]
     assert (write["budget_s"], write["bound_s"], write["budget_kept"], write["bound_held"]) == (None, None, None, None)
@@ -134,5 +134,5 @@ def test_two_storage_hosts_that_are_lost(keystone: LittleCloud, tmp_path: Path) 
     assert set(probes["token"]["kinds"]) <= {"deadline"}
     audits = {audit["name"]: audit for audit in data["audits"]}
     assert {audit["verdict"] for audit in audits.values()} == {"ok"}
-    assert "stood still for 5 s" in audits["blocked-and-resumed"]["detail"]
+    assert "blocked for 5 s" in audits["blocked-and-resumed"]["detail"]
     assert ceph.images() == []

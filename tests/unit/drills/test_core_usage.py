@@ -7,11 +7,11 @@ CALM = {"c1/keystone": 0.3, "c2/keystone": 0.3, "c1/mariadb": 0.7, "outside": 0.
 
 
 def steps(number: int, busy: dict[str, float], stolen: float = 0) -> list[Step]:
-    """Of two cores, two seconds each."""
+    """Two-second steps on two cores."""
     return [Step(time=0, seconds=2, pace=1, idle=2 - stolen - sum(busy.values()), stolen=stolen, busy=busy)] * number
 
 
-def test_a_step_counts_nobody_twice_and_all_adds_up_to_the_cores() -> None:
+def test_shares_are_disjoint_and_sum_to_the_cores() -> None:
     before = Reading(10, Times(100, 50, 1), {"c1": 20, "c1/keystone": 5, "c1/mariadb": 9, "sparing": 3, "bmc": 1})
     now = Reading(12, Times(103, 50.8, 1.2), {"c1": 22, "c1/keystone": 6, "c1/mariadb": 9.4, "sparing": 3.2, "bmc": 1})
     line = between(before, now, 0.456).as_json()
@@ -20,32 +20,31 @@ def test_a_step_counts_nobody_twice_and_all_adds_up_to_the_cores() -> None:
     assert [*line["busy"]] == [*busy], "the largest first"
 
 
-def test_what_was_started_again_counts_from_its_start() -> None:
+def test_a_restarted_counter_counts_from_zero() -> None:
     before = Reading(0, Times(0, 0, 0), {"c1": 500, "c1/keystone": 300, "c1/ended": 7, "c10": 9})
     now = Reading(1, Times(1.75, 0.25, 0), {"c1": 501, "c1/keystone": 0.75, "c10": 0.5, "c10/keystone": 0.5})
     busy = {"c1/keystone": 0.75, "c1/other": 0.25, "c10/keystone": 0.5, "c10/other": 0, "outside": 0.25}
     assert between(before, now, 1).busy == busy
 
 
-def test_who_filled_the_cores_is_named_and_not_who_always_has_most() -> None:
+def test_the_note_lists_the_largest_increases() -> None:
     full = CALM | {"c1/keystone": 0.45, "c2/keystone": 0.45, "s1/other": 0.15, "c1/mariadb": 0.72}
-    assert [*notes(steps(10, CALM) + steps(6, full))] == [
-        "cores were full for 12 s: keystone +0.30, s1/other +0.15 of a core (cores.jsonl)"
-    ]
+    (note,) = notes(steps(10, CALM) + steps(6, full))
+    assert "12 s: keystone +0.30, s1/other +0.15 of" in note
 
 
-def test_cores_that_a_hypervisor_took_are_nobodys_doing() -> None:
-    assert [*notes(steps(10, CALM) + steps(5, CALM, stolen=0.5))] == [
-        "cores were full for 10 s: nobody took much more (cores.jsonl)"
-    ]
+def test_steal_time_is_not_blamed_on_a_unit() -> None:
+    (note,) = notes(steps(10, CALM) + steps(5, CALM, stolen=0.5))
+    assert "10 s" in note
+    assert "+" not in note, "no consumer is listed"
 
 
-def test_cores_that_were_never_calm() -> None:
+def test_constant_saturation_lists_the_largest_consumers() -> None:
     (note,) = notes(steps(5, CALM | {"outside": 0.68}))
     assert "mariadb +0.70, outside +0.68, keystone +0.60 of" in note
 
 
-def test_a_moment_is_not_worth_a_word_nor_is_what_gives_way_to_clients() -> None:
+def test_brief_saturation_and_low_priority_work_get_no_note() -> None:
     assert not [*notes(steps(10, CALM) + steps(4, CALM | {"outside": 0.7}))]
     assert not [*notes(steps(10, CALM) + steps(10, CALM | {"sparing": 0.5}))]
     assert not [*notes([])]

@@ -1,4 +1,4 @@
-"""A guest is made, answers, and is gone: against a real server that plays Nova, Neutron and the guest."""
+"""The create-to-answer probe, against a real server that fakes Nova, Neutron and the guest."""
 
 from __future__ import annotations
 
@@ -40,11 +40,11 @@ def once(session: Session) -> Coroutine[Any, Any, str | None]:
     return api_probe(NAME).once(session, 7)
 
 
-def test_it_is_made_answers_and_is_gone(keystone: LittleCloud) -> None:
-    yours = Guest("fournines-probe-70", {})
-    keystone.guests.servers[yours.id] = yours
+def test_the_guest_is_created_answers_and_is_deleted(keystone: LittleCloud) -> None:
+    other = Guest("fournines-probe-70", {})
+    keystone.guests.servers[other.id] = other
     within(keystone, once)
-    (made,) = [each for each in keystone.guests.servers.values() if each is not yours]
+    (made,) = [each for each in keystone.guests.servers.values() if each is not other]
     assert made.asked == {
         "name": "fournines-probe-7",
         "flavorRef": "f1",
@@ -53,12 +53,12 @@ def test_it_is_made_answers_and_is_gone(keystone: LittleCloud) -> None:
         "security_groups": [{"name": "g1"}],
     }
     posted = [path for method, path, _ in keystone.requests if method == "POST"]
-    assert posted == ["/v3/auth/tokens", "/v2.1/servers", "/v2.0/floatingips"], "nothing is tried twice"
+    assert posted == ["/v3/auth/tokens", "/v2.1/servers", "/v2.0/floatingips"], "nothing is retried"
     within(keystone, lambda session: undo(session, 7))
-    assert keystone.guests.names == {yours.name}, "that of another request is not touched"
+    assert keystone.guests.names == {other.name}, "another request's guest is untouched"
 
 
-def test_a_refusal_and_a_guest_that_comes_to_nothing_are_told(keystone: LittleCloud) -> None:
+def test_a_rejected_create_and_a_failed_guest_are_errors(keystone: LittleCloud) -> None:
     keystone.guests.refuses = 403
     with pytest.raises(ProbeError, match=r"status 403: .*Quota exceeded"):
         within(keystone, once)
@@ -70,7 +70,7 @@ def test_a_refusal_and_a_guest_that_comes_to_nothing_are_told(keystone: LittleCl
     assert keystone.guests.names == set()
 
 
-def test_a_look_that_fails_is_no_failure(keystone: LittleCloud) -> None:
+def test_a_failed_status_poll_does_not_fail_the_request(keystone: LittleCloud) -> None:
     keystone.guests.boots_s = 1.5
 
     async def disturbed(session: Session) -> None:
@@ -83,21 +83,21 @@ def test_a_look_that_fails_is_no_failure(keystone: LittleCloud) -> None:
         await attempt
 
     within(keystone, disturbed)
-    looks = [path for method, path, _ in keystone.requests if method == "GET" and path.startswith("/v2.1/servers/")]
-    assert looks, "while it was not there yet"
+    polls = [path for method, path, _ in keystone.requests if method == "GET" and path.startswith("/v2.1/servers/")]
+    assert polls, "the guest was polled while it booted"
 
 
-def test_a_deadline_says_what_was_waited_for(keystone: LittleCloud) -> None:
+def test_a_timeout_reports_the_address_and_guest_status(keystone: LittleCloud) -> None:
     keystone.guests.boots_s = 60
     with pytest.raises(TimeoutError) as caught:
         within(keystone, once, deadline=5)
     kind, detail = describe(caught.value)
     assert kind == "deadline"
-    assert detail.startswith("no answer from 127.0.0.1:")
-    assert detail.endswith(", the guest was BUILD")
+    assert "127.0.0.1:" in detail
+    assert "BUILD" in detail
 
 
-def test_what_misses_its_deadline_is_removed_before_the_prober_ends(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_timed_out_guests_are_deleted_before_the_prober_exits(keystone: LittleCloud, tmp_path: Path) -> None:
     keystone.guests.boots_s = 600
     keystone.guests.stays = True
     beats = (Beat(probe=NAME, interval_s=1, deadline_s=2),)
@@ -107,16 +107,16 @@ def test_what_misses_its_deadline_is_removed_before_the_prober_ends(keystone: Li
         while not fleet.new_samples() or keystone.guests.asked < 3:
             assert time.monotonic() < until
             time.sleep(0.02)
-        assert keystone.guests.servers, "what goes away afterwards is not timed"
+        assert keystone.guests.servers, "the cleanup is not part of the timed request"
         keystone.guests.stays = False
         fleet.stop()
     samples = sampled.read(plan.samples)
     assert {sample.error for sample in samples} == {"deadline"}
-    assert 3 <= keystone.guests.asked <= len(samples), "the apis meet the token without it"
+    assert 3 <= keystone.guests.asked <= len(samples), "at most one create per sample"
     assert keystone.guests.names == set()
 
 
-def test_what_a_killed_prober_left_is_found_by_its_name(keystone: LittleCloud, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_leftovers_of_a_killed_prober_are_found_by_name(keystone: LittleCloud, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("fournines-probe-0", "fournines-probe-31", "nines-demo", "fournines-watch-2", "my fournines-probe-1"):
         guest = Guest(name, {})
         keystone.guests.servers[guest.id] = guest
@@ -125,32 +125,32 @@ def test_what_a_killed_prober_left_is_found_by_its_name(keystone: LittleCloud, m
     assert cleanup.remove(keystone.api()) == 0
     keystone.guests.stays = True
     monkeypatch.setattr(selection, "_BOUND_S", 3)
-    with pytest.raises(DrillError, match=r"remove what probes made: deadline not gone: /v2.1/servers/"):
+    with pytest.raises(DrillError, match=r"deadline .*/v2.1/servers/"):
         cleanup.remove(keystone.api(names="fournines-watch"))
     keystone.become("error")
     with pytest.raises(DrillError, match="status 503"):
         cleanup.remove(keystone.api())
 
 
-def test_it_is_made_on_request_alone() -> None:
+def test_the_probe_is_opt_in() -> None:
     lab = load("lab")
     assert NAME in catalogue()
     assert NAME not in {probe.name for probe in probes_of(lab)}
     both = [probe.name for probe in probes_of(lab, [NAME])]
     assert set(both) == {probe.name for probe in probes_of(lab)} | {NAME}
     for wrong in ("create-to-anser", "token"):
-        with pytest.raises(DrillError, match=f"no probe that is made on request: {wrong}") as caught:
+        with pytest.raises(DrillError, match=wrong) as caught:
             probes_of(lab, [wrong])
-        assert caught.value.remedy == f"of lab there is attach, {NAME}"
+        assert f"attach, {NAME}" in caught.value.remedy
     bare = replace(lab, hosts=tuple(host for host in lab.hosts if "compute" not in host.roles))
     with pytest.raises(DrillError) as caught:
         probes_of(bare, [NAME])
-    assert caught.value.remedy == "of lab there is none"
+    assert not any(name in caught.value.remedy for name in ("attach", NAME))
 
 
 @pytest.fixture
 def drilled(keystone: LittleCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
-    """A drill with the probe, every other second and within 20 s, on a cloud of Keystone and Nova."""
+    """Runs a drill with the probe (interval 2 s, deadline 20 s) on a cloud with Keystone and Nova."""
     monkeypatch.setattr(CreateToAnswer, "interval_s", 2)
     monkeypatch.setattr(CreateToAnswer, "deadline_s", 20)
     roles = frozenset({"compute", "network", "storage"})
@@ -173,7 +173,7 @@ def drilled(keystone: LittleCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPat
     return run
 
 
-def test_a_drill_with_it_leaves_no_guest_to_the_audits(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
+def test_a_drill_deletes_its_guests_before_the_audits(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
     left = Guest("fournines-probe-0", {})
     keystone.guests.servers[left.id] = left
     keystone.guests.boots_s = 2
@@ -188,26 +188,28 @@ def test_a_drill_with_it_leaves_no_guest_to_the_audits(keystone: LittleCloud, dr
     assert set(probes) == {"token", "read", "write", "compute-read", "compute-write", NAME}
     probe = probes[NAME]
     assert probe.requests > probe.errors > 0
-    assert probe.request_s > 2, "its baseline lasted until the first one had answered"
-    assert probe.outages[-1].next_good is not None, "and the fault until one did again"
+    assert probe.request_s > 2, "the baseline lasted until the first guest answered"
+    assert probe.outages[-1].next_good is not None, "the fault lasted until one answered again"
     assert probe.phases["baseline"].outages == 0
     assert there == [set()]
     assert left.id not in keystone.guests.servers
-    assert keystone.guests.asked <= probe.requests, "nothing is tried twice"
+    assert keystone.guests.asked <= probe.requests, "nothing is retried"
 
 
-def test_a_baseline_that_is_not_clean_leaves_none_either(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
+def test_a_failed_baseline_also_deletes_its_guests(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
     keystone.guests.fails = "No valid host was found."
-    with pytest.raises(DrillError, match=r"create-to-answer: guest ERROR No valid host was found\."):
+    with pytest.raises(DrillError, match=r"create-to-answer: guest ERROR No valid host was found\.") as caught:
         drilled(Stop(keystone), "c3")
+    assert caught.value.code == "DRILL-BASELINE-NOT-CLEAN"
     assert keystone.guests.asked
     assert keystone.guests.names == set()
 
 
-def test_without_a_demo_there_is_nothing_to_make_them_of(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
-    with pytest.raises(DrillError, match="create-to-answer: made with the demo, and none runs"):
+def test_the_probe_needs_the_demo(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
+    with pytest.raises(DrillError, match=NAME) as caught:
         drilled(named("null"), NOWHERE, guest=lambda: None)
+    assert caught.value.code == "DRILL-NEEDS-DEMO"
     del keystone.guests.of["/v2/images"]["nines-demo"]
-    with pytest.raises(ProbeError, match="no demo: none of the images is nines-demo: nines demo makes it"):
+    with pytest.raises(ProbeError, match=r"no demo: .*nines-demo"):
         within(keystone, once)
     assert keystone.guests.asked == 0

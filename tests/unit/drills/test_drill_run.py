@@ -1,5 +1,4 @@
-"""A whole drill with the real prober against a real HTTPS server. The cloud's hosts are stand-ins here: the lab
-tests drill the real ones."""
+"""Whole drills with the real prober against a real HTTPS server. The hosts are fakes; tests/lab uses real ones."""
 
 from __future__ import annotations
 
@@ -41,23 +40,23 @@ from fournines.state import State, Vault
 
 APIS = ("keystone", "glance", "horizon", "radosgw")
 QUICK = Windows(baseline=3, clean=4, steady=3, served=20, healthy=10, failback=3)
-"""Room for the slowest probe, which makes a request every two seconds, and for what a busy machine tells late."""
+"""Long enough for the slowest probe (one request every two seconds) and for delays on a busy machine."""
 
 
 @dataclass
 class Stop(Fault):
-    """The API refuses connections for two seconds and comes back by itself, as after a failover."""
+    """The API refuses connections for two seconds and then recovers, as in a failover."""
 
     name = "stop"
     letter = "D"
     silences = True
     keystone: LittleCloud
     healed: int = 0
-    truth: list[tuple[float, float]] = field(default_factory=list[tuple[float, float]])
+    transitions: list[tuple[float, float]] = field(default_factory=list[tuple[float, float]])
 
     def inject(self, targets: Sequence[Reached]) -> None:
-        self.truth.append(self.keystone.become("refuse"))
-        threading.Timer(2.4, lambda: self.truth.append(self.keystone.become("up"))).start()
+        self.transitions.append(self.keystone.become("refuse"))
+        threading.Timer(2.4, lambda: self.transitions.append(self.keystone.become("up"))).start()
 
     def heal(self, targets: Sequence[Reached]) -> None:
         self.healed += 1
@@ -109,10 +108,10 @@ def run_of(keystone: LittleCloud, folder: Path, fault: Fault, target: str, **cha
 
 def test_a_drill(keystone: LittleCloud, tmp_path: Path) -> None:
     fault = Stop(keystone)
-    # On the member alone: nothing that the drill could call too fast to be true.
-    foretold: list[Forecast] = []
-    report = run_of(keystone, tmp_path, fault, "c3", foretell=foretold.append)()
-    (down_from, down_by), (up_from, up_by) = fault.truth
+    # c3 is only a database member, so no failover floor can void the drill.
+    forecasts: list[Forecast] = []
+    report = run_of(keystone, tmp_path, fault, "c3", on_forecast=forecasts.append)()
+    (down_from, down_by), (up_from, up_by) = fault.transitions
     data = report.as_json()
     assert list(data)[:5] == ["drill", "target", "fidelity", "probes", "audits"]
     assert data["connections"] == "fresh"
@@ -129,11 +128,13 @@ def test_a_drill(keystone: LittleCloud, tmp_path: Path) -> None:
     verdicts = {audit["name"]: audit["verdict"] for audit in data["audits"]}
     names = ["acknowledged-objects", "acknowledged-writes", "one-primary-component", "one-vip-holder", "tables-equal"]
     assert verdicts == dict.fromkeys([*names, "recovered", "round-trips"], "ok")
-    (said,) = foretold
-    assert said.hosts == ("c3",)
-    assert {each.probe.name: each.budget_s for each in said.probes} == {one.name: one.budget_s for one in report.probes}
-    for each, one in zip(said.probes, report.probes, strict=True):
-        assert each.bound_s == pytest.approx(one.bound_s, abs=0.05), "by the baseline, as the report"
+    (expected,) = forecasts
+    assert expected.hosts == ("c3",)
+    assert {each.probe.name: each.budget_s for each in expected.probes} == {
+        one.name: one.budget_s for one in report.probes
+    }
+    for each, one in zip(expected.probes, report.probes, strict=True):
+        assert each.bound_s == pytest.approx(one.bound_s, abs=0.05), "both use the baseline latency"
     assert fault.healed >= 2
     assert keystone.tables.ids("write") | keystone.tables.ids("image-write") == set(), "the probes' rows are removed"
     assert (keystone.objects, keystone.keys) == (None, {}), "and their objects"
@@ -147,35 +148,35 @@ def test_a_drill(keystone: LittleCloud, tmp_path: Path) -> None:
     assert max(len(line) for line in text.splitlines() if not line.startswith("evidence")) <= 80
     for word in ("token", "read", "write", "acknowledged-writes", "budget", "bound"):
         assert word in text
-    if not report.void:  # a busy machine may stall the prober: then it says so, and that is right
+    if not report.void:  # on a busy machine the prober may stall, which rightly voids the drill
         assert report.exit_code == 0
 
 
-def test_who_could_not_be_heard_beside_the_round_trips_is_asked_again(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_an_incomplete_final_inspection_is_repeated(keystone: LittleCloud, tmp_path: Path) -> None:
     busy, mine = threading.Event(), threading.current_thread()
-    deaf = ServiceView(Seen(True, "", 0.1), None, "no facts: no answer within 15 s")
+    without_facts = ServiceView(Seen(True, "", 0.1), None, "no facts: no answer within 15 s")
 
     def look() -> Mapping[str, HostView]:
         seen = dict(views())
-        # Only the look beside the round trips is another thread's.
-        if threading.current_thread() is not mine and busy.wait(60) and not heard:
-            heard.append("late")
-            seen["c1"] = HostView(True, "", {**seen["c1"].services, "pacemaker": deaf})
+        # Only the inspection during the round trips runs in another thread.
+        if threading.current_thread() is not mine and busy.wait(60) and not timed_out:
+            timed_out.append("late")
+            seen["c1"] = HostView(True, "", {**seen["c1"].services, "pacemaker": without_facts})
         return seen
 
     def verify() -> Sequence[Verified]:
         busy.set()
         return (Verified("keystone", True, "a token", 0.1),)
 
-    heard: list[str] = []
+    timed_out: list[str] = []
     report = run_of(keystone, tmp_path, named("null"), NOWHERE, look=look, verify=verify)()
-    assert heard == ["late"]
+    assert timed_out == ["late"]
     assert {audit.name: audit.verdict for audit in report.audits}["one-vip-holder"] == "ok"
 
 
-def test_who_leads_is_asked_again_where_a_host_did_not_say(keystone: LittleCloud, tmp_path: Path) -> None:
-    deaf = ServiceView(Seen(True, "", 0.1), None, "no facts: no answer within 15 s")
-    looks = [{**views(), "c1": HostView(True, "", {**views()["c1"].services, "pacemaker": deaf})}, views()]
+def test_an_incomplete_inspection_is_repeated_before_targeting(keystone: LittleCloud, tmp_path: Path) -> None:
+    without_facts = ServiceView(Seen(True, "", 0.1), None, "no facts: no answer within 15 s")
+    looks = [{**views(), "c1": HostView(True, "", {**views()["c1"].services, "pacemaker": without_facts})}, views()]
 
     class Unable(Stop):
         def possible(self, targets: Sequence[Reached]) -> None:
@@ -187,11 +188,11 @@ def test_who_leads_is_asked_again_where_a_host_did_not_say(keystone: LittleCloud
 
 @dataclass
 class Switch(Member):
-    """A member with a power switch."""
+    """A member with power control."""
 
     state: PowerState = "on"
     boots: int = 0
-    """So many commands it does not take yet."""
+    """The number of commands that it still rejects."""
 
     def argv(self, command: Sequence[str]) -> list[str]:
         self.boots -= 1
@@ -207,26 +208,24 @@ class Switch(Member):
         self.state = "off"
 
 
-def test_a_host_that_a_late_fence_finds_on_its_way_back_is_switched_on_again(
-    keystone: LittleCloud, tmp_path: Path
-) -> None:
-    """A fence leaves a lab's host off, and nobody else would switch it on."""
+def test_a_host_fenced_late_is_powered_on_again(keystone: LittleCloud, tmp_path: Path) -> None:
+    """A fence leaves a lab host off, and nothing else would power it on."""
     fault = Stop(keystone)
     host = Switch("c3", keystone.tables.folder)
     fleet = {name: Member(name, keystone.tables.folder) for name in ("c1", "c2")} | {"c3": host}
     fences = [host.power_off]
 
     def look() -> Mapping[str, HostView]:
-        if fault.truth and fault.healed > 1 and fences:
+        if fault.transitions and fault.healed > 1 and fences:
             fences.pop()()
         return views(ok=host.state == "on")
 
     report = run_of(keystone, tmp_path, fault, "c3", fleet=fleet, look=look)()
-    assert "c3 was fenced late, on its way back, and switched on again" in report.notes
+    assert any(note.startswith("c3 ") and "fenced late" in note for note in report.notes)
     assert {audit.name: audit.verdict for audit in report.audits}["recovered"] == "ok"
 
 
-def test_a_host_that_a_fence_has_reset_boots_before_it_is_healed(
+def test_a_rebooted_host_boots_before_the_heal(
     keystone: LittleCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("fournines.drills.faults.FENCED_S", 0.1)
@@ -246,7 +245,7 @@ def test_a_host_that_a_fence_has_reset_boots_before_it_is_healed(
 
 
 @pytest.mark.parametrize("connections", ["fresh", "kept"])
-def test_null_shows_the_noise_and_breaks_nothing(
+def test_null_measures_noise_and_changes_nothing(
     connections: Connections, keystone: LittleCloud, tmp_path: Path
 ) -> None:
     @contextmanager
@@ -262,16 +261,17 @@ def test_null_shows_the_noise_and_breaks_nothing(
     assert keystone.changes == []
 
 
-def test_it_does_not_begin_on_a_sick_cloud(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_drill_refuses_an_unhealthy_cloud(keystone: LittleCloud, tmp_path: Path) -> None:
     fault = Stop(keystone)
     windows = Windows(healthy=0.2)
-    with pytest.raises(DrillError, match="galera on c1: Joining"):
+    with pytest.raises(DrillError, match=r"galera.* c1.* Joining") as caught:
         run_of(keystone, tmp_path, fault, "vip", look=lambda: views(ok=False), windows=windows)()
-    assert fault.truth == []
-    assert fault.healed == 2, "before, and on the way out"
+    assert caught.value.code == "DRILL-CLOUD-UNHEALTHY"
+    assert fault.transitions == []
+    assert fault.healed == 2, "at the start and on exit"
 
 
-def test_slow_cores_have_longer_to_be_healthy(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_slow_cpus_extend_the_health_timeout(keystone: LittleCloud, tmp_path: Path) -> None:
     looks = iter([False, False])
     slow = run_of(
         *(keystone, tmp_path, Stop(keystone), NOWHERE),
@@ -279,12 +279,13 @@ def test_slow_cores_have_longer_to_be_healthy(keystone: LittleCloud, tmp_path: P
         pace=lambda: 0.01,
         windows=Windows(healthy=0.2),
     )
-    with pytest.raises(DrillError, match="needs a target"):
+    with pytest.raises(DrillError) as caught:
         slow()
+    assert caught.value.code == "TARGET-MISSING", "it got past the health check"
 
 
-def test_round_trips_have_longer_on_slow_cores(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A busy machine had a violation, which ends a campaign."""
+def test_slow_cpus_extend_the_round_trip_timeout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise a busy machine causes a violation, which ends a campaign."""
     monkeypatch.setenv("NINES_STATE", str(tmp_path))
     bounds: list[float] = []
 
@@ -304,24 +305,25 @@ def test_round_trips_have_longer_on_slow_cores(tmp_path: Path, monkeypatch: pyte
     assert bounds == [360]
 
 
-def test_it_does_not_begin_while_a_host_is_in_maintenance(keystone: LittleCloud, tmp_path: Path) -> None:
-    def aside(seen: Mapping[str, HostView]) -> list[str]:
+def test_a_drill_refuses_while_a_host_is_in_maintenance(keystone: LittleCloud, tmp_path: Path) -> None:
+    def in_maintenance(seen: Mapping[str, HostView]) -> list[str]:
         return [name for name in seen if name == "c2"]
 
     fault = Stop(keystone)
-    with pytest.raises(DrillError, match="c2 is in maintenance") as caught:
-        run_of(keystone, tmp_path, fault, "vip", aside=aside)()
+    with pytest.raises(DrillError, match="c2") as caught:
+        run_of(keystone, tmp_path, fault, "vip", in_maintenance=in_maintenance)()
+    assert caught.value.code == "DRILL-HOST-IN-MAINTENANCE"
     assert "nines maintain c2 --done" in str(caught.value.remedy)
-    assert fault.truth == []
-    assert fault.healed == 0, "it would switch on what was switched off"
+    assert fault.transitions == []
+    assert fault.healed == 0, "a heal would power on the host in maintenance"
 
 
 @pytest.mark.parametrize(
     ("mode", "seen", "busy"),
     [("error", r"status 503", False), ("hang", r"\(deadline \d+\)", True)],
-    ids=["a wrong answer", "late answers alone, as of a busy machine"],
+    ids=["an error response", "only timeouts, as on a busy machine"],
 )
-def test_it_does_not_inject_after_a_dirty_baseline(
+def test_no_fault_is_injected_after_a_failed_baseline(
     keystone: LittleCloud, tmp_path: Path, mode: Mode, seen: str, busy: bool
 ) -> None:
     fault = Stop(keystone)
@@ -330,10 +332,11 @@ def test_it_does_not_inject_after_a_dirty_baseline(
         if event.kind == "start" and event.stage == "baseline":
             keystone.become(mode)
 
-    with pytest.raises(DrillError, match=f"baseline is not clean.*{seen}") as caught:
+    with pytest.raises(DrillError, match=seen) as caught:
         run_of(keystone, tmp_path, fault, "vip", observer=observer)()
+    assert caught.value.code == "DRILL-BASELINE-NOT-CLEAN"
     assert ("--speed 0.5" in str(caught.value.remedy)) == busy
-    assert fault.truth == []
+    assert fault.transitions == []
 
 
 HEALS = """
@@ -364,14 +367,14 @@ def test_a_signal_heals_and_a_second_one_does_not_interrupt_it() -> None:
     os.kill(process.pid, signal.SIGTERM)
     assert process.stdout.readline() == "healing\n"
     time.sleep(0.2)
-    # As Ctrl-C does it: what heals gets it too.
+    # Like Ctrl-C, this also signals the heal's child process.
     os.killpg(process.pid, signal.SIGINT)
     rest = process.communicate(timeout=30)[0]
     assert rest == "healed\n"
     assert process.returncode != 0
 
 
-def test_what_was_started_with_nohup_goes_on_when_its_terminal_is_closed() -> None:
+def test_nohup_survives_sighup() -> None:
     process = subprocess.Popen(
         ["nohup", sys.executable, "-c", HEALS], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
     )

@@ -1,4 +1,4 @@
-"""Who is aimed at, who is awaited, and what audits say: could not look is never ok."""
+"""Targets, fault impact, health problems and audits. An audit that could not check is never ok."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pytest
-from views import GONE, cloud, galera, host, member, well, with_facts
+from views import GONE, cloud, galera, healthy_views, host, member, with_facts
 
 from fournines.clients.probes import Api
 from fournines.deploy.inspect import HostView
 from fournines.drills.audits import Evidence, Verdict, audit_all, catalogue
 from fournines.drills.faults import named
-from fournines.drills.impact import carried, struck
+from fournines.drills.impact import lost_parts, parts_on
 from fournines.drills.remote import Books
 from fournines.drills.targets import resolve
 from fournines.errors import DrillError, HostError
@@ -25,7 +25,7 @@ from fournines.model.strategies import QUORUM
 from fournines.ops.facts import Trouble, Views, in_short, unhealthy
 
 CLOUD = cloud()
-NOBODY = Api(endpoints={}, ca_file="", username="", password="", project="")
+NO_API = Api(endpoints={}, ca_file="", username="", password="", project="")
 
 
 @dataclass
@@ -47,26 +47,33 @@ class Client:
         ]
 
 
+def assert_rejected(target: str, views: Views, cloud: Cloud, code: str, pattern: str) -> DrillError:
+    with pytest.raises(DrillError, match=pattern) as caught:
+        resolve(target, views, cloud)
+    assert caught.value.code == code
+    return caught.value
+
+
 def judge(name: str, views: Mapping[str, HostView], fleet: Fleet | None = None, **acks: tuple[str, ...]) -> Verdict:
     ids = {probe.replace("_", "-"): ids for probe, ids in acks.items()}
-    evidence = Evidence(CLOUD, fleet or {}, views, ids, NOBODY)
+    evidence = Evidence(CLOUD, fleet or {}, views, ids, NO_API)
     outcome, detail = catalogue()[name].look(evidence)
     return Verdict(name, outcome, detail)
 
 
 def test_targets() -> None:
-    views = well(vip="c2", writer="c1")
+    views = healthy_views(vip="c2", writer="c1")
     assert resolve("vip", views, CLOUD) == ("c2",)
     assert resolve("writer", views, CLOUD) == ("c1",)
     assert resolve("c3", views, CLOUD) == ("c3",)
-    assert carried(("c2",), views, CLOUD) == {"vip", "member"}
-    assert carried(("c1",), views, CLOUD) == {"writer", "member"}
-    assert carried(("c3",), views, CLOUD) == {"member"}
-    assert carried((), views, CLOUD) == frozenset()
+    assert parts_on(("c2",), views, CLOUD) == {"vip", "member"}
+    assert parts_on(("c1",), views, CLOUD) == {"writer", "member"}
+    assert parts_on(("c3",), views, CLOUD) == {"member"}
+    assert parts_on((), views, CLOUD) == frozenset()
 
 
 def stored(leader: str = "s2", hosts: int = 3) -> tuple[Cloud, dict[str, HostView]]:
-    """The same cloud with so many storage hosts, of which that one leads the monitors."""
+    """The cloud with storage hosts added, of which `leader` has the leading monitor."""
     names = [f"s{n}" for n in range(1, hosts + 1)]
     storage = tuple(
         replace(CLOUD.hosts[0], name=name, index=9 + n, roles=frozenset({"storage"})) for n, name in enumerate(names)
@@ -75,7 +82,7 @@ def stored(leader: str = "s2", hosts: int = 3) -> tuple[Cloud, dict[str, HostVie
     mon = {"state": "peon", "leader": leader, "quorum": names}
     views = {name: host(ceph=member(mon), ceph_osd=member({"up": [0], "down": []})) for name in names}
     larger = replace(CLOUD, hosts=(*CLOUD.hosts, *storage), services={**CLOUD.services, **services})
-    return larger, {**well(), **views}
+    return larger, {**healthy_views(), **views}
 
 
 def test_targets_among_storage_hosts() -> None:
@@ -86,39 +93,38 @@ def test_targets_among_storage_hosts() -> None:
         assert resolve(target, views, cloud) == ("s1", "s2")
     assert resolve("storage:minority", views, cloud) == resolve("storage:one", views, cloud) == ("s1",)
     assert resolve("control:all", views, cloud) == ("c1", "c2", "c3")
-    assert resolve("s3,s1", views, cloud) == ("s1", "s3"), "in the spec's order"
+    assert resolve("s3,s1", views, cloud) == ("s1", "s3"), "in the cloud file's order"
     for target in ("storage:0", "storage:4", "storage:few", "compute", "network:all"):
-        with pytest.raises(DrillError, match=f"cannot aim at {target}"):
-            resolve(target, views, cloud)
-    with pytest.raises(DrillError, match="no host says"):
-        resolve("mon-leader", {**views, "s1": GONE, "s2": GONE, "s3": GONE}, cloud)
-    with pytest.raises(DrillError, match="s1 and s2"):
-        resolve("mon-leader", {**views, "s3": host(ceph=member({"leader": "s1"}))}, cloud)
-    with pytest.raises(DrillError, match="no host says"):
-        resolve("mon-leader", well(), CLOUD)
+        assert_rejected(target, views, cloud, "TARGET-COUNT-INVALID", target)
+    assert_rejected("mon-leader", {**views, "s1": GONE, "s2": GONE, "s3": GONE}, cloud, "TARGET-UNRESOLVED", "no host")
+    disputed = {**views, "s3": host(ceph=member({"leader": "s1"}))}
+    assert_rejected("mon-leader", disputed, cloud, "TARGET-UNRESOLVED", "s1 and s2")
+    assert_rejected("mon-leader", healthy_views(), CLOUD, "TARGET-UNRESOLVED", "no host")
 
 
-def test_what_storage_hosts_carry() -> None:
+def test_parts_lost_with_storage_hosts() -> None:
     cloud, views = stored()
-    assert carried(("s1",), views, cloud) == {"osds", "copies"}, "no VIP and no database: no API may notice"
-    assert carried(("s1",), views, stored(hosts=5)[0]) == {"osds"}
-    assert struck(named("osd-kill"), ("s1",), views, cloud) == {"osd"}
-    assert struck(named("mon-leader-kill"), ("s2",), views, cloud) == frozenset()
-    assert struck(named("storage-host-isolate"), ("s1",), views, cloud) == {"osds", "copies"}
+    assert parts_on(("s1",), views, cloud) == {"osds", "copies"}, "no VIP and no database: no API may notice"
+    assert parts_on(("s1",), views, stored(hosts=5)[0]) == {"osds"}
+    assert lost_parts(named("osd-kill"), ("s1",), views, cloud) == {"osd"}
+    assert lost_parts(named("mon-leader-kill"), ("s2",), views, cloud) == frozenset()
+    assert lost_parts(named("storage-host-isolate"), ("s1",), views, cloud) == {"osds", "copies"}
 
 
-def test_what_a_switch_carries() -> None:
+def test_parts_lost_with_a_virtual_switch() -> None:
     services = {**CLOUD.services, "neutron-l3": Placement("neutron-l3", QUORUM, CLOUD.hosts, (), ())}
     cloud = replace(CLOUD, services=services)
     routers = {
         name: host(**{"neutron-l3": member({"ready": ["r"], "active": ["r"] if name == "c2" else []})})
         for name in ("c1", "c2", "c3")
     }
-    assert struck(named("ovs-kill"), ("c2",), routers, cloud) == {"router"}, "another host routes after VRRP's timers"
-    assert struck(named("ovs-kill"), ("c1",), routers, cloud) == frozenset()
-    assert struck(named("l3-agent-kill"), ("c2",), routers, cloud) == frozenset()
+    assert lost_parts(named("ovs-kill"), ("c2",), routers, cloud) == {"router"}, (
+        "another host routes after VRRP's timers"
+    )
+    assert lost_parts(named("ovs-kill"), ("c1",), routers, cloud) == frozenset()
+    assert lost_parts(named("l3-agent-kill"), ("c2",), routers, cloud) == frozenset()
     database = named("kill").aimed("ovsdb-server:c2")
-    assert struck(database, ("c2",), routers, cloud) == frozenset(), "the switch forwards without it"
+    assert lost_parts(database, ("c2",), routers, cloud) == frozenset(), "the switch forwards without it"
 
 
 def test_guests_wait_for_their_own_switch() -> None:
@@ -128,39 +134,38 @@ def test_guests_wait_for_their_own_switch() -> None:
         name: host(**{"compute-agent": member({"running": ["a-guest"] if name == "c2" else []})})
         for name in ("c1", "c2", "c3")
     }
-    assert struck(named("ovs-kill"), ("c2",), views, cloud) == {"switch"}
-    assert struck(named("ovs-kill"), ("c1",), views, cloud) == frozenset()
+    assert lost_parts(named("ovs-kill"), ("c2",), views, cloud) == {"switch"}
+    assert lost_parts(named("ovs-kill"), ("c1",), views, cloud) == frozenset()
 
 
 @pytest.mark.parametrize(("agents", "lost"), [(1, {"dhcp"}), (2, set[str]())])
-def test_a_network_s_only_dhcp_agent_is_lost_with_its_host(agents: int, lost: set[str]) -> None:
-    """Of two each answers. Its process alone is not what answers."""
+def test_the_only_dhcp_agent_is_lost_with_its_host(agents: int, lost: set[str]) -> None:
+    """With two agents, both answer. Killing the agent's process leaves its DHCP servers running."""
     options = {"dhcp_agents_per_network": agents}
     dhcp = Placement("neutron-dhcp", QUORUM, CLOUD.hosts[:2], (), ())
     servers = Placement("neutron", QUORUM, CLOUD.hosts, (), (), options=options)
     cloud = replace(CLOUD, services={"neutron-dhcp": dhcp, "neutron": servers, **CLOUD.services})
-    assert struck(named("network-node-power-loss"), ("c2",), well(), cloud) - {"member"} == lost
-    assert struck(named("ovs-kill"), ("c2",), well(), cloud) == lost
-    assert struck(named("network-node-power-loss"), ("c3",), well(), cloud) == {"member"}
-    assert struck(named("dhcp-agent-kill"), ("c2",), well(), cloud) == set()
+    assert lost_parts(named("network-node-power-loss"), ("c2",), healthy_views(), cloud) - {"member"} == lost
+    assert lost_parts(named("ovs-kill"), ("c2",), healthy_views(), cloud) == lost
+    assert lost_parts(named("network-node-power-loss"), ("c3",), healthy_views(), cloud) == {"member"}
+    assert lost_parts(named("dhcp-agent-kill"), ("c2",), healthy_views(), cloud) == set()
 
 
 def hosting(**running: list[str]) -> tuple[Cloud, dict[str, HostView]]:
-    """Three hosts for guests, and what runs on each."""
+    """Three compute hosts, with the guests that run on each."""
     agents = Placement("compute-agent", QUORUM, CLOUD.hosts, (), ())
     found = {name: host(**{"compute-agent": member({"running": running.get(name, [])})}) for name in ("c1", "c2", "c3")}
     return replace(CLOUD, services={**CLOUD.services, "compute-agent": agents}), found
 
 
-def test_who_runs_guests_is_aimed_at_and_loses_them_to_others() -> None:
+def test_guests_target_and_its_lost_parts() -> None:
     cloud, views = hosting(c2=["a", "b"], c3=["c"])
     assert resolve("guests", views, cloud) == ("c2",)
-    assert struck(named("compute-power-loss"), ("c2",), views, cloud) == {"member", "guests"}
-    assert struck(named("compute-power-loss"), ("c1",), views, cloud) == {"member"}, "nobody runs there"
+    assert lost_parts(named("compute-power-loss"), ("c2",), views, cloud) == {"member", "guests"}
+    assert lost_parts(named("compute-power-loss"), ("c1",), views, cloud) == {"member"}, "it has no guests"
     everywhere = ("c1", "c2", "c3")
-    assert "guests" not in struck(named("compute-power-loss"), everywhere, views, cloud), "nobody can take them"
-    with pytest.raises(DrillError, match="guests"):
-        resolve("guests", hosting()[1], cloud)
+    assert "guests" not in lost_parts(named("compute-power-loss"), everywhere, views, cloud), "no host can take over"
+    assert_rejected("guests", hosting()[1], cloud, "TARGET-UNRESOLVED", "guests")
 
 
 @pytest.mark.parametrize(
@@ -174,25 +179,25 @@ def test_who_runs_guests_is_aimed_at_and_loses_them_to_others() -> None:
 )
 def test_no_guest_may_have_two_processes(running: dict[str, list[str]], outcome: str) -> None:
     cloud, views = hosting(**running)
-    evidence = Evidence(cloud, {}, views, {}, NOBODY)
+    evidence = Evidence(cloud, {}, views, {}, NO_API)
     look = catalogue()["one-process-a-guest"].look
     assert look(evidence)[0] == outcome
-    unseen = replace(evidence, views={**views, "c3": GONE})
+    unreachable = replace(evidence, views={**views, "c3": GONE})
     still_bad = outcome == "fail" and "c3" not in running
-    assert look(unseen)[0] == ("fail" if still_bad else "unknown")
+    assert look(unreachable)[0] == ("fail" if still_bad else "unknown")
 
 
 @dataclass
 class Reader:
-    """A client host whose program says what is in a file."""
+    """A client host whose program prints a fixed result."""
 
     name: str
-    says: Mapping[str, object] | None
+    output: Mapping[str, object] | None
 
     def argv(self, command: Sequence[str]) -> list[str]:
-        if self.says is None:
+        if self.output is None:
             raise HostError(self.name, "is off")
-        return [sys.executable, "-c", "import sys; sys.stdin.read(); print(sys.argv[1])", json.dumps(self.says)]
+        return [sys.executable, "-c", "import sys; sys.stdin.read(); print(sys.argv[1])", json.dumps(self.output)]
 
 
 def test_acknowledged_blocks() -> None:
@@ -202,53 +207,52 @@ def test_acknowledged_blocks() -> None:
     good: Mapping[str, object] = {"looked": 2, "acked": 2, "bad": 0, "such": []}
     lost: Mapping[str, object] = {"looked": 2, "acked": 2, "bad": 1, "such": ["slot 0: holds 6"]}
 
-    def look(*books: Books, **says: Mapping[str, object] | None) -> tuple[str, str]:
-        fleet = {name: Reader(name, says.get(name)) for name in ("c1", "c2", "c3")}
-        return catalogue()["acknowledged-blocks"].look(Evidence(cloud, fleet, views, {}, NOBODY, books))
+    def look(*books: Books, **output: Mapping[str, object] | None) -> tuple[str, str]:
+        fleet = {name: Reader(name, output.get(name)) for name in ("c1", "c2", "c3")}
+        return catalogue()["acknowledged-blocks"].look(Evidence(cloud, fleet, views, {}, NO_API, books))
 
-    assert look(books, c1=lost, c2=good, c3=lost) == ("ok", "all 2 blocks of c1, read by c2"), (
-        "not by the writer's host"
-    )
-    assert look(books, c1=good) == ("ok", "all 2 blocks of c1, read by c1"), "where there is no other"
-    assert look(books, c2=lost) == ("fail", "1 of 2 blocks are wrong on c2: slot 0: holds 6")
+    all_good = "all 2 blocks written by c1 read back on"
+    assert look(books, c1=lost, c2=good, c3=lost) == ("ok", f"{all_good} c2"), "not on the writer's host"
+    assert look(books, c1=good) == ("ok", f"{all_good} c1"), "unless no other client responds"
+    outcome, detail = look(books, c2=lost)
+    assert outcome == "fail"
+    assert all(value in detail for value in ("1 of 2", "c2", "slot 0: holds 6"))
     assert look(books)[0] == "unknown"
     assert look()[0] == "unknown"
     assert look(replace(books, entries=((0, -1, 3),)), c2=good)[0] == "unknown", "nothing acknowledged, nothing audited"
 
 
-def test_members_of_a_service_are_aimed_at() -> None:
-    views = well(vip="c2", writer="c3")
+def test_service_members_as_targets() -> None:
+    views = healthy_views(vip="c2", writer="c3")
     assert resolve("galera", views, CLOUD) == resolve("mariadb:one", views, CLOUD) == ("c1",)
     assert resolve("galera:primary", views, CLOUD) == resolve("mariadb:primary", views, CLOUD) == ("c3",)
     assert resolve("pacemaker:primary", views, CLOUD) == ("c2",)
     assert resolve("keystone:majority", views, CLOUD) == ("c1", "c2")
-    with pytest.raises(DrillError, match="no host of keystone is more than the others"):
-        resolve("keystone:primary", views, CLOUD)
-    with pytest.raises(DrillError, match="no such target: glance"):
-        resolve("glance", views, CLOUD)
+    assert_rejected("keystone:primary", views, CLOUD, "TARGET-NO-PRIMARY", "keystone")
+    assert_rejected("glance", views, CLOUD, "TARGET-UNKNOWN", "glance")
 
 
-def test_racks_and_feeds_are_aimed_at() -> None:
+def test_racks_and_feeds_as_targets() -> None:
     placed = [("r1", ("a",)), ("r1", ("a", "b")), ("r2", ("b",))]
     hosts = tuple(
         replace(host, rack=rack, feeds=feeds) for host, (rack, feeds) in zip(CLOUD.hosts, placed, strict=True)
     )
     cloud = replace(CLOUD, hosts=hosts)
-    assert resolve("r1:all", well(), cloud) == ("c1", "c2")
-    assert resolve("a:all", well(), cloud) == ("c1",), "the other one has a second feed"
-    assert resolve("control:all", well(), cloud) == ("c1", "c2", "c3")
+    assert resolve("r1:all", healthy_views(), cloud) == ("c1", "c2")
+    assert resolve("a:all", healthy_views(), cloud) == ("c1",), "the other one has a second feed"
+    assert resolve("control:all", healthy_views(), cloud) == ("c1", "c2", "c3")
 
 
-def test_what_one_daemon_takes_with_it() -> None:
-    views = well(vip="c2", writer="c1")
+def test_parts_lost_with_one_daemon() -> None:
+    views = healthy_views(vip="c2", writer="c1")
 
     def lost(fault: str, target: str, host: str) -> set[str]:
-        return {*struck(named(fault).aimed(target), (host,), views, CLOUD)}
+        return {*lost_parts(named(fault).aimed(target), (host,), views, CLOUD)}
 
     assert lost("kill", "galera:primary", "c1") == {"writer", "member"}
     assert lost("freeze", "mariadb", "c1") == {"writer", "member", "hung"}
     assert lost("kill", "galera", "c3") == {"member"}
-    assert lost("kill", "galera-member", "c1") == set(), "the program beside it"
+    assert lost("kill", "galera-member", "c1") == set(), "only a helper"
     assert lost("kill", "haproxy:primary", "c2") == lost("freeze", "haproxy", "c2") == {"balancer"}
     assert lost("kill", "haproxy", "c1") == set()
     assert lost("kill", "corosync", "c2") == {"vip", "member"}, "it is fenced"
@@ -260,32 +264,33 @@ def test_what_one_daemon_takes_with_it() -> None:
     assert lost("freeze", "nova-compute", "g1") == {"hung"}
 
 
-def test_bad_targets_are_refused_with_what_there_is() -> None:
-    with pytest.raises(DrillError, match=r"c9.*vip, writer, control, c1, c2, c3, and every service and daemon"):
-        resolve("c9", well(), CLOUD)
-    with pytest.raises(DrillError) as caught:
-        resolve("writr", well(), CLOUD)
-    assert caught.value.remedy == "did you mean writer?"
-    with pytest.raises(DrillError, match="no host says"):
-        resolve("vip", well(vip="nobody"), CLOUD)
-    with pytest.raises(DrillError, match="c1 and c2"):
-        resolve("writer", with_facts(well(), "c2", "galera", galera(writer="c2")), CLOUD)
+def test_invalid_targets_are_rejected_with_the_choices() -> None:
+    assert_rejected("c9", healthy_views(), CLOUD, "TARGET-UNKNOWN", r"c9.*vip, writer, control, c1, c2, c3, .*service")
+    assert "writer" in assert_rejected("writr", healthy_views(), CLOUD, "TARGET-UNKNOWN", "writr").remedy
+    assert_rejected("vip", healthy_views(vip="nobody"), CLOUD, "TARGET-UNRESOLVED", "no host")
+    two_writers = with_facts(healthy_views(), "c2", "galera", galera(writer="c2"))
+    assert_rejected("writer", two_writers, CLOUD, "TARGET-UNRESOLVED", "c1 and c2")
 
 
-def test_who_is_not_well() -> None:
-    assert unhealthy(well(), CLOUD) == []
+def test_unhealthy_lists_each_problem() -> None:
+    assert unhealthy(healthy_views(), CLOUD) == []
     broken = host(pacemaker=member(), galera=member(ok=False, seen="Joining\n"))
-    views = {"c1": well()["c1"], "c2": broken, "c3": GONE}
-    said = ["galera on c2: Joining", "keystone on c2: not seen", "c3 does not answer: is off"]
-    assert unhealthy(views, CLOUD) == said
+    views = {"c1": healthy_views()["c1"], "c2": broken, "c3": GONE}
+    joining, missing, off = unhealthy(views, CLOUD)
+    assert joining == "galera on c2: Joining"
+    assert missing.startswith("keystone on c2: ")
+    assert off.startswith("c3 ")
+    assert off.endswith(": is off")
     del views["c3"]
-    assert unhealthy(views, CLOUD) == [*said[:2], "c3 does not answer"]
+    assert unhealthy(views, CLOUD) == [joining, missing, off.removesuffix(": is off")]
 
 
-def test_many_who_are_not_well_are_told_in_short() -> None:
+def test_in_short_summarises_several_problems() -> None:
     assert in_short([]) == ""
     assert in_short([Trouble("c2", "galera", "Joining")]) == "galera on c2: Joining"
-    assert in_short([Trouble("c3", "", "is off")]) == "c3 does not answer: is off"
+    off = in_short([Trouble("c3", "", "is off")])
+    assert off.startswith("c3 ")
+    assert off.endswith(": is off")
     found = [
         Trouble("c1", "galera", "down: (2013, ...)"),
         Trouble("c1", "nova", "500"),
@@ -295,13 +300,17 @@ def test_many_who_are_not_well_are_told_in_short() -> None:
 
 
 def test_one_vip_holder() -> None:
-    assert judge("one-vip-holder", well()).verdict == "ok"
-    two = with_facts(well(), "c2", "pacemaker", {"vip": True})
+    assert judge("one-vip-holder", healthy_views()).verdict == "ok"
+    two = with_facts(healthy_views(), "c2", "pacemaker", {"vip": True})
     assert judge("one-vip-holder", two).verdict == "fail"
-    assert judge("one-vip-holder", {**two, "c3": GONE}).verdict == "fail", "two seen are two, whoever was not seen"
-    assert judge("one-vip-holder", well(vip="nobody")).verdict == "fail"
-    for blind in ({**well(), "c3": GONE}, with_facts(well(), "c3", "pacemaker", None), {"c1": well()["c1"]}):
-        assert judge("one-vip-holder", blind).verdict == "unknown"
+    assert judge("one-vip-holder", {**two, "c3": GONE}).verdict == "fail", "two holders fail, even with a host unknown"
+    assert judge("one-vip-holder", healthy_views(vip="nobody")).verdict == "fail"
+    for incomplete in (
+        {**healthy_views(), "c3": GONE},
+        with_facts(healthy_views(), "c3", "pacemaker", None),
+        {"c1": healthy_views()["c1"]},
+    ):
+        assert judge("one-vip-holder", incomplete).verdict == "unknown"
 
 
 @dataclass
@@ -319,32 +328,34 @@ class Kernel:
 @pytest.mark.parametrize(
     ("seen", "links", "verdict", "detail"),
     [
-        ("c1", ("lo", "management"), "fail", "c1 and c3 carry"),
-        ("c1", ("lo",), "ok", "c1 carries"),
-        ("nobody", ("lo", "management"), "ok", "c3 carries"),
-        ("nobody", ("lo",), "fail", "no host carries"),
+        ("c1", ("lo", "management"), "fail", "c1 and c3 hold"),
+        ("c1", ("lo",), "ok", "c1 holds"),
+        ("nobody", ("lo", "management"), "ok", "c3 holds"),
+        ("nobody", ("lo",), "fail", "no host"),
     ],
 )
-def test_a_host_whose_pacemaker_hangs_is_asked_for_its_addresses(
+def test_the_kernel_is_queried_when_pacemaker_hangs(
     seen: str, links: tuple[str, ...], verdict: str, detail: str
 ) -> None:
-    found = judge("one-vip-holder", with_facts(well(vip=seen), "c3", "pacemaker", None), {"c3": Kernel("c3", links)})
+    found = judge(
+        "one-vip-holder", with_facts(healthy_views(vip=seen), "c3", "pacemaker", None), {"c3": Kernel("c3", links)}
+    )
     assert found.verdict == verdict
     assert found.detail.startswith(detail)
 
 
 def test_one_primary_component() -> None:
     name = "one-primary-component"
-    assert judge(name, well()).verdict == "ok"
-    split = with_facts(well(), "c3", "galera", galera(uuid="other"))
+    assert judge(name, healthy_views()).verdict == "ok"
+    split = with_facts(healthy_views(), "c3", "galera", galera(uuid="other"))
     assert judge(name, split).verdict == "fail"
     assert judge(name, {**split, "c1": GONE}).verdict == "fail"
-    assert judge(name, with_facts(well(), "c3", "galera", galera(conf_id=4))).verdict == "fail"
-    assert judge(name, with_facts(well(), "c3", "galera", galera(status="non-Primary"))).verdict == "fail"
-    alone = {one: with_facts(well(), one, "galera", galera(size=2))[one] for one in ("c1", "c2", "c3")}
+    assert judge(name, with_facts(healthy_views(), "c3", "galera", galera(conf_id=4))).verdict == "fail"
+    assert judge(name, with_facts(healthy_views(), "c3", "galera", galera(status="non-Primary"))).verdict == "fail"
+    alone = {one: with_facts(healthy_views(), one, "galera", galera(size=2))[one] for one in ("c1", "c2", "c3")}
     assert judge(name, alone).verdict == "fail"
-    assert judge(name, {**well(), "c3": GONE}).verdict == "unknown"
-    assert judge(name, with_facts(well(), "c3", "galera", galera(status=None))).verdict == "unknown"
+    assert judge(name, {**healthy_views(), "c3": GONE}).verdict == "unknown"
+    assert judge(name, with_facts(healthy_views(), "c3", "galera", galera(status=None))).verdict == "unknown"
 
 
 def test_acknowledged_writes(tmp_path: Path) -> None:
@@ -354,59 +365,62 @@ def test_acknowledged_writes(tmp_path: Path) -> None:
     for one in fleet.values():
         one.ids.write_text(whole)
     both = {"write": ("a", "b"), "volume_write": ("b",)}
-    found = judge(audit, well(), fleet, **both)
-    assert (found.verdict, found.detail) == ("ok", "all 3 of 2 probes on each of c1, c2, c3")
+    found = judge(audit, healthy_views(), fleet, **both)
+    assert found.verdict == "ok"
+    assert all(value in found.detail for value in ("3 writes", "2 probes", "c1, c2, c3"))
     fleet["c2"].ids.write_text("write\ta\nvolume-write\tb\n")
-    lost = judge(audit, well(), fleet, **both)
+    lost = judge(audit, healthy_views(), fleet, **both)
     assert lost.verdict == "fail"
-    assert "1 of write on c2, such as b" in lost.detail, "another probe's row of that id is another"
+    assert "1 of write on c2, such as b" in lost.detail, "another probe's row with that id does not count"
     fleet["c3"].ids.unlink()
-    assert judge(audit, well(), fleet, **both).verdict == "fail", "lost is lost, whoever was not seen"
+    assert judge(audit, healthy_views(), fleet, **both).verdict == "fail", "a loss fails, even with a host unknown"
     fleet["c2"].ids.write_text(whole)
-    blind = judge(audit, well(), fleet, **both)
-    assert blind.verdict == "unknown"
-    assert "c3" in blind.detail
+    incomplete = judge(audit, healthy_views(), fleet, **both)
+    assert incomplete.verdict == "unknown"
+    assert "c3" in incomplete.detail
     fleet["c3"].ids.write_text(whole)
-    idle = judge(audit, well(), fleet, write=("a",), volume_write=())
+    idle = judge(audit, healthy_views(), fleet, write=("a",), volume_write=())
     assert idle.verdict == "unknown", "nothing acknowledged is nothing audited"
     assert "volume-write" in idle.detail
     for one in fleet.values():
         one.ids.write_text("")
-    assert judge(audit, well(), fleet).verdict == "unknown", "no probe wrote"
+    assert judge(audit, healthy_views(), fleet).verdict == "unknown", "no probe wrote"
 
 
 class Broken(Client):
-    """The SQL client exits non-zero: nothing was seen."""
+    """A host on which the SQL client fails."""
 
     def argv(self, command: Sequence[str]) -> list[str]:
         return [sys.executable, "-c", "import sys; sys.exit('ERROR 2002: no socket')"]
 
 
-def test_a_client_that_fails_is_unknown(tmp_path: Path) -> None:
+def test_a_failing_sql_client_gives_unknown(tmp_path: Path) -> None:
     fleet = {name: Broken(name, tmp_path) for name in ("c1", "c2", "c3")}
-    verdicts = audit_all(Evidence(CLOUD, fleet, well(), {"write": ("a",)}, NOBODY), well)
+    verdicts = audit_all(Evidence(CLOUD, fleet, healthy_views(), {"write": ("a",)}, NO_API), healthy_views)
     there = [name for name, audit in catalogue().items() if audit.service is None]
-    assert [verdict.name for verdict in verdicts] == there, "and none of a service that the cloud has not"
+    assert [verdict.name for verdict in verdicts] == there, "audits of absent services are skipped"
     assert {verdict.name: verdict.verdict for verdict in verdicts}["acknowledged-writes"] == "unknown"
 
 
-def test_a_member_that_did_not_answer_in_time_is_asked_again(tmp_path: Path) -> None:
+def test_a_member_that_timed_out_is_rechecked(tmp_path: Path) -> None:
     fleet = {name: Broken(name, tmp_path) for name in ("c1", "c2", "c3")}
     late = Evidence(
-        CLOUD, fleet, with_facts(well(), "c3", "galera", {"status": None, "error": "timed out"}), {}, NOBODY
+        CLOUD, fleet, with_facts(healthy_views(), "c3", "galera", {"status": None, "error": "timed out"}), {}, NO_API
     )
 
     def seen(later: Views) -> Verdict:
         return next(each for each in audit_all(late, lambda: later) if each.name == "one-primary-component")
 
-    assert seen(well()).verdict == "ok"
-    assert seen(late.views) == Verdict("one-primary-component", "unknown", "could not look on c3; c3: timed out")
+    assert seen(healthy_views()).verdict == "ok"
+    still_late = seen(late.views)
+    assert still_late.verdict == "unknown"
+    assert still_late.detail.endswith("c3; c3: timed out")
 
 
-def test_what_moves_while_hosts_are_asked_is_looked_for_again(tmp_path: Path) -> None:
-    """The VIP had left c2 when that one was asked, and then c1: a violation, and the end of a campaign."""
+def test_a_vip_that_moves_during_the_inspection_is_rechecked(tmp_path: Path) -> None:
+    """A VIP that moves during an inspection is seen on two hosts. That false violation would end a campaign."""
     fleet = {name: Broken(name, tmp_path) for name in ("c1", "c2", "c3")}
-    twice = Evidence(CLOUD, fleet, with_facts(well(), "c2", "pacemaker", {"vip": True}), {}, NOBODY)
-    for later, verdict in ((well(vip="c2"), "ok"), (twice.views, "fail"), ({}, "fail")):
+    twice = Evidence(CLOUD, fleet, with_facts(healthy_views(), "c2", "pacemaker", {"vip": True}), {}, NO_API)
+    for later, verdict in ((healthy_views(vip="c2"), "ok"), (twice.views, "fail"), ({}, "fail")):
         found = {each.name: each.verdict for each in audit_all(twice, lambda later=later: later)}
         assert found["one-vip-holder"] == verdict

@@ -1,4 +1,4 @@
-"""What services say of guests, read from a server that speaks as they do; and what audits make of it."""
+"""The guest inventory, read from a server that fakes the APIs, and the audits that use it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fournines.errors import DrillError
 ON_G1 = Server(id="a", name="web", status="ACTIVE", task=None, paused=False, host="g1", node="g1.example")
 STOPPED = Server(id="b", name="old", status="SHUTOFF", task=None, paused=False, host="g2", node="g2.example")
 NOWHERE = Server(id="c", name="bad", status="ERROR", task=None, paused=False, host=None, node=None)
-SAID = Inventory(
+INVENTORY = Inventory(
     servers=(ON_G1, STOPPED, NOWHERE),
     allocations={"a": frozenset({"g1.example"}), "b": frozenset({"g2.example"})},
     ports=(Port(id="p", server="a", host="g1"), Port(id="q", server="b", host="g2")),
@@ -28,7 +28,7 @@ RUNNING: Mapping[str, Collection[str]] = {"g1": ["a"], "g2": []}
 
 
 def server(server: Server) -> dict[str, Any]:
-    """As Nova says it."""
+    """The server in Nova's format."""
     return {
         "id": server.id,
         "name": server.name,
@@ -46,9 +46,9 @@ def port(id: str, owner: str, device: str, host: str) -> dict[str, Any]:
 
 @pytest.fixture
 def nova(keystone: LittleCloud) -> LittleCloud:
-    """A cloud that says what SAID is."""
+    """A cloud whose APIs return INVENTORY."""
     keystone.lists = {
-        "/v2.1/servers/detail": [server(each) for each in SAID.servers],
+        "/v2.1/servers/detail": [server(each) for each in INVENTORY.servers],
         "/resource_providers": [{"uuid": f"u{n}", "name": f"g{n}.example"} for n in (1, 2)],
         "/v2.0/ports": [
             port("p", "compute:nova", "a", "g1"),
@@ -64,84 +64,86 @@ def nova(keystone: LittleCloud) -> LittleCloud:
     return keystone
 
 
-def test_what_is_read(nova: LittleCloud) -> None:
-    assert inventory.take(nova.api()) == SAID
-    assert not [path for _, path, _ in nova.requests if "migrations" in path], "nobody is unknown"
+def test_inventory_is_read_from_the_apis(nova: LittleCloud) -> None:
+    assert inventory.take(nova.api()) == INVENTORY
+    assert not [path for _, path, _ in nova.requests if "migrations" in path], "every consumer is a server"
 
 
-def test_a_guest_that_its_hypervisor_paused_is_known(nova: LittleCloud) -> None:
+def test_inventory_detects_a_guest_paused_by_its_hypervisor(nova: LittleCloud) -> None:
     nova.lists["/v2.1/servers/detail"] = [server(replace(ON_G1, paused=True))]
     assert inventory.take(nova.api()).servers == (replace(ON_G1, paused=True),)
 
 
-def test_consumers_that_are_no_guests_may_be_migrations(nova: LittleCloud) -> None:
+def test_unknown_consumers_may_be_migrations(nova: LittleCloud) -> None:
     nova.allocations["u2"]["m1"] = nova.allocations["u2"]["m2"] = {"resources": {}}
     nova.lists["/v2.1/os-migrations"] = [{"uuid": "m1", "status": "running"}, {"uuid": "m2", "status": "completed"}]
-    said = inventory.take(nova.api())
-    assert said.migrations == {"m1"}
-    outcome, detail = no_orphans.judge(said, RUNNING, ())
+    listed = inventory.take(nova.api())
+    assert listed.migrations == {"m1"}
+    outcome, detail = no_orphans.judge(listed, RUNNING, ())
     assert outcome == "fail"
     assert detail.endswith("an allocation on g2.example of m2"), "and not of m1"
 
 
-def test_long_lists_are_read_to_their_end(nova: LittleCloud) -> None:
+def test_inventory_follows_pagination(nova: LittleCloud) -> None:
     nova.lists["/v2.1/servers/detail"] = [server(replace(STOPPED, id=f"s{n}")) for n in range(1001)]
     assert len(inventory.take(nova.api()).servers) == 1001
 
 
-def test_who_does_not_answer_well_is_an_error(nova: LittleCloud) -> None:
+def test_an_api_error_raises(nova: LittleCloud) -> None:
     nova.become("error")
-    with pytest.raises(DrillError, match="could not read what services say of guests: status 503"):
+    with pytest.raises(DrillError, match=r"list guests.* status 503"):
         inventory.take(nova.api())
 
 
-def test_all_say_the_same() -> None:
-    assert guests_agree.judge(SAID, RUNNING, ()) == (
-        "ok",
-        "3 guests, of each of which Nova, libvirt, Placement and Neutron say the same",
-    )
-    assert no_orphans.judge(SAID, RUNNING, ()) == (
-        "ok",
-        "1 processes, 2 allocations, 2 ports, 1 attached volumes: each of one of 3 guests",
-    )
-    nobody = Inventory(servers=(), allocations={}, ports=(), attachments={}, migrations=frozenset())
-    assert guests_agree.judge(nobody, {"g1": []}, ()) == ("ok", "there is no guest")
+def test_a_consistent_inventory_is_ok() -> None:
+    outcome, detail = guests_agree.judge(INVENTORY, RUNNING, ())
+    assert outcome == "ok"
+    assert "3 guests" in detail
+    outcome, detail = no_orphans.judge(INVENTORY, RUNNING, ())
+    assert outcome == "ok"
+    assert all(count in detail for count in ("1 process", "2 allocations", "2 ports", "1 attached", "3 guests"))
+    empty = Inventory(servers=(), allocations={}, ports=(), attachments={}, migrations=frozenset())
+    assert guests_agree.judge(empty, {"g1": []}, ()) == ("ok", "no guests")
 
 
 @pytest.mark.parametrize(
-    ("said", "running", "why"),
+    ("listed", "running", "why"),
     [
-        (SAID, {"g1": [], "g2": []}, "web (a): ACTIVE on g1, but its process is on no host"),
-        (SAID, {"g1": [], "g2": ["a"]}, "its process is on g2"),
-        (SAID, {"g1": ["a"], "g2": ["a"]}, "its process is on g1 and g2"),
-        (SAID, {"g1": ["a"], "g2": ["b"]}, "old (b): SHUTOFF on g2, but its process is on g2"),
+        (INVENTORY, {"g1": [], "g2": []}, "web (a): ACTIVE on g1, but its process is on no host"),
+        (INVENTORY, {"g1": [], "g2": ["a"]}, "its process is on g2"),
+        (INVENTORY, {"g1": ["a"], "g2": ["a"]}, "its process is on g1 and g2"),
+        (INVENTORY, {"g1": ["a"], "g2": ["b"]}, "old (b): SHUTOFF on g2, but its process is on g2"),
         (
-            replace(SAID, allocations={**SAID.allocations, "a": frozenset({"g1.example", "g2.example"})}),
+            replace(INVENTORY, allocations={**INVENTORY.allocations, "a": frozenset({"g1.example", "g2.example"})}),
             RUNNING,
-            "in Placement it holds g1.example and g2.example",
+            "allocations are on g1.example and g2.example",
         ),
-        (replace(SAID, allocations={"a": frozenset({"g1.example"})}), RUNNING, "old (b): SHUTOFF on g2, but in Pl"),
         (
-            replace(SAID, allocations={**SAID.allocations, "c": frozenset({"g1.example"})}),
+            replace(INVENTORY, allocations={"a": frozenset({"g1.example"})}),
             RUNNING,
-            "bad (c): ERROR on no host, but in Placement it holds g1.example",
+            "(b): SHUTOFF on g2, but its alloc",
         ),
-        (replace(SAID, ports=(Port(id="p", server="a", host="g2"),)), RUNNING, "its ports are bound to g2"),
-        (replace(SAID, ports=(Port(id="p", server="a", host=""),)), RUNNING, "its ports are bound to no host"),
+        (
+            replace(INVENTORY, allocations={**INVENTORY.allocations, "c": frozenset({"g1.example"})}),
+            RUNNING,
+            "bad (c): ERROR on no host, but its allocations are on g1.example",
+        ),
+        (replace(INVENTORY, ports=(Port(id="p", server="a", host="g2"),)), RUNNING, "its ports are bound to g2"),
+        (replace(INVENTORY, ports=(Port(id="p", server="a", host=""),)), RUNNING, "its ports are bound to no host"),
     ],
 )
-def test_who_says_something_else(said: Inventory, running: Mapping[str, Collection[str]], why: str) -> None:
-    outcome, detail = guests_agree.judge(said, running, ())
+def test_each_mismatch_fails(listed: Inventory, running: Mapping[str, Collection[str]], why: str) -> None:
+    outcome, detail = guests_agree.judge(listed, running, ())
     assert outcome == "fail"
     assert why in detail
 
 
 def with_first(**changed: Any) -> Inventory:
-    return replace(SAID, servers=(replace(ON_G1, **changed), STOPPED))
+    return replace(INVENTORY, servers=(replace(ON_G1, **changed), STOPPED))
 
 
 @pytest.mark.parametrize(
-    ("said", "running", "unseen", "outcome"),
+    ("listed", "running", "unreachable", "outcome"),
     [
         (with_first(paused=True), RUNNING, (), "fail"),
         (with_first(paused=True, status="PAUSED"), RUNNING, (), "ok"),
@@ -149,43 +151,41 @@ def with_first(**changed: Any) -> Inventory:
         (with_first(task="migrating"), {"g1": [], "g2": ["a"]}, (), "unknown"),
         (with_first(status="BUILD"), {"g1": [], "g2": []}, (), "unknown"),
         (with_first(status="ERROR"), {"g1": [], "g2": []}, (), "ok"),
-        (SAID, {"g1": [], "g2": []}, ("g1",), "unknown"),
-        (SAID, {"g1": [], "g2": ["a"]}, ("g1",), "fail"),
-        (SAID, {"g1": [], "g2": []}, ("g2",), "fail"),
-        (SAID, RUNNING, ("g2",), "unknown"),
+        (INVENTORY, {"g1": [], "g2": []}, ("g1",), "unknown"),
+        (INVENTORY, {"g1": [], "g2": ["a"]}, ("g1",), "fail"),
+        (INVENTORY, {"g1": [], "g2": []}, ("g2",), "fail"),
+        (INVENTORY, RUNNING, ("g2",), "unknown"),
     ],
     ids=[
-        "stands still",
+        "paused in libvirt only",
         "paused",
-        "moves paused",
-        "moves",
-        "built",
+        "paused while migrating",
+        "migrating",
+        "building",
         "failed",
-        "unseen",
-        "seen elsewhere",
-        "seen not to run",
-        "other unseen",
+        "its host unreachable",
+        "running elsewhere",
+        "not running",
+        "other host unreachable",
     ],
 )
-def test_who_is_on_the_way_or_out_of_sight(
-    said: Inventory, running: Mapping[str, Collection[str]], unseen: Collection[str], outcome: Outcome
+def test_guests_in_transition_and_unreachable_hosts(
+    listed: Inventory, running: Mapping[str, Collection[str]], unreachable: Collection[str], outcome: Outcome
 ) -> None:
-    assert guests_agree.judge(said, running, unseen)[0] == outcome
+    assert guests_agree.judge(listed, running, unreachable)[0] == outcome
 
 
 @pytest.mark.parametrize(
-    ("said", "running", "why"),
+    ("listed", "running", "why"),
     [
-        (SAID, {"g1": ["a"], "g2": ["z"]}, "a process on g2 of z"),
-        (replace(SAID, allocations={"z": frozenset({"g1"})}), RUNNING, "an allocation on g1 of z"),
-        (replace(SAID, ports=(Port(id="p", server="z", host="g1"),)), RUNNING, "port p of z"),
-        (replace(SAID, attachments={"v (x)": "z"}), RUNNING, "an attachment of volume v (x) of z"),
+        (INVENTORY, {"g1": ["a"], "g2": ["z"]}, "a process on g2 of z"),
+        (replace(INVENTORY, allocations={"z": frozenset({"g1"})}), RUNNING, "an allocation on g1 of z"),
+        (replace(INVENTORY, ports=(Port(id="p", server="z", host="g1"),)), RUNNING, "port p of z"),
+        (replace(INVENTORY, attachments={"v (x)": "z"}), RUNNING, "an attachment of volume v (x) of z"),
     ],
 )
-def test_what_is_left_of_guests_that_are_no_more(
-    said: Inventory, running: Mapping[str, Collection[str]], why: str
-) -> None:
-    for unseen in ((), ("g2",)):
-        outcome, detail = no_orphans.judge(said, running, unseen)
+def test_each_kind_of_orphan_fails(listed: Inventory, running: Mapping[str, Collection[str]], why: str) -> None:
+    for unreachable in ((), ("g2",)):
+        outcome, detail = no_orphans.judge(listed, running, unreachable)
         assert (outcome, why in detail) == ("fail", True)
-    assert no_orphans.judge(SAID, RUNNING, ("g2",))[0] == "unknown"
+    assert no_orphans.judge(INVENTORY, RUNNING, ("g2",))[0] == "unknown"

@@ -7,8 +7,8 @@ from fournines.errors import HostError
 from fournines.hosts import FENCED_S, PowerState
 
 
-class Mute(Switched):
-    """Its BMC may not answer."""
+class FlakyBmc(Switched):
+    """A host whose BMC can stop responding."""
 
     answers = True
 
@@ -27,31 +27,31 @@ class Clock:
 
 def test_a_host_that_is_on_is_left_alone() -> None:
     host = Switched()
-    assert LateFences([host]).undone() == []
+    assert LateFences([host]).power_on_due() == []
     assert host.switched == []
 
 
-def test_a_fence_sees_the_host_off_before_it_is_on_again() -> None:
+def test_the_host_stays_off_until_the_fence_has_confirmed_it() -> None:
     host, clock = Switched(), Clock()
     late = LateFences([host], clock)
     for _ in range(2):
         host.power_off()
-        assert late.undone() == []
+        assert late.power_on_due() == []
         clock.now += FENCED_S - 0.1
-        assert late.undone() == []
+        assert late.power_on_due() == []
         clock.now += 0.1
-        assert late.undone() == ["c1"]
-        assert late.undone() == [], "it is on"
+        assert late.power_on_due() == ["c1"]
+        assert late.power_on_due() == [], "it is on"
     assert host.switched.count("on") == 2
 
 
-def test_a_switch_that_does_not_answer_is_asked_again() -> None:
-    host, clock = Mute(), Clock()
+def test_an_unresponsive_bmc_is_retried() -> None:
+    host, clock = FlakyBmc(), Clock()
     late = LateFences([host], clock)
     host.power_off()
-    assert late.undone() == []
+    assert late.power_on_due() == []
     host.answers = False
     clock.now += FENCED_S
-    assert late.undone() == []
+    assert late.power_on_due() == []
     host.answers = True
-    assert late.undone() == ["c1"]
+    assert late.power_on_due() == ["c1"]

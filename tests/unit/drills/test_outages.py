@@ -1,4 +1,4 @@
-"""Outages from recorded samples, by hand and by simulation. The definitions are in the module under test."""
+"""Outages from fixed and simulated samples. The definitions are in the module under test."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def approx(bounds: Bounds) -> tuple[object, object]:
     return pytest.approx(bounds.lower_s), upper
 
 
-# --- recorded by hand ------------------------------------------------------------------------------------------
+# --- fixed samples ---------------------------------------------------------------------------------------------
 
 
 def test_all_good() -> None:
@@ -40,7 +40,7 @@ def test_no_samples() -> None:
     assert outages([]) == []
 
 
-def test_the_picture_of_the_docstring() -> None:
+def test_the_example_in_the_module_docstring() -> None:
     found = outages(record((0, 0.1, ""), (1, 0.2, ""), (2, 2, "deadline"), (3, 2, "deadline"), (4, 0.3, "")))
     assert len(found) == 1
     assert found[0] == Outage(first_bad=2, last_bad=3, last_good=1, next_good=4.3, known=4, bad=2, slow=2)
@@ -54,7 +54,7 @@ def test_one_bad_sample_is_an_outage_of_at_least_zero() -> None:
     assert outage.upper_s == pytest.approx(2.1)
 
 
-def test_errors_and_slowness_are_kept_apart() -> None:
+def test_errors_and_timeouts_are_counted_separately() -> None:
     (outage,) = outages(record((0, 0.1, ""), (1, 0.1, "status 503"), (2, 2, "deadline"), (3, 0, "refused"), (4, 1, "")))
     assert (outage.bad, outage.slow) == (3, 1)
 
@@ -105,7 +105,7 @@ def test_unknown_is_worse_than_any_number() -> None:
     assert union(found).lower_s == 98
 
 
-def test_between_two_unknown_ones_the_longer_is_charged() -> None:
+def test_the_longer_of_two_unbounded_outages_is_charged() -> None:
     found = outages(record((0, 0, "refused"), (1, 0.1, ""), (2, 0, "refused"), (5, 0, "refused")))
     assert worst(found) == Bounds(3, None)
 
@@ -119,7 +119,7 @@ def test_overlapping_requests_count_by_their_start() -> None:
 
 
 def test_a_slow_good_answer_ends_the_outage_at_its_end() -> None:
-    """A service that comes back answers those who waited: the client was served at the end, not at the start."""
+    """A recovering service answers queued requests: the client is served at the end, not at the start."""
     (outage,) = outages(record((0, 0.1, ""), (1, 2, "deadline"), (2, 1.9, ""), (3, 0.9, "")))
     assert outage.upper_s == pytest.approx(3.9)
 
@@ -142,8 +142,8 @@ def test_a_power_loss_as_it_was_recorded() -> None:
     assert outage.slow == 17
 
 
-def test_an_outage_belongs_to_the_phase_in_which_it_became_known() -> None:
-    # Under way when the fault strikes at 1.05: it started before, and was lost because of the fault.
+def test_an_outage_belongs_to_the_phase_of_its_detection() -> None:
+    # In flight at the fault (1.05): it started earlier, but failed because of the fault.
     found = outages(record((0, 0.1, ""), (1, 0.1, "reset"), (2, 0.1, ""), (7, 0, "refused"), (8, 0.1, "")))
     assert between(found, float("-inf"), 1.05) == []
     assert [outage.first_bad for outage in between(found, 1.05, 5)] == [1]
@@ -174,7 +174,7 @@ def test_the_truth_is_between_the_bounds(
     samples = probe_down([(begin, begin + length)], interval, phase * interval, took)
     found = outages(samples)
     if not any(begin <= sample.intended < begin + length for sample in samples):
-        assert length <= interval + 1e-9, "only what is shorter than an interval may go unseen"
+        assert length <= interval + 1e-9, "only an outage shorter than an interval may be missed"
         assert found == []
         return
     (outage,) = found
@@ -186,32 +186,32 @@ def test_the_truth_is_between_the_bounds(
 
 
 @given(st.floats(5, 20), st.floats(0, 2), st.floats(0.01, 25), st.sampled_from([0.25, 1.0, 4.0]), st.floats(0, 1))
-def test_what_a_fault_costs_begins_with_it(
-    struck: float, after: float, length: float, interval: float, phase: float
+def test_an_outage_caused_by_a_fault_starts_no_earlier_than_the_fault(
+    fault_at: float, after: float, length: float, interval: float, phase: float
 ) -> None:
-    begin = struck + after
+    begin = fault_at + after
     found = outages(probe_down([(begin, begin + length)], interval, phase * interval, 0.05))
-    for outage, whole in zip(caused(found, struck), found, strict=True):
+    for outage, whole in zip(caused(found, fault_at), found, strict=True):
         assert outage.upper_s is not None
         assert whole.upper_s is not None
         assert outage.lower_s <= length + 1e-9 <= outage.upper_s + 2e-9
         assert outage.upper_s <= min(whole.upper_s, after + length + interval + 0.05) + 1e-9
 
 
-def test_a_request_that_was_under_way_when_the_fault_struck_is_part_of_it() -> None:
+def test_a_request_in_flight_at_the_fault_belongs_to_it() -> None:
     found = outages(record((0, 0.1, ""), (4, 2, "deadline"), (8, 0.1, "")))
     assert [outage.upper_s for outage in caused(found, 5)] == [pytest.approx(4.1)]
-    assert caused(found, 7) == found, "known before"
+    assert caused(found, 7) == found, "detected before the fault"
 
 
 @given(
     st.floats(3, 20), st.floats(2, 20), st.sampled_from([0.1, 0.25, 0.5]), st.floats(0, 1), st.floats(0.01, 0.4),
     st.booleans(),
 )  # fmt: skip
-def test_a_server_that_was_down_for_that_long(
+def test_bounds_bracket_the_downtime_of_a_simulated_server(
     begin: float, length: float, interval: float, phase: float, took: float, hangs: bool
 ) -> None:
-    """The server's own truth: requests under way are lost; those that arrive are refused, or wait for it."""
+    """Models the server: requests in flight are lost, and new ones are refused or wait for it."""
     deadline, end = 1.0, begin + length
     rows: list[tuple[float, float, str]] = []
     for n in range(int(60 / interval)):
@@ -229,13 +229,13 @@ def test_a_server_that_was_down_for_that_long(
     (outage,) = outages(record(*rows))
     assert outage.upper_s is not None
     assert length <= outage.upper_s + 1e-9
-    # A request under way when it fell was bad for its client, and started before.
+    # A request in flight at the crash was bad for its client, and started earlier.
     assert outage.lower_s <= length + took + 1e-9
 
 
 @given(st.lists(st.tuples(SECONDS, st.floats(0.3, 5)), max_size=4), st.sampled_from([0.1, 0.25]), st.floats(0, 1))
 def test_every_seen_window_is_bracketed(windows: list[tuple[float, float]], interval: float, phase: float) -> None:
-    """Any flapping: each outage brackets the hull of what was down between its good neighbours; so does the union."""
+    """With any flapping, each outage brackets the hull of the downtime between its good neighbours."""
     spans = [(25 + begin - 20 * (index % 2), 0.0) for index, (begin, _) in enumerate(windows)]
     spans = [(begin, begin + length) for (begin, _), (_, length) in zip(spans, windows, strict=True)]
     samples = probe_down(spans, interval, phase * interval, 0.05)
@@ -277,7 +277,7 @@ TOOK, DEADLINE, LIMIT, EVERY = 0.01, 2.0, 0.5, 0.25
 
 
 def stalled(begin: float, length: float) -> list[Sample]:
-    """A disk that answers nothing from `begin` on for so long, and then all at once."""
+    """A disk that stalls for `length` from `begin`, and then answers all waiting requests at once."""
     found: list[Sample] = []
     for seq in range(160):
         start = seq * EVERY
@@ -300,7 +300,7 @@ def stalled(begin: float, length: float) -> list[Sample]:
 
 @given(st.floats(1, 9), st.floats(LIMIT + EVERY + 2 * TOOK, 25))
 def test_a_stall_is_known_to_within_two_starts(begin: float, length: float) -> None:
-    """Longer than the deadline or not: what waited tells when it was over."""
+    """Late responses show when the stall ended, whether or not it exceeded the deadline."""
     (outage,) = outages(held(stalled(begin, length), LIMIT), quiet_s=TOOK)
     assert outage.upper_s is not None
     assert outage.lower_s <= length + TOOK + 1e-6

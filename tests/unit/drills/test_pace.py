@@ -6,7 +6,7 @@ from fournines.clients.probes import catalogue
 from fournines.drills.pace import Lately, usual
 
 
-def test_probes_leave_a_lab_s_hosts_what_they_need() -> None:
+def test_probe_rate_scales_with_cores_per_lab_host() -> None:
     lab = load("lab")
     assert len(lab.hosts) == 10
     assert usual(lab, 2) == 0.4
@@ -14,18 +14,18 @@ def test_probes_leave_a_lab_s_hosts_what_they_need() -> None:
     assert usual(lab, 8) == 1.0, "never more than the probes' own rates"
 
 
-def test_cores_that_were_slow_of_late_are_not_counted_on() -> None:
+def test_recent_slowness_lowers_the_rate() -> None:
     lately = Lately(least=0.25, drills=3)
     assert [lately.share(each) for each in (0.6, 0.3, 0.6, 0.6, 0.6)] == [0.6, 0.3, 0.3, 0.3, 0.6]
-    assert [lately.share(each) for each in (0.1, 0.6)] == [0.1, 0.25], "one bad moment does not blind the next drills"
+    assert [lately.share(each) for each in (0.1, 0.6)] == [0.1, 0.25], "a past low is limited by `least`"
 
 
-def test_real_hosts_are_asked_as_the_probes_are_made() -> None:
+def test_real_hosts_get_the_full_rate() -> None:
     cloud = load("metal-example")
     assert usual(cloud, 0.5) == 1.0
 
 
-def test_a_slow_lab_is_asked_less_but_not_for_its_disks() -> None:
+def test_block_probes_are_never_slowed_down() -> None:
     token, disk = catalogue()["token"], catalogue()["block-write"]
     assert Beat.of(token, 0.5).interval_s == 2 * token.interval_s
     assert Beat.of(disk, 0.5).interval_s == disk.interval_s

@@ -1,4 +1,4 @@
-"""How long the parts of a drill last, by samples that come at set times: those of a quick probe, and of a slow one."""
+"""Phase durations, with scripted samples from one fast and one slow probe."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ WINDOWS = Windows(baseline=0.3, clean=1, steady=0.3, blocked=0.3, served=0.5, fa
 
 
 class Timed:
-    """Gives each sample when it has ended: (probe, intended, end, ok), in seconds from now."""
+    """Delivers each sample at its end time. Samples are (probe, intended, end, ok), in seconds from now."""
 
     def __init__(self, *samples: tuple[str, float, float, bool]) -> None:
         self.t0 = time.monotonic()
@@ -41,53 +41,53 @@ class Timed:
 
 def phases(timed: Timed, beats: Sequence[Beat] = BEATS, windows: Windows = WINDOWS) -> Phases:
     probing: Any = timed
-    return Phases(probing=probing, beats=beats, windows=windows, tell=lambda *what, **more: None)
+    return Phases(probing=probing, beats=beats, windows=windows, emit=lambda *what, **more: None)
 
 
-@pytest.mark.parametrize(("spoken", "least"), [(True, 0.9), (False, 0.3)])
-def test_a_part_lasts_until_each_probe_has_spoken_of_it(spoken: bool, least: float) -> None:
+@pytest.mark.parametrize(("all_probes", "least"), [(True, 0.9), (False, 0.3)])
+def test_a_phase_waits_for_a_sample_of_each_probe(all_probes: bool, least: float) -> None:
     timed = Timed(("create", -0.1, 0.2, True), ("create", 0.1, 0.9, False))
     found = phases(timed)
-    found.last("baseline", 0.3, timed.t0, spoken)
+    found.wait("baseline", 0.3, timed.t0, all_probes)
     assert time.monotonic() - timed.t0 >= least
-    assert ("create" in {sample.probe for sample in found.seen if sample.intended >= timed.t0}) or not spoken
+    assert ("create" in {sample.probe for sample in found.seen if sample.intended >= timed.t0}) or not all_probes
 
 
-def test_who_never_speaks_is_not_waited_for_for_ever() -> None:
+def test_the_wait_for_a_silent_probe_is_bounded() -> None:
     timed = Timed()
-    phases(timed).last("baseline", 0.3, timed.t0)
+    phases(timed).wait("baseline", 0.3, timed.t0)
     assert time.monotonic() - timed.t0 >= 1.8
 
 
-def test_it_is_steady_when_the_last_word_of_each_is_good() -> None:
+def test_steady_when_every_latest_request_is_good() -> None:
     timed = Timed(("create", 0.1, 0.2, False), ("create", 0.6, 1.4, True), ("create", 0.4, 1.1, True))
     assert phases(timed).steady(timed.t0, 0.1)
     assert time.monotonic() - timed.t0 >= 1.1, "long after its last bad one"
 
 
-def test_it_is_not_steady_while_the_last_word_of_one_is_bad() -> None:
+def test_not_steady_while_a_latest_request_is_bad() -> None:
     timed = Timed(("create", 0.1, 0.2, True), ("create", 0.3, 0.4, False))
     found = phases(timed)
-    assert found.patience(0.1) == pytest.approx(1.6), "one may begin when all is back, and end"
+    assert found.steady_timeout(0.1) == pytest.approx(1.6), "the failover plus one full request"
     assert not found.steady(timed.t0, 0.1)
     assert time.monotonic() - timed.t0 >= 1.6
 
 
-def test_no_fault_is_held_for_longer_than_its_host_does() -> None:
-    """A cloud whose guests take minutes to start, or that gives agents up late."""
+def test_the_steady_timeout_is_shorter_than_the_heal_timer() -> None:
+    """Covers a cloud whose guests take minutes to start, or that declares agents down late."""
     found = phases(Timed(), (Beat(probe="create", interval_s=80, deadline_s=90),))
-    assert found.patience(200) < HEALED_AFTER_S
+    assert found.steady_timeout(200) < HEALED_AFTER_S
 
 
-def test_where_nothing_fails_over_each_is_heard_once() -> None:
+def test_without_a_failover_one_sample_of_each_probe_is_enough() -> None:
     timed = Timed(("create", 0.2, 0.7, False))
     assert phases(timed).steady(timed.t0, 0)
     assert time.monotonic() - timed.t0 >= 0.7
 
 
-def test_a_baseline_begins_anew_after_a_bad_request() -> None:
+def test_the_baseline_restarts_after_a_bad_request() -> None:
     timed = Timed(("create", 0.1, 0.2, False), ("create", 0.3, 0.4, True), ("create", 0.6, 0.7, True))
-    # There is time for that, also on a machine that stands still for a moment.
+    # A long timeout, in case this machine stalls.
     found = phases(timed, windows=replace(WINDOWS, clean=30))
     since = found.baseline(clean=True)
     assert since == pytest.approx(timed.t0 + 0.3)
@@ -96,8 +96,8 @@ def test_a_baseline_begins_anew_after_a_bad_request() -> None:
 
 
 @pytest.mark.parametrize("ok", [True, False])
-def test_a_fault_waits_for_a_request_that_is_overdue(ok: bool) -> None:
-    """One that failed a moment before the fault was charged to it. Here later ones have overtaken it."""
+def test_the_fault_waits_for_an_overdue_request(ok: bool) -> None:
+    """Otherwise its failure would be charged to the fault. Here later requests complete before it."""
     prompt = (("create", n / 2, n / 2 + 0.1, True) for n in range(-3, 8) if n != -2)
     timed = Timed(("create", -1, 1, ok), *prompt)
     since = phases(timed, windows=replace(WINDOWS, clean=30)).baseline(clean=True)
@@ -105,30 +105,30 @@ def test_a_fault_waits_for_a_request_that_is_overdue(ok: bool) -> None:
     assert since == pytest.approx(timed.t0 + (0 if ok else 1.1), abs=0.01)
 
 
-def test_a_baseline_that_never_is_clean_ends_in_time() -> None:
+def test_a_baseline_that_is_never_clean_times_out() -> None:
     timed = Timed(*(("create", n / 5, n / 5 + 0.1, False) for n in range(20)))
     found = phases(timed)
     since = found.baseline(clean=True)
     assert found.bad(since)
-    assert since - timed.t0 < WINDOWS.clean + 0.2, "a moment after the last bad one of that time"
+    assert since - timed.t0 < WINDOWS.clean + 0.2, "just after the last bad request before the timeout"
 
 
-def test_a_fault_waits_for_a_request_of_who_is_asked_seldom() -> None:
-    """Every 12 s, of which most have passed when the baseline could be over."""
+def test_the_fault_waits_for_a_request_of_an_infrequent_probe() -> None:
+    """The interval is 12 s, and most of it has passed when the baseline could end."""
     timed = Timed(("create", -11.6, -11.4, True))
     timed.t0 -= 11.7
     now = time.monotonic()
     phases(timed, (BEATS[0], Beat(probe="create", interval_s=12, deadline_s=1))).baseline(clean=True)
-    assert 0.35 <= time.monotonic() - now < 10, "it is made from 0.4 to 0.6, and the one after it 12 s later"
+    assert 0.35 <= time.monotonic() - now < 10, "the request runs from 0.4 to 0.6, and the next 12 s later"
 
 
-def test_a_baseline_need_not_be_clean_where_nothing_is_injured() -> None:
+def test_a_harmless_fault_needs_no_clean_baseline() -> None:
     timed = Timed(("create", 0.1, 0.2, False))
     assert phases(timed).baseline(clean=False) == timed.t0
 
 
-def test_who_was_served_before_must_be_served_again() -> None:
-    """A guest may need a while longer than all services, and may never come back though they are well."""
+def test_a_probe_that_succeeded_before_must_succeed_again() -> None:
+    """A guest may recover later than the services, or never, even though they are healthy."""
     for back, left in ((True, []), (False, ["create"])):
         timed = Timed(
             ("create", 0, 0.1, True),
@@ -137,5 +137,5 @@ def test_who_was_served_before_must_be_served_again() -> None:
             ("other", 0.1, 0.2, False),
         )
         time.sleep(0.5)
-        assert phases(timed).unserved(timed.t0 + 0.2, 1.5) == left
+        assert phases(timed).still_failing(timed.t0 + 0.2, 1.5) == left
         assert time.monotonic() - timed.t0 >= 0.9

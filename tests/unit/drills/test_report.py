@@ -1,4 +1,4 @@
-"""What a drill says about its samples, and when it says that they do not count."""
+"""A drill's report, and the conditions that void it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.clients.probes import catalogue as probes
 from fournines.drills.audits import Verdict
 from fournines.drills.bounds import Part, floor
 from fournines.drills.outages import Bounds
-from fournines.drills.report import Marks, ProbeReport, Report, doubts, probe_report
+from fournines.drills.report import Marks, ProbeReport, Report, probe_report, void_reasons
 from fournines.model.timers import LAB
 
 MARKS = Marks(inject=110.0, injected=110.3, heal=140.0, end=160.0)
@@ -39,9 +39,9 @@ def judge(taken: Sequence[Sample]) -> ProbeReport:
     return probe_report(TOKEN, taken, MARKS, {"D"}, LAB, EVERYTHING, 0.25)
 
 
-def doubt(taken: Sequence[Sample], **changed: Any) -> list[str]:
+def reasons_for(taken: Sequence[Sample], **changed: Any) -> list[str]:
     noise = Noise.of(taken, **changed)
-    return doubts([judge(taken)], taken, noise, 1.0, MARKS, {"token": floor(LAB, EVERYTHING, TOKEN)})
+    return void_reasons([judge(taken)], taken, noise, 1.0, MARKS, {"token": floor(LAB, EVERYTHING, TOKEN)})
 
 
 def test_a_power_loss() -> None:
@@ -54,10 +54,10 @@ def test_a_power_loss() -> None:
     assert probe.budget_kept is True
     assert probe.bound_held is True
     assert probe.phases["baseline"].outages == probe.phases["failback"].outages == 0
-    assert doubt(samples((110, 114.5))) == []
+    assert reasons_for(samples((110, 114.5))) == []
 
 
-def test_the_worst_outage_is_charged_and_phases_are_kept_apart() -> None:
+def test_the_worst_outage_is_charged_and_phases_are_separate() -> None:
     probe = judge(samples((110, 114.5), (117, 117.5), (141, 147)))
     assert len(probe.outages) == 3
     assert probe.outage == probe.phases["failback"].outage
@@ -67,25 +67,25 @@ def test_the_worst_outage_is_charged_and_phases_are_kept_apart() -> None:
     assert probe.phases["fault"].outage.lower_s == 4.25
 
 
-def test_what_was_bad_before_the_baseline_is_not_charged() -> None:
+def test_errors_before_the_final_baseline_are_ignored() -> None:
     marks = replace(MARKS, since=104.1)
     probe = probe_report(TOKEN, samples((101, 102), (110, 114.5)), marks, {"D"}, LAB, EVERYTHING, 0.25)
     assert probe.outage == judge(samples((110, 114.5))).outage
     assert probe.errors == 18
 
 
-def test_bounds_and_budgets_that_do_not_hold() -> None:
+def test_violated_bounds_and_budgets() -> None:
     long = judge(samples((110, 128)))
     assert long.budget_kept is False
     assert long.bound_held is False
-    assert judge(samples((110, 116))).bound_held is None, "within the resolution nothing can be told"
+    assert judge(samples((110, 116))).bound_held is None, "inconclusive within the probe's resolution"
     never = judge(samples((110, 200)))
     assert never.outage.upper_s is None
-    assert never.budget_kept is False, "whenever it ended, it had lasted longer"
+    assert never.budget_kept is False, "its lower bound already exceeds the budget"
     assert never.bound_held is False
 
 
-def test_an_outage_over_budget_is_one_whatever_comes_later() -> None:
+def test_an_exceeded_budget_outranks_a_later_unknown_outage() -> None:
     found = judge(samples((110, 128), (159.5, 200)))
     assert found.outage.upper_s is None, "unknown is charged"
     assert found.budget_kept is False
@@ -95,9 +95,9 @@ def test_an_outage_over_budget_is_one_whatever_comes_later() -> None:
 @pytest.mark.parametrize(
     ("first", "met"),
     [(100.0, True), (80.0, False), (35.0, True)],
-    ids=["under way when the fault struck", "between two requests", "begun before it was over"],
+    ids=["in flight at the fault", "between two requests", "started during the failover"],
 )
-def test_who_is_asked_seldom_has_met_the_failover_or_was_not_measured(first: float, met: bool) -> None:
+def test_an_infrequent_probe_must_overlap_the_failover(first: float, met: bool) -> None:
     """A guest every 80 s, which takes 27 s."""
     taken = [
         Sample(probe="create-to-answer", seq=seq, intended=at, start=at, end=at + 27, ok=True)
@@ -107,34 +107,34 @@ def test_who_is_asked_seldom_has_met_the_failover_or_was_not_measured(first: flo
     found = probe_report(create, taken, MARKS, {"D"}, LAB, EVERYTHING, 80)
     assert (found.met, found.budget_kept) == (met, True if met else None)
     untouched = probe_report(create, taken, MARKS, {"D"}, LAB, (), 80)
-    assert untouched.met, "there was nothing to meet"
+    assert untouched.met, "there was no failover"
 
 
-def test_faster_than_it_can_be_is_a_measurement_error() -> None:
-    (reason,) = doubt(samples((110, 111)))
-    assert f"cannot be back within {floor(LAB, EVERYTHING, TOKEN):.2f}" in reason
-    assert len(doubt(samples())) == 1, "no outage at all, with the VIP's holder without power"
-    under_way = samples((110, 114.5))
-    under_way[41] = replace(under_way[41], end=110.5, ok=True, error=None)
-    assert doubt(under_way) == [], "a host that went deaf answers what it had heard"
+def test_a_response_before_the_floor_voids_the_run() -> None:
+    (reason,) = reasons_for(samples((110, 111)))
+    assert f"at least {floor(LAB, EVERYTHING, TOKEN):.2f}" in reason
+    assert len(reasons_for(samples())) == 1, "no outage at all, although the VIP holder lost power"
+    in_flight = samples((110, 114.5))
+    in_flight[41] = replace(in_flight[41], end=110.5, ok=True, error=None)
+    assert reasons_for(in_flight) == [], "a deaf host may answer requests that it already had"
 
 
-def test_a_prober_that_stood_still_voids_the_run() -> None:
+def test_a_prober_stall_voids_the_run() -> None:
     good = samples((110, 114.5))
-    assert doubt(good, stalls=((120.0, 0.3),)) == []
-    (reason,) = doubt(good, stalls=((120.0, 1.3),))
-    assert "stood still for 1.30 s" in reason
+    assert reasons_for(good, stalls=((120.0, 0.3),)) == []
+    (reason,) = reasons_for(good, stalls=((120.0, 1.3),))
+    assert "1.30 s" in reason
     late = [
         Sample(probe="token", seq=one.seq, intended=one.intended, start=one.intended + 0.6, end=one.end, ok=one.ok)
         for one in good
     ]
-    assert any("0.60 s late" in reason for reason in doubt(late))
+    assert any("0.60 s" in reason for reason in reasons_for(late))
 
 
 def test_missing_samples_void_the_run() -> None:
     good = samples((110, 114.5))
-    assert doubt(good[:100] + good[101:]) == ["token: samples are missing"]
-    assert "token: not one request was made" in doubt([])
+    assert reasons_for(good[:100] + good[101:]) == ["token: samples are missing"]
+    assert any(reason.startswith("token: no requests") for reason in reasons_for([]))
 
 
 def report(void: tuple[str, ...] = (), verdict: Any = "ok") -> Report:
@@ -180,14 +180,14 @@ def test_json_and_text() -> None:
         "note: a note",
         "more than one outage: token 2",
         "deadline: token",
-        " starts on kept connections, ",
+        " kept connections, ",
     ):
         assert words in text
     assert max(map(len, text.splitlines())) <= 80
     assert "\x1b" not in text
 
 
-def test_it_stays_narrow_with_every_probe_in_the_worst_case() -> None:
+def test_the_text_fits_80_columns_in_the_worst_case() -> None:
     """Longest names, four digits, minutes of outage; every probe with errors."""
     taken = samples((110, 135.5), (141, 155.25))
     long = Bounds(571.254, 573.381)

@@ -1,4 +1,4 @@
-"""Where routers are active, as hosts say, and what the audit makes of it."""
+"""Deciding from a router's addresses whether it is active on a host."""
 
 from __future__ import annotations
 

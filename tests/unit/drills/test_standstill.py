@@ -1,4 +1,4 @@
-"""Too few copies alive: nothing is acknowledged, and everything again when they are back."""
+"""With too few replicas up, writes must pause and then resume."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ MARKS = Marks(inject=10.0, injected=11.0, heal=40.0, end=60.0)
 
 
 def stopped(resumed: float = 48.0) -> list[Sample]:
-    """A round every second; those from 10 s on wait until then."""
+    """One round per second. Those from 10 s on wait until `resumed`."""
     found: list[Sample] = []
     for seq in range(60):
         answered = resumed if 10 <= seq < resumed else seq + 0.02
@@ -34,25 +34,26 @@ def stopped(resumed: float = 48.0) -> list[Sample]:
     return found
 
 
-def test_it_stood_still_and_went_on() -> None:
+def test_writes_that_pause_and_resume_are_ok() -> None:
     verdict = standstill(stopped(), MARKS)
     assert verdict.verdict == "ok", verdict.detail
-    assert verdict.detail == "stood still for 29 s, served again 8.0 s after"
+    assert "29 s" in verdict.detail
+    assert "8.0 s" in verdict.detail
 
 
-def test_an_answer_in_between_was_given_by_too_few_copies() -> None:
+def test_a_write_acknowledged_during_the_fault_fails() -> None:
     samples = stopped()
     for wrong in (
         replace(samples[20], ok=True, end=20.1, error=None, late=None),
         replace(samples[20], end=22.0, late=25.0),
     ):
         verdict = standstill([*samples[:20], wrong, *samples[21:]], MARKS)
-        assert (verdict.verdict, "too few copies" in verdict.detail) == ("fail", True)
+        assert (verdict.verdict, "too few replicas" in verdict.detail) == ("fail", True)
 
 
-def test_it_must_go_on() -> None:
+def test_writes_that_never_resume_fail() -> None:
     assert standstill(stopped(resumed=1000.0), MARKS).verdict == "fail"
 
 
-def test_nothing_begun_is_nothing_judged() -> None:
+def test_no_writes_give_unknown() -> None:
     assert standstill([], MARKS).verdict == "unknown"

@@ -1,4 +1,4 @@
-"""Power faults on hosts that have only SSH and a BMC, and the fault that takes the BMC too."""
+"""Power faults on hosts that have only SSH and a BMC, including the loss of the BMC."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from fournines.state import Vault
 
 
 class Server(Switched):
-    """Refuses commands while it is off, and the first three after it is powered on."""
+    """Rejects commands while it is off, and the first three after it is powered on."""
 
     def __init__(self, name: str, log: list[tuple[str, str]], folder: Path) -> None:
         super().__init__()
-        self.name, self.log, self.given, self.booting = name, log, folder / name, 0
+        self.name, self.log, self.stdin_file, self.booting = name, log, folder / name, 0
 
     def power_on(self) -> None:
         super().power_on()
@@ -35,7 +35,7 @@ class Server(Switched):
             self.booting = max(0, self.booting - 1)
             return ["false"]
         self.log.append((self.name, "filter" if "nft -f" in command[-1] else "other"))
-        return ["tee", "-a", str(self.given)]
+        return ["tee", "-a", str(self.stdin_file)]
 
 
 @pytest.fixture
@@ -46,12 +46,12 @@ def means(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Means:
     return Means(cloud, fleet, Vault(tmp_path / "vault"), lambda target: [target])
 
 
-def test_the_bmc_is_gone_for_all_that_fence_before_the_power_is(means: Means) -> None:
+def test_bmc_is_blocked_on_all_fencing_hosts_before_the_power_cut(means: Means) -> None:
     target, bmc = means.fleet["g1"], means.cloud.host("g1").bmc
     fault = named("power-and-bmc-loss").equipped(means, ["g1"])
     fault.inject([target])
     assert target.log == [("c1", "filter"), ("c2", "filter"), ("c3", "filter"), ("g1", "off")]
-    assert f"ip daddr {bmc.address} tcp dport {bmc.port} drop" in means.fleet["c2"].given.read_text()
+    assert f"ip daddr {bmc.address} tcp dport {bmc.port} drop" in means.fleet["c2"].stdin_file.read_text()
     target.log.clear()
     fault.heal([target])
     assert target.state == "on"
@@ -65,7 +65,7 @@ def test_a_heal_does_not_fail_on_a_server_that_is_still_booting(means: Means, na
     assert {host.state for host in means.fleet.values()} == {"on"}
 
 
-def test_a_target_that_its_fence_rebooted_is_found(means: Means) -> None:
+def test_a_target_rebooted_by_its_fence_is_detected(means: Means) -> None:
     hosts, fault = [means.fleet["c1"], means.fleet["c2"]], named("power-loss")
     fault.inject(hosts)
     assert rebooted(fault, hosts) == []

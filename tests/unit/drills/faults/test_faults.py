@@ -15,7 +15,7 @@ from fournines.errors import DrillError, HostError
 
 
 class Quiet(Switched):
-    """On which every command succeeds and says nothing."""
+    """A host on which every command succeeds without output."""
 
     def argv(self, command: Sequence[str]) -> list[str]:
         return [sys.executable, "-c", "pass"]
@@ -26,7 +26,8 @@ def test_faults_are_found_by_name() -> None:
     assert named("power-loss").silences
     with pytest.raises(DrillError, match="packet-loss, partition, power-and-bmc-loss, power-loss") as caught:
         named("power-los")
-    assert caught.value.remedy == "did you mean power-loss?"
+    assert caught.value.code == "FAULT-UNKNOWN"
+    assert "power-loss" in caught.value.remedy
 
 
 def test_power_loss_and_its_healing() -> None:
@@ -40,16 +41,16 @@ def test_power_loss_and_its_healing() -> None:
     assert host.switched == ["off", "on"]
 
 
-def test_a_host_without_a_switch_cannot_lose_power() -> None:
+def test_a_host_without_a_bmc_cannot_lose_power() -> None:
     fault = named("power-loss")
-    with pytest.raises(DrillError, match="c1"):
-        fault.possible([Bare()])
-    with pytest.raises(DrillError, match="c1"):
-        fault.inject([Bare()])
+    for call in (fault.possible, fault.inject):
+        with pytest.raises(DrillError, match="c1") as caught:
+            call([Bare()])
+        assert caught.value.code == "FAULT-NEEDS-BMC"
     fault.heal([Bare()])
 
 
-def test_a_drill_of_storage_is_another_fault_with_a_target_and_a_budget() -> None:
+def test_storage_faults_specialise_other_faults() -> None:
     for name, like, target, letter in (
         ("storage-host-power-loss", "power-loss", "storage", "F"),
         ("two-storage-hosts", "power-loss", "storage:2", "Q"),
@@ -58,13 +59,13 @@ def test_a_drill_of_storage_is_another_fault_with_a_target_and_a_budget() -> Non
         fault = named(name)
         assert isinstance(fault, type(named(like)))
         assert (fault.target, fault.letter) == (target, letter)
-        assert named(like).target == "", "told from its own kind"
+        assert named(like).target == "", "the base fault has no default target"
     assert [name for name, fault in catalogue().items() if fault.blocks] == ["power-and-bmc-loss", "two-storage-hosts"]
     unnoticed = ["dns-gone", "fence-device-dead", "null", "standby"]
     assert [name for name, fault in catalogue().items() if not fault.injures] == unnoticed
 
 
-def test_isolation_is_bounded_before_it_begins() -> None:
+def test_isolation_has_a_heal_timer() -> None:
     fault, host = named("host-isolate"), Switched()
     fault.inject([host])
     assert host.cut_for > Windows().served + Windows().steady, "no drill holds it longer"
@@ -74,32 +75,33 @@ def test_isolation_is_bounded_before_it_begins() -> None:
     host.state = "off"
     fault.heal([host])
     assert host.state == "on", "it was fenced meanwhile"
-    with pytest.raises(DrillError, match="c1"):
+    with pytest.raises(DrillError, match="c1") as caught:
         fault.possible([Bare()])
+    assert caught.value.code == "FAULT-NEEDS-LINK-CONTROL"
 
 
-def test_links_that_a_killed_drill_left_cut_are_restored_before_any_other() -> None:
+def test_undo_all_restores_links_left_by_a_killed_drill() -> None:
     host = Quiet()
     named("host-isolate").inject([host])
     undo_all([host])
     assert host.cut_for == 0
 
 
-def test_a_compute_host_that_nobody_manages_keeps_its_storage() -> None:
+def test_compute_isolate_cuts_only_the_management_network() -> None:
     host = Switched()
     named("compute-isolate").inject([host])
     assert host.cut_from == ("management",)
 
 
 class Systemd(Bare):
-    """A host on which `systemctl` is a shell script that writes down what it is told."""
+    """A host whose `systemctl` is a shell script that logs its arguments."""
 
     def __init__(self, folder: Path, units: str) -> None:
         self.folder = folder
-        self.told = folder / "told"
-        self.told.touch()
+        self.calls = folder / "told"
+        self.calls.touch()
         (folder / "systemctl").write_text(
-            f'#!/bin/sh\necho "$@" >> {self.told}\n[ "$1" != list-units ] || printf "{units}"\n'
+            f'#!/bin/sh\necho "$@" >> {self.calls}\n[ "$1" != list-units ] || printf "{units}"\n'
         )
         self.armed = folder / "armed"
         (folder / "systemd-run").write_text(f'#!/bin/sh\necho "$@" >> {self.armed}\n')
@@ -110,18 +112,18 @@ class Systemd(Bare):
         return ["env", f"PATH={self.folder}:/usr/bin:/bin", *command]
 
 
-def test_killing_takes_one_daemon_and_healing_starts_what_is_enabled(tmp_path: Path) -> None:
+def test_kill_hits_one_unit_and_the_heal_starts_all_enabled_ones(tmp_path: Path) -> None:
     fault = named("osd-kill")
     host = Systemd(tmp_path, "ceph-osd@0.service loaded active running\\nceph-osd@3.service loaded active running\\n")
     fault.inject([host])
-    said = host.told.read_text().splitlines()
-    assert said[-1] == "kill --kill-whom=main --signal=KILL ceph-osd@0.service"
-    assert sum(line.startswith("kill ") for line in said) == 1
-    host.told.write_text("")
+    logged = host.calls.read_text().splitlines()
+    assert logged[-1] == "kill --kill-whom=main --signal=KILL ceph-osd@0.service"
+    assert sum(line.startswith("kill ") for line in logged) == 1
+    host.calls.write_text("")
     fault.heal([host])
-    said = host.told.read_text().splitlines()
-    assert said[0] == "reset-failed ceph-osd@*.service"
-    assert said[-4:] == [
+    logged = host.calls.read_text().splitlines()
+    assert logged[0] == "reset-failed ceph-osd@*.service"
+    assert logged[-4:] == [
         "is-enabled --quiet ceph-osd@0.service",
         "start ceph-osd@0.service",
         "is-enabled --quiet ceph-osd@3.service",
@@ -129,9 +131,9 @@ def test_killing_takes_one_daemon_and_healing_starts_what_is_enabled(tmp_path: P
     ]
 
 
-def test_killing_where_none_runs_is_an_error(tmp_path: Path) -> None:
+def test_kill_fails_when_no_unit_is_running(tmp_path: Path) -> None:
     host = Systemd(tmp_path, "")
-    with pytest.raises(HostError, match=r"no ceph-mon@\*\.service runs"):
+    with pytest.raises(HostError, match=r"ceph-mon@\*\.service is not running"):
         named("mon-leader-kill").inject([host])
     named("mon-leader-kill").heal([host])
 
@@ -162,54 +164,56 @@ def test_any_daemon_can_be_killed_or_frozen(tmp_path: Path) -> None:
     assert named("kill").aimed("mariadb:c2").kind == "kill mariadb"
     assert named("power-loss").aimed("vip").kind == "power-loss"
     assert recorded("kill", "galara:c1") is None
-    assert named("kill").stops == "", "aiming makes another one"
-    assert named("osd-kill").aimed("s1") is named("osd-kill"), "it has a daemon of its own"
-    with pytest.raises(DrillError, match="kill strikes a daemon, and galara is none") as caught:
+    assert named("kill").stops == "", "aimed returns a copy"
+    assert named("osd-kill").aimed("s1") is named("osd-kill"), "its daemon is fixed"
+    with pytest.raises(DrillError, match="galara") as caught:
         named("kill").aimed("galara:one")
-    assert caught.value.remedy == "did you mean galera?"
+    assert caught.value.code == "TARGET-NOT-A-DAEMON"
+    assert "galera?" in caught.value.remedy
 
     freeze = named("freeze").aimed("galera")
     freeze.possible([host])
-    host.told.write_text("")
+    host.calls.write_text("")
     freeze.inject([host])
-    said = host.told.read_text().splitlines()
-    assert said == [
+    logged = host.calls.read_text().splitlines()
+    assert logged == [
         "list-units --plain --no-legend --state=running mariadb.service",
         "kill --kill-whom=all --signal=STOP mariadb.service",
     ]
-    assert "--on-active=300" in host.armed.read_text(), "thawed by itself, armed before"
+    assert "--on-active=300" in host.armed.read_text(), "the heal timer is armed"
     freeze.heal([host])
-    assert "kill --kill-whom=all --signal=CONT mariadb.service" in host.told.read_text()
+    assert "kill --kill-whom=all --signal=CONT mariadb.service" in host.calls.read_text()
 
 
-def test_a_host_leaves_standby_by_itself_when_nobody_heals_it(tmp_path: Path) -> None:
-    """Pacemaker remembers it, and whoever said so may have been killed."""
+def test_standby_has_a_heal_timer(tmp_path: Path) -> None:
+    """Standby is persistent, and the drill may be killed."""
     host = Systemd(tmp_path, "")
     named("standby").inject([host])
     armed = host.armed.read_text()
     assert "--on-active=300" in armed
     assert "crm_attribute --quiet --node c1 --name standby --delete" in armed
-    assert "$" not in armed, "systemd would put something in its place"
+    assert "$" not in armed, "systemd would expand it"
     named("standby").heal([host])
-    assert "stop nines-heals-standby.timer" in host.told.read_text()
+    assert "stop nines-heals-standby.timer" in host.calls.read_text()
 
 
-def test_a_daemon_that_does_not_run_cannot_be_struck(tmp_path: Path) -> None:
+def test_a_stopped_daemon_cannot_be_a_target(tmp_path: Path) -> None:
     host = Systemd(tmp_path, "")
     for name in ("kill", "freeze"):
-        with pytest.raises(DrillError, match=r"no mariadb\.service runs on c1"):
+        with pytest.raises(DrillError, match=r"mariadb\.service.* c1") as caught:
             named(name).aimed("galera").possible([host])
-        with pytest.raises(HostError, match=r"no mariadb\.service runs"):
+        assert caught.value.code == "TARGET-NOT-RUNNING"
+        with pytest.raises(HostError, match=r"mariadb\.service is not running"):
             named(name).aimed("galera").inject([host])
 
 
 class Filtered(Bare):
-    """A host on which what is fed to `nft` is kept, and whose addresses and firewall are given."""
+    """A host with fixed addresses and firewall set, which records the input of `nft`."""
 
     def __init__(self, folder: Path, addresses: str) -> None:
         self.folder = folder / addresses.split()[0]
         self.folder.mkdir()
-        self.loaded, self.told = self.folder / "loaded", self.folder / "told"
+        self.loaded, self.calls = self.folder / "loaded", self.folder / "told"
         listed = "set links {\\n elements = { 10.0.0.11, 10.0.0.12,\\n 10.0.0.13, 10.1.0.11 }\\n}\\n"
         for program, script in (
             ("nft", f'[ "$1" != -f ] || cat > {self.loaded}\n[ "$1" != list ] || printf "{listed}"'),
@@ -217,14 +221,14 @@ class Filtered(Bare):
             ("systemctl", "true"),
             ("systemd-run", "true"),
         ):
-            (self.folder / program).write_text(f'#!/bin/sh\necho {program} "$@" >> {self.told}\n{script}\n')
+            (self.folder / program).write_text(f'#!/bin/sh\necho {program} "$@" >> {self.calls}\n{script}\n')
             (self.folder / program).chmod(0o755)
 
     def argv(self, command: Sequence[str]) -> list[str]:
         return ["env", f"PATH={self.folder}:/usr/bin:/bin", *command]
 
 
-def test_what_a_host_hears_and_says_is_dropped_for_a_bounded_time_and_never_the_way_in(tmp_path: Path) -> None:
+def test_packet_filters_have_a_heal_timer_and_keep_ssh_open(tmp_path: Path) -> None:
     host = Filtered(tmp_path, "10.0.0.11")
     for name, hooks in (
         ("blackhole", ["input", "output"]),
@@ -234,22 +238,22 @@ def test_what_a_host_hears_and_says_is_dropped_for_a_bounded_time_and_never_the_
         ("bandwidth", ["input", "output"]),
         ("dns-gone", ["input", "output"]),
     ):
-        host.told.write_text("")
+        host.calls.write_text("")
         named(name).inject([host])
         rules = host.loaded.read_text()
         assert [hook for hook in ("input", "output") if f"chain {hook}" in rules] == hooks
         for hook, near, ssh in (("input", "iif", "dport"), ("output", "oif", "sport")):
             assert (hook in hooks) == (f"{near} lo accept\n    tcp {ssh} {{ 22 }} accept" in rules)
         assert "drop" in rules
-        said = host.told.read_text().splitlines()
-        assert [line.split()[0] for line in said] == ["systemd-run", "nft"], "armed before"
-        assert "--on-active=300" in said[0]
-        assert f"nft delete table inet nines_{name.replace('-', '_')}" in said[0]
+        logged = host.calls.read_text().splitlines()
+        assert [line.split()[0] for line in logged] == ["systemd-run", "nft"], "the timer is armed first"
+        assert "--on-active=300" in logged[0]
+        assert f"nft delete table inet nines_{name.replace('-', '_')}" in logged[0]
         named(name).heal([host])
-        assert "nft delete table inet nines_" in host.told.read_text().splitlines()[2]
+        assert "nft delete table inet nines_" in host.calls.read_text().splitlines()[2]
 
 
-def test_a_partition_leaves_the_targets_to_each_other(tmp_path: Path) -> None:
+def test_a_partition_keeps_the_targets_connected(tmp_path: Path) -> None:
     first, second = Filtered(tmp_path, "10.0.0.11 10.1.0.11 10.0.0.10"), Filtered(tmp_path, "10.0.0.12")
     named("partition").inject([first, second])
     for host in (first, second):
@@ -257,22 +261,23 @@ def test_a_partition_leaves_the_targets_to_each_other(tmp_path: Path) -> None:
         assert "ip saddr { 10.0.0.13 } drop" in rules
         assert "ip daddr { 10.0.0.13 } drop" in rules
     third = Filtered(tmp_path, "10.0.0.13")
-    with pytest.raises(DrillError, match="no host is left to cut c1 off from"):
+    with pytest.raises(DrillError, match="c1") as caught:
         named("partition").inject([first, second, third])
+    assert caught.value.code == "TARGET-COUNT-INVALID"
 
 
-def test_what_a_campaign_may_aim_a_daemons_fault_at() -> None:
+def test_campaign_targets_of_a_daemon_fault() -> None:
     choices = [list(targets) for targets in named("freeze").choices(cloud())]
-    assert ["mariadb:primary", "mariadb:c1", "mariadb:c2", "mariadb:c3"] in choices, "a class by itself"
+    assert ["mariadb:primary", "mariadb:c1", "mariadb:c2", "mariadb:c3"] in choices, "a class of its own"
     (others,) = (targets for targets in choices if "keystone:c1" in targets)
     assert {"keystone:c3", "galera-member:c1", "pacemaker:primary"} <= {*others}
     assert not any("glance-api:c1" in targets for targets in choices), "the cloud has none"
-    assert not any("galera:c1" in targets for targets in choices), "another word for the same daemon"
+    assert not any("galera:c1" in targets for targets in choices), "an alias of mariadb"
     assert not named("osd-kill").choices(cloud())
     assert not named("power-loss").choices(cloud())
 
 
-def test_a_daemon_of_a_host_that_was_fenced_is_not_asked_for() -> None:
+def test_healing_a_fenced_host_only_powers_it_on() -> None:
     host = Switched()
     host.power_off()
     named("kill").aimed("corosync").heal([host])
@@ -280,7 +285,7 @@ def test_a_daemon_of_a_host_that_was_fenced_is_not_asked_for() -> None:
 
 
 class Supplied(Quiet):
-    """Its mains can be cut, and then no switch helps."""
+    """A host that cannot be powered on while its mains are cut."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -299,7 +304,7 @@ class Supplied(Quiet):
 
 
 @pytest.mark.parametrize("name", ["power-loss", "blackhole", "host-isolate"])
-def test_mains_that_a_killed_drill_left_cut_are_restored_by_any_other(name: str) -> None:
+def test_any_heal_restores_mains_left_cut_by_a_killed_drill(name: str) -> None:
     host = Supplied()
     named("power-loss").inject([host])
     assert host.state == "off"
@@ -308,7 +313,7 @@ def test_mains_that_a_killed_drill_left_cut_are_restored_by_any_other(name: str)
 
 
 class FencedMeanwhile(Switched):
-    """Loses its power in the first command."""
+    """Loses power during its first command."""
 
     def argv(self, command: Sequence[str]) -> list[str]:
         if self.switched:
@@ -317,15 +322,15 @@ class FencedMeanwhile(Switched):
         return [sys.executable, "-c", "raise SystemExit(137)"]
 
 
-def test_so_is_one_that_is_fenced_while_it_is_healed() -> None:
-    """Its BMC was reachable again just then, and the drill ended without a report."""
+def test_a_host_fenced_during_the_heal_is_powered_on() -> None:
+    """The heal makes the BMC reachable, so a pending fence can succeed at that moment."""
     host = FencedMeanwhile()
     named("fence-device-dead").heal([host])
     assert host.switched == ["off", "on"]
 
 
 class Booting(Quiet):
-    """A real host that a fence has reset, or that was just switched on: it takes no command yet."""
+    """A real host that is still booting, and accepts no commands yet."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -336,15 +341,15 @@ class Booting(Quiet):
         return super().argv(command) if self.refuses < 0 else [sys.executable, "-c", "raise SystemExit(255)"]
 
 
-def test_one_that_still_boots_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each drill with a fence of a real host had ended in its heal."""
+def test_booted_waits_for_a_booting_host(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise every drill that fences a real host would fail in its heal."""
     monkeypatch.setattr("fournines.drills.faults.FENCED_S", 0.01)
     host = Booting()
     booted(host)
     assert host.refuses == -1
     host.power_off()
     booted(host)
-    assert host.refuses == -1, "one that is off is not asked"
+    assert host.refuses == -1, "no command is sent to a powered-off host"
     monkeypatch.setattr("fournines.drills.faults.BOOT_S", 0.1)
     host.state, host.refuses = "on", 10_000
     booted(host)

@@ -1,4 +1,4 @@
-"""Two faults at a time."""
+"""Two simultaneous faults."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 from views import cloud as small
-from views import well
+from views import healthy_views
 
 from fournines.drills.campaign.double import doubled
 from fournines.drills.faults import Fault, Means, named, recorded
 from fournines.drills.faults._pair import Pair, both
-from fournines.drills.impact import classes, struck
+from fournines.drills.impact import classes, lost_parts
 from fournines.drills.targets import resolve
 from fournines.errors import DrillError, HostError
 from fournines.hosts import Host
@@ -30,7 +30,7 @@ def lab() -> Cloud:
 
 
 def ready(folder: Path, name: str, target: str, cloud: Cloud | None = None) -> Pair:
-    """Equipped on that cloud, the lab by default; of targets that name hosts."""
+    """The pair, equipped for that cloud (default: the lab). The targets must name hosts."""
     cloud = cloud or lab()
 
     def aim(word: str) -> Sequence[str]:
@@ -48,26 +48,28 @@ def ready(folder: Path, name: str, target: str, cloud: Cloud | None = None) -> P
     return made
 
 
-def test_two_names_are_two_faults() -> None:
+def test_two_names_make_a_pair() -> None:
     pair = named("osd-kill+power-loss").aimed("s1+c2")
     assert isinstance(pair, Pair)
     assert pair.name == "osd-kill+power-loss"
     assert pair.aims == ("s1", "c2")
     assert pair.injures
     assert pair.silences
-    assert not pair.bounded, "timers are for one at a time"
-    assert named("fence-device-dead+power-loss").bounded, "the one costs nothing"
+    assert not pair.bounded, "timers bound a single failure"
+    assert named("fence-device-dead+power-loss").bounded, "the first fault causes no outage"
     assert named("kill+freeze").aimed("galera:c1+keystone:c2").kind == "kill galera+freeze keystone"
     assert recorded("osd-kill+power-lass", "s1+c2") is None
-    with pytest.raises(DrillError, match="no such fault: power-lass"):
+    with pytest.raises(DrillError, match=": power-lass") as caught:
         named("osd-kill+power-lass")
+    assert caught.value.code == "FAULT-UNKNOWN"
 
 
-def test_targets_of_both() -> None:
-    assert resolve("writer+c3", well(vip="c1", writer="c2"), small()) == ("c2", "c3")
-    assert resolve("vip+c1", well(vip="c1"), small()) == ("c1",)
-    with pytest.raises(DrillError, match="no such target: c9"):
-        resolve("vip+c9", well(vip="c1"), small())
+def test_a_pair_resolves_both_targets() -> None:
+    assert resolve("writer+c3", healthy_views(vip="c1", writer="c2"), small()) == ("c2", "c3")
+    assert resolve("vip+c1", healthy_views(vip="c1"), small()) == ("c1",)
+    with pytest.raises(DrillError, match=": c9") as caught:
+        resolve("vip+c9", healthy_views(vip="c1"), small())
+    assert caught.value.code == "TARGET-UNKNOWN"
 
 
 @pytest.mark.parametrize(
@@ -88,7 +90,7 @@ def test_targets_of_both() -> None:
         ("fence-device-dead+power-loss", "c1+c2", "D"),
     ],
 )
-def test_what_the_cloud_may_survive_is_judged(tmp_path: Path, name: str, target: str, letter: str) -> None:
+def test_a_pair_is_class_x_only_beyond_the_redundancy(tmp_path: Path, name: str, target: str, letter: str) -> None:
     pair = ready(tmp_path, name, target)
     assert (pair.letter, pair.blocks) == (letter, letter == "X")
     names = [word.partition(":")[2] or word for word in target.split("+")]
@@ -97,51 +99,52 @@ def test_what_the_cloud_may_survive_is_judged(tmp_path: Path, name: str, target:
     assert (found == {"X"}) == pair.blocks
 
 
-def test_the_vip_leaves_a_dead_host_that_cannot_be_fenced(tmp_path: Path) -> None:
-    """Only what must never run twice waits: here instance HA."""
+def test_the_vip_fails_over_without_fencing(tmp_path: Path) -> None:
+    """Only services that must never run twice wait for the fence: here, instance HA."""
     services = {name: placement for name, placement in lab().services.items() if name != "instance-ha"}
     assert ready(tmp_path, "fence-device-dead+power-loss", "c1+c1", replace(lab(), services=services)).letter == "D"
 
 
-def test_each_part_takes_what_its_own_hosts_carry(tmp_path: Path) -> None:
+def test_each_fault_affects_only_its_own_hosts(tmp_path: Path) -> None:
     pair = ready(tmp_path, "dns-gone+power-loss", "c1+c3")
-    assert struck(pair, ("c1", "c3"), well(vip="c1", writer="c1"), small()) == {"member"}
+    assert lost_parts(pair, ("c1", "c3"), healthy_views(vip="c1", writer="c1"), small()) == {"member"}
     assert classes(pair, ["c1", "c3"], lab()) == {"N", "D"}
 
 
-def test_a_silent_host_cannot_suffer_more(tmp_path: Path) -> None:
+def test_conflicting_faults_on_one_host_are_rejected(tmp_path: Path) -> None:
     for name, target in (
         ("power-loss+kill", "c1+keystone:c1"),
         ("freeze+freeze", "galera:c1+keystone:c1"),
         ("kill+freeze", "galera:c1+mariadb:c1"),
     ):
-        with pytest.raises(DrillError, match="c1 cannot suffer the second after the first"):
+        with pytest.raises(DrillError, match="c1") as caught:
             ready(tmp_path, name, target)
+        assert caught.value.code == "TARGET-CONFLICT"
 
 
-class Told(Fault):
-    """Writes down what becomes of it."""
+class Logged(Fault):
+    """A fault that logs its calls."""
 
     letter = "A"
 
-    def __init__(self, told: list[str], what: str, fails: int = 0) -> None:
-        self.told, self.what, self.fails = told, what, fails
+    def __init__(self, calls: list[str], what: str, fails: int = 0) -> None:
+        self.calls, self.what, self.fails = calls, what, fails
 
     def inject(self, targets: Sequence[Host]) -> None:
-        self.told.append(f"{self.what} {','.join(host.name for host in targets)}")
+        self.calls.append(f"{self.what} {','.join(host.name for host in targets)}")
 
     def heal(self, targets: Sequence[Host]) -> None:
-        self.told.append(f"heal {self.what}")
+        self.calls.append(f"heal {self.what}")
         if self.fails:
             self.fails -= 1
             raise HostError("c1", "its mains are cut")
 
 
-class One(Told):
+class One(Logged):
     name = "one"
 
 
-class Other(Told):
+class Other(Logged):
     name = "other"
 
 
@@ -157,23 +160,23 @@ class Named:
         raise NotImplementedError
 
 
-def test_the_last_is_healed_first() -> None:
-    told: list[str] = []
-    pair = both(One(told, "one"), Other(told, "other"))
-    pair.struck = (["c1"], ["c2"])
+def test_the_second_fault_is_healed_first() -> None:
+    calls: list[str] = []
+    pair = both(One(calls, "one"), Other(calls, "other"))
+    pair.hosts_of_each = (["c1"], ["c2"])
     hosts = [Named("c1"), Named("c2")]
     pair.inject(hosts)
     pair.heal(hosts)
-    assert told == ["one c1", "other c2", "heal other", "heal one"]
+    assert calls == ["one c1", "other c2", "heal other", "heal one"]
 
-    told.clear()
-    both(One(told, "one"), Other(told, "other", fails=1)).heal(hosts)
-    assert told == ["heal other", "heal one", "heal other"], "the first was in its way"
+    calls.clear()
+    both(One(calls, "one"), Other(calls, "other", fails=1)).heal(hosts)
+    assert calls == ["heal other", "heal one", "heal other"], "retried once the first fault is healed"
     with pytest.raises(HostError):
-        both(One(told, "one"), Other(told, "other", fails=2)).heal(hosts)
+        both(One(calls, "one"), Other(calls, "other", fails=2)).heal(hosts)
 
 
-def test_what_a_campaign_draws_together() -> None:
+def test_pairs_that_a_campaign_can_draw() -> None:
     assert doubled(("power-loss", "vip"), ("osd-kill", "s1")) == ("osd-kill+power-loss", "s1+vip"), "silent last"
     assert doubled(("osd-kill", "s1"), ("osd-kill", "s2")) == ("osd-kill+osd-kill", "s1+s2")
     assert doubled(("osd-kill", "s1"), ("osd-kill", "mon-leader")) is None, "it may be the same host"

@@ -1,4 +1,4 @@
-"""Faults that take what a host's daemons need."""
+"""Faults of a host's CPU, memory, disks and clock."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ from fournines.drills.faults import named, undo_all
 from fournines.drills.faults._disk import DiskFault
 from fournines.drills.faults.onhost import step_clock
 from fournines.drills.faults.onhost.take_memory import wanted
-from fournines.drills.faults.onhost.tamper_disk import strike
+from fournines.drills.faults.onhost.tamper_disk import attach
 from fournines.errors import DrillError
 
 
 class Machine:
-    """A host of that kind, as systemd tells, on which systemd writes down what it is told."""
+    """A host of the given virtualisation type, with a fake systemd that logs its calls."""
 
     name = "c1"
 
     def __init__(self, folder: Path, kind: str) -> None:
-        self.folder, self.told = folder, folder / "told"
-        self.told.touch()
+        self.folder, self.calls = folder, folder / "told"
+        self.calls.touch()
         for program, script in (
             ("systemd-detect-virt", f"echo {kind}; [ {kind} != none ]"),
             ("systemctl", "true"),
             ("systemd-run", "true"),
         ):
-            (folder / program).write_text(f'#!/bin/sh\necho {program} "$@" >> {self.told}\n{script}\n')
+            (folder / program).write_text(f'#!/bin/sh\necho {program} "$@" >> {self.calls}\n{script}\n')
             (folder / program).chmod(0o755)
 
     def argv(self, command: Sequence[str]) -> list[str]:
@@ -41,46 +41,47 @@ class Machine:
 
 
 @pytest.mark.parametrize("name", ["memory-pressure", "disk-full", "clock-step"])
-def test_what_a_container_shares_with_its_neighbours_is_left_alone(tmp_path: Path, name: str) -> None:
+def test_shared_resource_faults_reject_containers(tmp_path: Path, name: str) -> None:
     fault = named(name)
-    with pytest.raises(DrillError, match=r"c1 is a container: its \w+ is its neighbours' too"):
+    with pytest.raises(DrillError, match="c1") as caught:
         fault.possible([Machine(tmp_path, "systemd-nspawn")])
+    assert caught.value.code == "FAULT-NEEDS-REAL-HOST"
     fault.possible([Machine(tmp_path, "none")])
 
 
 @pytest.mark.parametrize("name", ["cpu-starvation", "memory-pressure", "disk-full", "disk-error", "disk-slow"])
-def test_a_burden_ends_by_itself(tmp_path: Path, name: str) -> None:
+def test_a_pressure_fault_has_a_run_time_limit(tmp_path: Path, name: str) -> None:
     host = Machine(tmp_path, "none")
     named(name).inject([host])
-    said = host.told.read_text()
-    assert f"systemd-run --quiet --collect --unit=nines-burdens-{name} --property=RuntimeMaxSec=300" in said
-    assert "$" not in said, "systemd would put something in its place"
-    assert "%" not in said
-    host.told.write_text("")
+    logged = host.calls.read_text()
+    assert f"systemd-run --quiet --collect --unit=nines-burdens-{name} --property=RuntimeMaxSec=300" in logged
+    assert "$" not in logged, "systemd would expand it"
+    assert "%" not in logged
+    host.calls.write_text("")
     named(name).heal([host])
-    assert host.told.read_text() == f"systemctl stop nines-burdens-{name}.service\n"
+    assert host.calls.read_text() == f"systemctl stop nines-burdens-{name}.service\n"
 
 
-def test_one_that_a_killed_drill_left_ends_before_another_drill(tmp_path: Path) -> None:
+def test_undo_all_stops_pressure_left_by_a_killed_drill(tmp_path: Path) -> None:
     host = Machine(tmp_path, "none")
     undo_all([host])
-    assert host.told.read_text().splitlines()[0] == "systemctl stop nines-burdens-*.service"
+    assert host.calls.read_text().splitlines()[0] == "systemctl stop nines-burdens-*.service"
 
 
-def test_the_kernel_kills_others_for_memory(tmp_path: Path) -> None:
+def test_memory_pressure_is_exempt_from_the_oom_killer(tmp_path: Path) -> None:
     host = Machine(tmp_path, "none")
     named("memory-pressure").inject([host])
-    assert " --property=OOMScoreAdjust=-1000 " in host.told.read_text()
-    assert " --property=TimeoutStartSec=240 " in host.told.read_text(), "half a terabyte takes a while"
+    assert " --property=OOMScoreAdjust=-1000 " in host.calls.read_text()
+    assert " --property=TimeoutStartSec=240 " in host.calls.read_text(), "half a terabyte takes a while"
 
 
-def test_how_much_memory_is_taken() -> None:
+def test_memory_pressure_allocation_size() -> None:
     text = "MemTotal:       100000 kB\nMemFree:        10000 kB\nMemAvailable:   40000 kB\n"
-    assert wanted(text) == 38000 * 1024, "a fiftieth of the whole stays"
+    assert wanted(text) == 38000 * 1024, "2% of the total stays free"
     assert wanted(text.replace("40000", " 1999")) < 0
 
 
-def test_a_full_disk_is_full_for_root_and_empty_again_when_it_ends() -> None:
+def test_take_disk_fills_reserved_space_and_frees_it_on_exit() -> None:
     program = Path(__file__).parents[4] / "src/fournines/drills/faults/onhost/take_disk.py"
     tried = (
         "mount -t tmpfs -o size=3m nines /mnt && cd /mnt && "
@@ -113,7 +114,7 @@ for _ in sys.stdin:
 
 @pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("strace"), reason="needs strace, and root to attach it")
 @pytest.mark.parametrize("name", ["disk-error", "disk-slow"])
-def test_one_disk_of_a_running_process_is_struck_until_that_is_killed(tmp_path: Path, name: str) -> None:
+def test_strace_affects_only_one_disk_and_only_while_it_runs(tmp_path: Path, name: str) -> None:
     fault, paths = named(name), [str(tmp_path / "struck"), str(tmp_path / "other")]
     assert isinstance(fault, DiskFault)
     pipe = subprocess.PIPE
@@ -126,38 +127,38 @@ def test_one_disk_of_a_running_process_is_struck_until_that_is_killed(tmp_path: 
 
         assert osd.stdout
         osd.stdout.readline()
-        with strike(osd.pid, paths[:1], *fault.arguments) as strace:
-            struck, other = flushed()
+        with attach(osd.pid, paths[:1], *fault.arguments) as strace:
+            affected, other = flushed()
             strace.kill()
-        assert struck == "Input/output error" if name == "disk-error" else float(struck) >= 0.1
+        assert affected == "Input/output error" if name == "disk-error" else float(affected) >= 0.1
         assert all(float(each) >= 0 for each in (other, *flushed())), "no error there, nor afterwards"
 
 
-def test_an_osd_suffers_one_fault_at_a_time() -> None:
+def test_osd_faults_clash_with_each_other() -> None:
     for other in ("disk-slow", "osd-kill", "freeze"):
         assert named("disk-error").clashes(named(other).aimed("ceph-osd")), other
     assert not named("disk-error").clashes(named("packet-loss"))
 
 
-def test_a_clock_is_set_back_only_where_it_was_set(tmp_path: Path) -> None:
+def test_healing_clock_step_is_safe_without_a_step(tmp_path: Path) -> None:
     host = Machine(tmp_path, "none")
     named("clock-step").heal([host])
-    assert "systemctl stop nines-heals-clock-step.timer" in host.told.read_text()
+    assert "systemctl stop nines-heals-clock-step.timer" in host.calls.read_text()
 
 
-def test_a_clock_is_set_back_past_whoever_slewed_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """This machine's own clocks are not to be set: these stand for them, in ns."""
+def test_undoing_a_clock_step_ignores_ntp_slewing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Uses fake clocks (in ns), so that this machine's are never set."""
     clocks = {time.CLOCK_REALTIME: 10**18, time.CLOCK_BOOTTIME: 10**12, time.CLOCK_MONOTONIC_RAW: 10**12}
     monkeypatch.setattr(time, "clock_gettime_ns", clocks.__getitem__)
     monkeypatch.setattr(time, "clock_settime_ns", clocks.__setitem__)
-    kept = str(tmp_path / "kept")
-    step_clock.main(kept, "300")
+    state_file = str(tmp_path / "kept")
+    step_clock.main(state_file, "300")
     assert clocks[time.CLOCK_REALTIME] == 10**18 + 300 * 10**9
-    # A minute, in which all that the kernel disciplines was slowed down by 5 s.
+    # One minute passes, during which NTP slews the disciplined clocks back by 5 s.
     clocks[time.CLOCK_MONOTONIC_RAW] += 60 * 10**9
     clocks[time.CLOCK_BOOTTIME] += 55 * 10**9
     clocks[time.CLOCK_REALTIME] += 55 * 10**9
-    step_clock.main(kept, "back")
+    step_clock.main(state_file, "back")
     assert clocks[time.CLOCK_REALTIME] == 10**18 + 60 * 10**9
-    step_clock.main(kept, "back")
+    step_clock.main(state_file, "back")
     assert clocks[time.CLOCK_REALTIME] == 10**18 + 60 * 10**9, "nothing was left to set back"
