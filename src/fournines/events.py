@@ -1,4 +1,4 @@
-"""What a run tells while it works. The terminal, the plain log and the journal all read these."""
+"""Progress events of a run, consumed by the terminal display, the plain log and the journal."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Literal
 class Event:
     """One thing that happened in a run.
 
-    `wait` repeats while something is awaited, its text saying who and what was last seen.
+    `wait` repeats during a wait; its text names what is awaited and the last state seen.
     """
 
     kind: Literal["start", "wait", "done", "fail", "change", "note"]
@@ -20,7 +20,7 @@ class Event:
     text: str = ""
     host: str | None = None
     seconds: float | None = None
-    """Elapsed time of what is done or awaited."""
+    """Elapsed time of the work or the wait."""
 
 
 Observer = Callable[[Event], None]

@@ -1,4 +1,4 @@
-"""The same with several things, at the same time."""
+"""A threaded `map`."""
 
 from __future__ import annotations
 
@@ -7,15 +7,17 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
 
 AT_ONCE = 128
-"""A host takes three open files, of which most shells allow 1024: beyond that, they seemed unreachable."""
+"""Each host takes three file descriptors, and most shells allow 1024. Beyond that limit, hosts look unreachable."""
 T = TypeVar("T")
 R = TypeVar("R")
 
 
 def parallel(do: Callable[[T], R], each: Iterable[T]) -> list[R]:
-    """`do` with each of them, in a thread each, `AT_ONCE` at most; the results in their order. Each comes to its end,
-    whatever becomes of the others. Raises what the first that failed raised."""
-    things = list(each)
-    with ThreadPoolExecutor(max(1, min(len(things), AT_ONCE))) as pool:
-        doing = [pool.submit(do, thing) for thing in things]
-    return [one.result() for one in doing]
+    """Call `do` on each item in a thread, at most `AT_ONCE` at a time, and return the results in order.
+
+    All calls finish even if some fail; the first failed item's exception is then raised.
+    """
+    items = list(each)
+    with ThreadPoolExecutor(max(1, min(len(items), AT_ONCE))) as pool:
+        futures = [pool.submit(do, item) for item in items]
+    return [one.result() for one in futures]

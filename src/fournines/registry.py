@@ -1,4 +1,4 @@
-"""How services, probes, faults and audits are found: a module in the right folder is enough; no list to edit."""
+"""Discovers services, probes, faults and audits: a module in the right folder is enough, with no list to edit."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import ClassVar, Protocol, TypeVar
 
 
 class Named(Protocol):
-    """What a seam's classes have in common."""
+    """A class that can be registered."""
 
     name: ClassVar[str]
 
@@ -22,7 +22,7 @@ N = TypeVar("N", bound=Named)
 def instances(package: ModuleType, base: type[N]) -> Mapping[str, N]:
     """One instance of every concrete subclass of `base` that a module of the package defines, by name, sorted.
 
-    Subpackages are searched too, except `onhost` and names that begin with `_`. Raises TypeError when two claim one name.
+    Searches subpackages too, except `onhost` and names that begin with `_`. Raises TypeError on a duplicate name.
     """
     found: dict[str, N] = {}
     for module in _modules(package):

@@ -1,9 +1,8 @@
-"""Desired state -> plan -> apply.
+"""Desired state -> plan -> apply. The desired state is plain data: `fournines.model.resources` and `.steps`.
 
-resources.py steps.py    what is wanted, as plain data
-base.py deploy.py        a cloud -> stages
-look.py plan.py          stages + hosts -> differences
-apply.py rollout.py      remove them: write everywhere, then stage by stage, one member at a time
-agent/ transport.py      what runs on a host, and the way to it
-inspect.py               how a cloud is now
+stages.py base.py firewall.py    turn a cloud into stages
+gather.py preflight.py plan.py   compare the stages with the hosts
+apply.py rollout.py              write to all hosts, then start and restart stage by stage, one member at a time
+agent/ transport.py              the program that runs on hosts, and how it is called
+inspect.py                       current health and facts of a cloud
 """

@@ -1,11 +1,11 @@
-"""Remove the difference between the declared stages and the hosts.
+"""Converges the hosts to the declared stages.
 
-    look     all hosts at once; nothing differs, all steps done, all healthy: that was it
+    look     all hosts at once; ends here if nothing differs, all steps are done and everything is healthy
     write    all hosts at once: packages, files, masks ...; nothing is started or stopped
-    stages   in the order of their needs, independent ones at once (see `rollout.py`)
-    recheck  all hosts at once: no daemon that passed its health check has gone into a restart loop since
+    stages   in dependency order, independent ones concurrently (see `rollout.py`)
+    recheck  all hosts at once: no daemon has entered a restart loop since it passed its health check
 
-Killed at any moment and repeated, it goes on where the hosts are: what is stale is known on the host itself.
+An apply is idempotent, and can be killed at any point and repeated: each host records which of its units are stale.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from fournines.deploy import causes
-from fournines.deploy.gather import AGENT, LOOK_TIMEOUT, Change, HostLook, Wanted, look, steps_of, wanted_of
+from fournines.deploy.gather import AGENT, LOOK_TIMEOUT, Change, DesiredState, HostLook, desired_state, look, steps_of
 from fournines.deploy.journal import journaled
 from fournines.deploy.plan import Plan, plan_from
-from fournines.deploy.preflight import BmcChecks, mixed_versions, preflight, refuse
+from fournines.deploy.preflight import BmcChecks, mixed_versions, preflight, raise_if_any
 from fournines.deploy.rollout import Done, Rollout
-from fournines.deploy.transport import call, pick, together, united
+from fournines.deploy.transport import call, combine_errors, pick, run_parallel
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet
 from fournines.model.steps import Stage
 
 WRITE_TIMEOUT = 3600.0
-"""Seconds for one host; only packages take long, and each of their programs has its own bound."""
+"""Seconds for one host. Only packages take long, and each apt or dpkg call has its own timeout."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,11 +38,11 @@ class Outcome:
     """What an apply did."""
 
     changes: tuple[Change, ...]
-    """Written differences; starts and stops aside."""
+    """Changes written, without starts and stops."""
     moved: tuple[tuple[str, str, str], ...]
     """(host, unit, action): start, restart, reload, stop."""
     steps: tuple[tuple[str, str], ...]
-    """(host, step) of those that were run."""
+    """(host, step) for each step that ran."""
     seconds: float
 
     @property
@@ -60,39 +60,39 @@ class _Written:
 def apply(
     stages: tuple[Stage, ...], fleet: Fleet, observer: Observer, journal: Path, bmcs: BmcChecks | None = None
 ) -> Outcome:
-    """Make every host as declared. The caller holds the cloud's lock.
+    """Converge every host. The caller holds the cloud's lock.
 
-    Raises HostError (a host cannot be reached, a program failed), WaitError (a bound ran out: who, for what, last
-    seen) or NinesError (stages that need each other). After a failure no new stage starts; those under way end.
+    Raises HostError (unreachable host, failed program), WaitError (timeout) or NinesError (invalid stage order).
+    After a failure, running stages finish and no new stage starts.
     """
     began = time.monotonic()
-    with journaled(observer, journal) as tell:
-        tell(Event("start", "apply"))
+    with journaled(observer, journal) as emit:
+        emit(Event("start", "apply"))
         try:
-            outcome = _apply(stages, fleet, bmcs, tell, began)
+            outcome = _apply(stages, fleet, bmcs, emit, began)
         except NinesError as error:
-            tell(Event("fail", "apply", error.message, seconds=time.monotonic() - began))
+            emit(Event("fail", "apply", error.message, seconds=time.monotonic() - began))
             raise
         text = "done" if outcome.changed else "nothing to do"
-        tell(Event("done", "apply", text, seconds=outcome.seconds))
+        emit(Event("done", "apply", text, seconds=outcome.seconds))
         return outcome
 
 
-def _apply(stages: tuple[Stage, ...], fleet: Fleet, bmcs: BmcChecks | None, tell: Observer, began: float) -> Outcome:
+def _apply(stages: tuple[Stage, ...], fleet: Fleet, bmcs: BmcChecks | None, emit: Observer, began: float) -> Outcome:
     order = _order(stages)
-    looks, warnings = preflight(stages, fleet, bmcs)
+    states, warnings = preflight(stages, fleet, bmcs)
     for warning in warnings:
-        tell(Event("note", "look", f"warning: {warning}"))
-    seen = plan_from(stages, looks)
-    tell(Event("done", "look", _summary(seen), seconds=time.monotonic() - began))
-    if seen.empty and seen.healthy:
+        emit(Event("note", "look", f"warning: {warning}"))
+    plan = plan_from(stages, states)
+    emit(Event("done", "look", _summary(plan), seconds=time.monotonic() - began))
+    if plan.empty and plan.healthy:
         return Outcome((), (), (), time.monotonic() - began)
-    written = _write(wanted_of(stages), looks, fleet, tell)
-    # What was installed just now may be another version than elsewhere.
-    refuse(mixed_versions(stages, {host: one.versions for host, one in written.items()}))
+    written = _write(desired_state(stages), states, fleet, emit)
+    # Packages installed just now may be of another version than on the other hosts.
+    raise_if_any(mixed_versions(stages, {host: one.versions for host, one in written.items()}))
     left = [change for one in written.values() for change in one.left]
-    done = _walk(stages, order, left, looks, fleet, tell)
-    _recheck(stages, fleet, tell)
+    done = _run_stages(stages, order, left, states, fleet, emit)
+    _recheck(stages, fleet, emit)
     return Outcome(
         changes=tuple(change for one in written.values() for change in one.changes),
         moved=tuple(move for one in done for move in one.moved),
@@ -101,9 +101,9 @@ def _apply(stages: tuple[Stage, ...], fleet: Fleet, bmcs: BmcChecks | None, tell
     )
 
 
-def _summary(seen: Plan) -> str:
-    sick = sum(not one.ok for services in seen.health.values() for one in services.values())
-    return f"{len(seen.changes)} differences, {len(seen.steps)} steps to do, {sick} not healthy"
+def _summary(plan: Plan) -> str:
+    unhealthy = sum(not one.ok for services in plan.health.values() for one in services.values())
+    return f"{len(plan.changes)} differences, {len(plan.steps)} pending steps, {unhealthy} unhealthy"
 
 
 def _order(stages: tuple[Stage, ...]) -> graphlib.TopologicalSorter[str]:
@@ -111,80 +111,81 @@ def _order(stages: tuple[Stage, ...]) -> graphlib.TopologicalSorter[str]:
     for stage in stages:
         for name in stage.after:
             if name not in names:
-                raise NinesError(f"{stage.name} comes after {name}, which is not deployed")
+                raise NinesError(f"{stage.name} depends on {name}, which is not deployed", code="STAGE-ORDER-INVALID")
     order = graphlib.TopologicalSorter({stage.name: stage.after for stage in stages})
     try:
         order.prepare()
     except graphlib.CycleError as error:
-        raise NinesError(f"these stages need each other: {' -> '.join(error.args[1])}") from None
+        cycle = " -> ".join(error.args[1])
+        raise NinesError(f"dependency cycle between stages: {cycle}", code="STAGE-ORDER-INVALID") from None
     return order
 
 
 def _write(
-    wanted: Mapping[str, Wanted], looks: Mapping[str, HostLook], fleet: Fleet, tell: Observer
+    wanted: Mapping[str, DesiredState], states: Mapping[str, HostLook], fleet: Fleet, emit: Observer
 ) -> dict[str, _Written]:
     def on(name: str) -> _Written:
-        changes = looks[name].changes
-        if all(change.moves for change in changes):
-            return _Written(left=changes, versions=looks[name].versions)
+        changes = states[name].changes
+        if all(change.is_unit_action for change in changes):
+            return _Written(left=changes, versions=states[name].versions)
         began = time.monotonic()
-        tell(Event("start", "write", host=name))
+        emit(Event("start", "write", host=name))
 
         def progress(text: str, seconds: float) -> None:
-            tell(Event("wait", "write", text, name, seconds))
+            emit(Event("wait", "write", text, name, seconds))
 
         request = {"op": "write", "resources": wanted[name].data()}
-        answer = call(pick(fleet, name), request, timeout=WRITE_TIMEOUT, progress=progress)
-        did = wanted[name].changes(answer["did"])
+        response = call(pick(fleet, name), request, timeout=WRITE_TIMEOUT, progress=progress)
+        did = wanted[name].changes(response["did"])
         for change in did:
-            tell(Event("change", _stage_of(change), f"{change.action} {change.kind} {change.subject}", name))
-        tell(Event("done", "write", f"{len(did)} changes", name, time.monotonic() - began))
-        return _Written(did, wanted[name].changes(answer["left"]), answer["versions"])
+            emit(Event("change", _stage_of(change), f"{change.action} {change.kind} {change.subject}", name))
+        emit(Event("done", "write", f"{len(did)} changes", name, time.monotonic() - began))
+        return _Written(did, wanted[name].changes(response["left"]), response["versions"])
 
-    return together({name: lambda n=name: on(n) for name in looks})
+    return run_parallel({name: lambda n=name: on(n) for name in states})
 
 
 def _stage_of(change: Change) -> str:
     return "write" if change.service == AGENT else change.service
 
 
-def _walk(
+def _run_stages(
     stages: tuple[Stage, ...],
     order: graphlib.TopologicalSorter[str],
     left: list[Change],
-    looks: Mapping[str, HostLook],
+    states: Mapping[str, HostLook],
     fleet: Fleet,
-    tell: Observer,
+    emit: Observer,
 ) -> list[Done]:
-    """Walk the stages, each as soon as those before it are complete."""
+    """Run each stage as soon as its dependencies are complete."""
     by_name = {stage.name: stage for stage in stages}
-    idle = {stage.name for stage in stages if _settled(stage, stages, left, looks)}
-    serving = {stage.name for stage in stages if any(part.health for part in stage.parts)}
-    deployed = {host for host, seen in looks.items() if seen.deployed}
+    idle = {stage.name for stage in stages if _converged(stage, stages, left, states)}
+    with_health = {stage.name for stage in stages if any(part.health for part in stage.parts)}
+    deployed = {host for host, state in states.items() if state.deployed}
     done: dict[str, Done] = {}
-    again: dict[frozenset[str], Future[set[str]]] = {}
-    """Idle stages that a look found settled still, by the stages that had acted before it."""
+    rechecks: dict[frozenset[str], Future[set[str]]] = {}
+    """The stages that had made changes -> the idle stages that were still converged after those."""
     errors: list[NinesError] = []
     with ThreadPoolExecutor(max(1, len(stages))) as pool:
         running: dict[Future[Done], str] = {}
         while order.is_active() and (running or not errors):
             for name in () if errors else order.get_ready():
                 stage = by_name[name]
-                # Where nothing below moved either, or there is no health to suffer, the first look still holds.
-                if name in idle and not (name in serving and any(done[before].acted for before in stage.after)):
+                # The first look is still valid if no dependency changed, or the stage has no health check.
+                if name in idle and not (name in with_health and any(done[before].acted for before in stage.after)):
                     done[name] = Done()
                     order.done(name)
                     continue
                 mine = [change for change in left if change.service == name]
-                rollout = Rollout(stage, mine, fleet, tell, causes.needed_by(stage, stages), deployed)
+                rollout = Rollout(stage, mine, fleet, emit, causes.needed_by(stage, stages), deployed)
                 if name not in idle:
                     running[pool.submit(rollout.run)] = name
                     continue
                 acted = frozenset(other for other, one in done.items() if one.acted)
-                if acted not in again:
-                    rest = tuple(other for other in stages if other.name in (idle & serving) - done.keys())
-                    again[acted] = pool.submit(_still_settled, rest, fleet)
-                running[pool.submit(_run_unless_settled, rollout, name, again[acted])] = name
+                if acted not in rechecks:
+                    rest = tuple(other for other in stages if other.name in (idle & with_health) - done.keys())
+                    rechecks[acted] = pool.submit(_still_converged, rest, fleet)
+                running[pool.submit(_run_unless_converged, rollout, name, rechecks[acted])] = name
             if not running:
                 continue
             for future in wait(running, return_when=FIRST_COMPLETED).done:
@@ -198,24 +199,28 @@ def _walk(
                 else:
                     raise error
     if errors:
-        raise united(errors)
+        raise combine_errors(errors)
     return list(done.values())
 
 
-def _recheck(stages: tuple[Stage, ...], fleet: Fleet, tell: Observer) -> None:
-    """A daemon can pass its health check in its first run and crash seconds later. Waiting for that after each start
-    would slow every deployment; one look at the end does not."""
+def _recheck(stages: tuple[Stage, ...], fleet: Fleet, emit: Observer) -> None:
+    """Catch daemons that passed their health check and crashed seconds later.
+
+    One check at the end costs less than a delay after every start.
+    """
     found = causes.find(stages, lambda host, request: call(pick(fleet, host), request, timeout=LOOK_TIMEOUT))
     looping = {(cause.stage, cause.host) for cause in found if cause.looping}
     for stage in stages:
         if parts := [part for part in stage.parts if (stage.name, part.host) in looping]:
-            Rollout(stage, (), fleet, tell, causes.needed_by(stage, stages)).await_health(parts)
+            Rollout(stage, (), fleet, emit, causes.needed_by(stage, stages)).await_health(parts)
 
 
-def _still_settled(stages: tuple[Stage, ...], fleet: Fleet) -> set[str]:
-    """Which of these, of which nothing is to be started, are as they were now that something below them has moved. One
-    agent a host tells it of all; rollouts ask for each member and each step, and took a small lab's cores for 10 s."""
-    asked = tuple(
+def _still_converged(stages: tuple[Stage, ...], fleet: Fleet) -> set[str]:
+    """The idle stages that are still converged after a dependency changed.
+
+    Takes one agent run per host. Rollouts would take one per member and step, which costs a small lab 10 s.
+    """
+    checks_only = tuple(
         replace(
             stage,
             parts=tuple(replace(part, resources=(), health=part.health_check) for part in stage.parts),
@@ -223,19 +228,19 @@ def _still_settled(stages: tuple[Stage, ...], fleet: Fleet) -> set[str]:
         )
         for stage in stages
     )
-    looks = look(asked, fleet)
-    return {stage.name for stage in asked if _settled(stage, asked, [], looks)}
+    states = look(checks_only, fleet)
+    return {stage.name for stage in checks_only if _converged(stage, checks_only, [], states)}
 
 
-def _run_unless_settled(rollout: Rollout, name: str, settled: Future[set[str]]) -> Done:
-    return Done() if name in settled.result() else rollout.run()
+def _run_unless_converged(rollout: Rollout, name: str, converged: Future[set[str]]) -> Done:
+    return Done() if name in converged.result() else rollout.run()
 
 
-def _settled(stage: Stage, stages: tuple[Stage, ...], left: list[Change], looks: Mapping[str, HostLook]) -> bool:
-    """Nothing of it is to be started, every step is done, every member is healthy."""
+def _converged(stage: Stage, stages: tuple[Stage, ...], left: list[Change], states: Mapping[str, HostLook]) -> bool:
+    """Whether the stage has no pending unit action, all its steps are done and all its members are healthy."""
     if any(change.service == stage.name for change in left):
         return False
-    if any(not looks[part.host].health[stage.name].ok for part in stage.parts if part.health is not None):
+    if any(not states[part.host].health[stage.name].ok for part in stage.parts if part.health is not None):
         return False
     steps = enumerate(steps_of(stages))
-    return all(looks[step.host].done[index].ok for index, (name, step) in steps if name == stage.name)
+    return all(states[step.host].done[index].ok for index, (name, step) in steps if name == stage.name)

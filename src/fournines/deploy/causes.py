@@ -1,4 +1,4 @@
-"""Finds the cause of a timeout, which is often on another host than the one that waited."""
+"""Finds the root cause of a timeout, which is often on another host than the one that timed out."""
 
 from __future__ import annotations
 
@@ -6,23 +6,24 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from fournines.deploy.transport import together
+from fournines.deploy.transport import run_parallel
 from fournines.errors import HostError
 from fournines.model.steps import Stage
 
-Ask = Callable[[str, dict[str, Any]], Mapping[str, Any]]
-"""Sends a request to the agent on the host of that name."""
+AgentCall = Callable[[str, dict[str, Any]], Mapping[str, Any]]
+"""Sends a request to the agent on the named host."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """A failing unit, or a host that does not answer."""
+    """A failing unit, or an unreachable host."""
 
     host: str
     stage: str
-    """Empty when the host does not answer."""
+    """Empty if the host is unreachable."""
     problem: str
     remedy: str
+    code: str
     looping: bool = False
     journal: tuple[str, ...] = ()
 
@@ -32,8 +33,8 @@ class Cause:
         return where + self.problem + "".join(f"\n  {line}" for line in self.journal)
 
 
-def find(stages: Sequence[Stage], ask: Ask, only: str | None = None) -> list[Cause]:
-    """Failing units of these stages, in their order, on all their hosts or `only` on one. One agent run a host."""
+def find(stages: Sequence[Stage], call: AgentCall, only: str | None = None) -> list[Cause]:
+    """Failing units of these stages, in stage order, on all their hosts or `only` on one. One agent run per host."""
     owners: dict[str, dict[tuple[str, ...], str]] = {}
     for stage in stages:
         for part in stage.parts:
@@ -42,25 +43,26 @@ def find(stages: Sequence[Stage], ask: Ask, only: str | None = None) -> list[Cau
 
     def on(host: str) -> list[Cause]:
         try:
-            answer = ask(host, {"op": "diagnose", "watched": list(owners[host])})
+            response = call(host, {"op": "diagnose", "watched": list(owners[host])})
         except HostError as error:
-            return [Cause(host, "", error.message.removeprefix(f"{host}: "), error.remedy)]
+            return [Cause(host, "", error.message.removeprefix(f"{host}: "), error.remedy, error.code)]
         stage_of = {unit[0]: stage for unit, stage in owners[host].items()}
-        # systemd answers with a unit's main name where we know it by an alias.
-        return [_cause(host, stage_of.get(unit["name"], stages[-1].name), unit) for unit in answer["units"]]
+        # systemd reports a unit's primary name, which `stage_of` lacks if it was declared by an alias.
+        return [_cause(host, stage_of.get(unit["name"], stages[-1].name), unit) for unit in response["units"]]
 
-    found = together({host: lambda name=host: on(name) for host in owners})
+    found = run_parallel({host: lambda name=host: on(name) for host in owners})
     order = {stage.name: position for position, stage in enumerate(stages)}
     return sorted((cause for causes in found.values() for cause in causes), key=lambda it: order.get(it.stage, -1))
 
 
 def _cause(host: str, stage: str, unit: Mapping[str, Any]) -> Cause:
-    remedy = f"fix what {unit['name']} reports on {host} (nines logs {host} {stage}), then run it again"
-    return Cause(host, stage, unit["problem"], remedy, unit["looping"], tuple(unit["journal"]))
+    remedy = f"fix what {unit['name']} reports on {host} (nines logs {host} {stage}), then run nines again"
+    code = "UNIT-RESTART-LOOP" if unit["looping"] else "UNIT-FAILED"
+    return Cause(host, stage, unit["problem"], remedy, code, unit["looping"], tuple(unit["journal"]))
 
 
-def explained(causes: Sequence[Cause], timeout: str) -> tuple[str, str]:
-    """Text and remedy of a timeout with these causes; the text is to follow the name of the first one's host."""
+def explain(causes: Sequence[Cause], timeout: str) -> tuple[str, str]:
+    """Message and remedy for a timeout with these causes. The caller prefixes the first cause's host."""
     first, *others = causes
     lines = [first.text, *(f"{each.host}: {each.text}" for each in others[:2])]
     if more := others[2:]:
@@ -69,7 +71,7 @@ def explained(causes: Sequence[Cause], timeout: str) -> tuple[str, str]:
 
 
 def needed_by(stage: Stage, stages: Iterable[Stage]) -> tuple[Stage, ...]:
-    """All stages that it comes after, directly or not; each after those that it needs."""
+    """The stage's direct and indirect dependencies, in dependency order."""
     by_name = {each.name: each for each in stages}
     found: dict[str, Stage] = {}
 

@@ -1,4 +1,4 @@
-"""`clouds.yaml`, with which any OpenStack client finds the cloud and logs in as its administrator."""
+"""`clouds.yaml`: the endpoint and admin credentials for OpenStack clients."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ def render(cloud: Cloud, vault: Vault) -> str:
     }
     settings: dict[str, object] = {
         "region_name": cloud.region,
-        # With its own name the cloud may show clients outside a certificate of another authority.
+        # With a public name, the public endpoint may present a certificate from another CA.
         "interface": "internal" if cloud.public else "public",
         "identity_api_version": 3,
         "cacert": str(vault.ca_file),
     }
-    # A JSON scalar is a YAML scalar, whatever characters it has.
+    # Any JSON scalar is a valid YAML scalar.
     lines = ["clouds:", f"  {json.dumps(cloud.name)}:", "    auth:"]
     lines += [f"      {key}: {json.dumps(value)}" for key, value in auth.items()]
     lines += [f"    {key}: {json.dumps(value)}" for key, value in settings.items()]
@@ -35,19 +35,19 @@ def render(cloud: Cloud, vault: Vault) -> str:
 
 
 def moves(cloud: Cloud, state: State) -> str:
-    """What it means that the API had another address when the file was written; empty: it had none, or the same."""
+    """A warning if the API's address has changed since the file was written; else empty."""
     path = state.clouds_yaml
     found = re.search(r'auth_url: "(.*)"', path.read_text(encoding="utf-8")) if path.exists() else None
     if not found or found[1] == cloud.url("keystone"):
         return ""
     return (
-        f"the API moves from {found[1]} to {cloud.url('keystone')}: none answers until all services were restarted, "
-        "while guests run on; clients then need the new address"
+        f"the API moves from {found[1]} to {cloud.url('keystone')}: it is down until all services have restarted, "
+        "and clients then need the new address; guests keep running"
     )
 
 
 def write(cloud: Cloud, state: State) -> Path:
-    """Writes the state's `clouds.yaml`, mode 0600, where it differs; its path."""
+    """Write the state's `clouds.yaml` with mode 0600, unless it is up to date. Returns its path."""
     text = render(cloud, state.vault())
     path = state.clouds_yaml
     if not path.exists() or path.read_text(encoding="utf-8") != text:

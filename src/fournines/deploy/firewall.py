@@ -1,10 +1,10 @@
-"""Each host's firewall: who may open a connection to it, from what services declare. nftables, one table of ours.
+"""Each host's firewall: one nftables table with input rules, derived from the ports that services declare.
 
-What a host sends or forwards is not its business, and neither is any other table. On the management network a refusal
-is a reset, so that mistakes show at once; elsewhere it is silence.
+Outgoing and forwarded traffic and other tables are left alone. Refused connections get a TCP reset on the management
+network, so that mistakes show at once, and are dropped elsewhere.
 
-A connection is refused at its first packet alone. Later packets of a connection that this host does not know (the VIP
-has come here from a host that died) must reach the kernel: its reset tells the client at once.
+Only the first packet of a connection is refused. Later packets of an unknown connection (after the VIP has moved here
+from a dead host) must reach the kernel, whose reset makes the client reconnect at once.
 """
 
 from __future__ import annotations
@@ -25,26 +25,26 @@ PACKAGES = ("nftables",)
 UNIT = "fournines-firewall.service"
 _RULES = "/etc/fournines/firewall.nft"
 _UNIT = f"/etc/systemd/system/{UNIT}"
-_OTHERS = "/etc/systemd/system/nftables.service.d"
+_NFTABLES_DROP_INS = "/etc/systemd/system/nftables.service.d"
 _TABLE = "inet fournines"
-_TRACKED = "/proc/sys/net/netfilter/nf_conntrack_max"
-_MOST_TRACKED = 1 << 20
-"""Connections that the kernel follows, guests' among them; they would take 300 MB. When a few busy guests have filled
-its table, by default of 262,144, the host itself cannot be reached either: it is taken for dead, and fenced."""
+_CONNTRACK_SYSCTL = "/proc/sys/net/netfilter/nf_conntrack_max"
+_CONNTRACK_MAX = 1 << 20
+"""Size of the conntrack table, which guests share; 300 MB when full. A few busy guests can fill the default 262,144
+entries. The host itself is then unreachable, and gets fenced."""
 
 
 @dataclass(frozen=True, slots=True)
 class Listener:
-    """A port on one host, and whose it is."""
+    """A port on one host, and the service that owns it."""
 
     service: str
     port: Port
 
     @property
     def address(self) -> str:
-        """Which of the host's addresses it takes, in words: listeners on different ones do not clash."""
+        """The address that it binds, in words. Listeners on different addresses do not conflict."""
         special = {"host": "127.0.0.1", "internal": "the VIP", "public": "the VIP", "everybody": "every address"}
-        return special.get(self.port.reach, "its management address")
+        return special.get(self.port.reach, "the management address")
 
 
 def listeners(cloud: Cloud, host: Host) -> tuple[Listener, ...]:
@@ -83,28 +83,30 @@ def _hosts(cloud: Cloud, service: str) -> tuple[Host, ...]:
 
 
 def _ssh(cloud: Cloud, host: Host) -> tuple[Port, ...]:
-    """The operator's own way in is never closed, by whichever network it comes; but see `_outside`."""
+    """The operator's SSH ports, open on every network; see `_block_external_ssh` for the exception."""
     if host.ssh is None:
         return (Port(22, reach="management"),)
-    # What the operator connects to may be another port, translated on the way.
+    # Port 22 too: the operator's port may be translated on the way.
     return tuple(Port(number, reach="everybody") for number in sorted({22, host.ssh.port}))
 
 
-def _outside(host: Host, ports: Iterable[Port]) -> list[str]:
-    """Guests and the Internet are on the network of the host's outer address. It needs no sshd there where the operator
-    comes by another address of the host; one that is none of these may be translated to any."""
+def _block_external_ssh(host: Host, ports: Iterable[Port]) -> list[str]:
+    """Drop SSH on the external network, which guests and the Internet reach.
+
+    Only if the operator connects to another of the host's addresses: an unknown one may be translated to any of them.
+    """
     if host.ssh is None or EXTERNAL not in host.addresses:
         return []
     if host.ssh.address not in {str(address) for name, address in host.addresses.items() if name != EXTERNAL}:
         return []
     numbers = _set({(port.number, port.number) for port in ports if port.reach == "everybody"})
     bridged = "network" in host.roles
-    there = f'iifname "{EXTERNAL_BRIDGE}"' if bridged else f"ip daddr {host.addresses[EXTERNAL]}"
-    return [f"    {there} tcp dport {{ {numbers} }} counter drop"]
+    external = f'iifname "{EXTERNAL_BRIDGE}"' if bridged else f"ip daddr {host.addresses[EXTERNAL]}"
+    return [f"    {external} tcp dport {{ {numbers} }} counter drop"]
 
 
-def refuse_clashes(cloud: Cloud) -> None:
-    """Raises NinesError when two services listen on one port of one address of a host."""
+def refuse_port_conflicts(cloud: Cloud) -> None:
+    """Raise NinesError if two services listen on the same address and port of a host."""
     for host in cloud.hosts:
         taken: dict[tuple[str, int], list[Listener]] = {}
         for each in listeners(cloud, host):
@@ -117,6 +119,7 @@ def refuse_clashes(cloud: Cloud) -> None:
                             f"{host.name}: {other.service} and {each.service} both listen on "
                             f"{each.port.protocol} {number} of {where}",
                             "give one of the two another port, in src/fournines/services or provider.open",
+                            code="DEPLOY-PORT-CONFLICT",
                         )
                 others.append(each)
 
@@ -129,20 +132,22 @@ def resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
     """The rules, and the unit that loads them before any network is up."""
     yield File(path=_RULES, content=ruleset(cloud, host))
     yield File(path=_UNIT, content=_unit())
-    # Debian's own empties the kernel of all rules whenever somebody starts or reloads it; ours come back at once.
+    # Debian's nftables.service flushes all rules when it starts or reloads; this drop-in restores ours.
     load = f"-/usr/sbin/nft -f {_RULES}"
-    yield Directory(path=_OTHERS)
-    yield File(path=f"{_OTHERS}/fournines.conf", content=f"[Service]\nExecStartPost={load}\nExecReload={load}\n")
+    yield Directory(path=_NFTABLES_DROP_INS)
+    yield File(
+        path=f"{_NFTABLES_DROP_INS}/fournines.conf", content=f"[Service]\nExecStartPost={load}\nExecReload={load}\n"
+    )
     yield Unit(name=UNIT, reads=(_UNIT,), reload_reads=(_RULES,))
 
 
 def loaded(cloud: Cloud, host: Host) -> Step:
-    """Puts the rules back where somebody removed them: `nft flush ruleset` leaves the unit as it was."""
+    """The step that restores flushed rules: after `nft flush ruleset` the unit is still active."""
     return Step(
         name="load the firewall",
         host=host.name,
         done=Command(
-            awaits="the firewall's rules to be in the kernel",
+            awaits="the firewall rules to be loaded",
             argv=("sh", "-c", f"nft list table {_TABLE} | grep -qF {_digest(_rules(cloud, host))}"),
         ),
         run=Command(awaits="", argv=("systemctl", "reload-or-restart", UNIT), timeout=30),
@@ -151,11 +156,11 @@ def loaded(cloud: Cloud, host: Host) -> Step:
 
 
 def ruleset(cloud: Cloud, host: Host) -> str:
-    """The file that `nft -f` loads: as a whole, in one moment, or not at all."""
+    """The file for `nft -f`, which loads it atomically."""
     rules = _rules(cloud, host)
     body = "\n".join(f"    {line}".rstrip() for line in rules)
     return (
-        "# Written by fournines: who may open a connection to this host.\n"
+        "# Written by fournines: input rules for this host.\n"
         f"table {_TABLE}\ndelete table {_TABLE}\n"
         f'table {_TABLE} {{\n    comment "{_digest(rules)}"\n{body}\n}}\n'
     )
@@ -177,9 +182,9 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
         "    iif lo accept",
         "    ct state established,related accept",
         "    meta l4proto { icmp, ipv6-icmp } accept",
-        *_outside(host, _ssh(cloud, host)),
+        *_block_external_ssh(host, _ssh(cloud, host)),
         *_accepted(ports, "everybody", ""),
-        "    # A management address is reached by its own network alone, whatever the sender calls itself.",
+        "    # Accept the management address only on its own interface, whatever the source address.",
         f"    ip daddr {own} fib daddr . iif type != local counter drop",
         *_accepted(ports, "routed", f"ip daddr {own} "),
         *_accepted(ports, "public", f"ip daddr {cloud.vip} "),
@@ -188,7 +193,7 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
         *_accepted(ports, "cluster", f"ip saddr @cluster ip daddr {own} "),
         *_accepted(ports, "links", "ip saddr @links "),
         *_accepted(ports, "management", f"ip saddr {network} ip daddr {own} "),
-        "    # Only what begins a connection is refused: the kernel itself resets what belongs to none.",
+        "    # Reject only new connections: the kernel itself resets packets of unknown ones.",
         f"    ip saddr {network} tcp flags & (fin | syn | rst | ack) != syn accept",
         f"    ip saddr {network} meta l4proto tcp counter reject with tcp reset",
         "    counter",
@@ -196,13 +201,13 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
     ]
 
 
-def _accepted(ports: Iterable[Port], reach: Reach, who: str) -> list[str]:
-    """One rule a protocol, for all ports of that reach. No state is asked for: see above."""
+def _accepted(ports: Iterable[Port], reach: Reach, match: str) -> list[str]:
+    """One rule per protocol for all ports of that reach. The rules are stateless: see the module docstring."""
     numbers: dict[str, set[tuple[int, int]]] = {}
     for port in ports:
         if port.reach == reach:
             numbers.setdefault(port.protocol, set()).add((port.number, port.last or port.number))
-    return [f"    {who}{protocol} dport {{ {_set(found)} }} accept" for protocol, found in sorted(numbers.items())]
+    return [f"    {match}{protocol} dport {{ {_set(found)} }} accept" for protocol, found in sorted(numbers.items())]
 
 
 def _set(ranges: Iterable[tuple[int, int]]) -> str:
@@ -210,13 +215,15 @@ def _set(ranges: Iterable[tuple[int, int]]) -> str:
 
 
 def _addresses(name: str, addresses: Iterable[str]) -> list[str]:
-    # nft takes no empty list.
+    # nft rejects an empty list of elements.
     listed = ", ".join(addresses)
     return [f"set {name} {{", "    type ipv4_addr", *([f"    elements = {{ {listed} }}"] if listed else []), "}"]
 
 
 def _unit() -> str:
-    # As Debian's nftables.service, after it: that one empties the kernel of all rules when it starts.
+    # Modelled on Debian's nftables.service, and ordered after it, since that flushes all rules when it starts.
+    # The conntrack sysctl exists only once rules use conntrack; lab hosts share their machine's value.
+    # Any change to this text, even to a comment, restarts the unit, which briefly removes the rules.
     return f"""[Unit]
 Description=Firewall: who may open a connection to this host
 DefaultDependencies=no
@@ -230,7 +237,7 @@ Type=oneshot
 RemainAfterExit=yes
 ExecStart=/usr/sbin/nft -f {_RULES}
 # There once rules ask for connections; a lab's hosts have their machine's.
-ExecStartPost=-/bin/sh -c '[ -w {_TRACKED} ] && echo {_MOST_TRACKED} >{_TRACKED}'
+ExecStartPost=-/bin/sh -c '[ -w {_CONNTRACK_SYSCTL} ] && echo {_CONNTRACK_MAX} >{_CONNTRACK_SYSCTL}'
 ExecReload=/usr/sbin/nft -f {_RULES}
 ExecStop=/usr/sbin/nft delete table {_TABLE}
 

@@ -1,4 +1,4 @@
-"""One look at every host: what differs from the stages, which steps are done, who is healthy."""
+"""Gathers each host's state in one agent run: differences from the stages, step status and health."""
 
 from __future__ import annotations
 
@@ -7,23 +7,23 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from fournines.deploy.transport import call, pick, together
+from fournines.deploy.transport import call, pick, run_parallel
 from fournines.errors import HostError
 from fournines.hosts import Fleet
 from fournines.model.resources import Resource
 from fournines.model.steps import Check, Obstacle, Stage, Step
 
 LOOK_TIMEOUT = 180.0
-"""As after a blackout: all hosts start all their daemons on cores that may be slow, and the agent comes after those."""
+"""Long enough for a blackout: all hosts start all daemons at once on slow cores, and the agent has lower priority."""
 CHECKS_S = 30.0
-"""For all checks of a host together."""
+"""Seconds for all checks of a host, which run concurrently."""
 AGENT = "host"
-"""Owner of changes that belong to no service: systemd to be reloaded, a policy left over."""
+"""Owner of changes that belong to no service: a pending daemon-reload, a leftover policy-rc.d."""
 
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """What a check said."""
+    """The result of a check; `seen` is its output."""
 
     ok: bool
     seen: str
@@ -31,68 +31,69 @@ class Seen:
 
 
 def one_line(text: str) -> str:
-    """What a check saw, for people; of a traceback what it ends with."""
+    """A check's output on one line; for a traceback, only its last line."""
     lines = text.strip().splitlines()
     return " ".join((lines[-1] if lines and lines[0].startswith("Traceback ") else text).split())
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """One difference between a host and what is wanted."""
+    """One difference between a host and its desired state."""
 
     host: str
     service: str
     kind: str
     subject: str
-    """A path, a unit's, package's or user's name, a kernel setting."""
+    """A path, a sysctl, or the name of a unit, package or user."""
     action: str
     """create, update, remove; for units enable, disable, mask, unmask, start, restart, reload, stop."""
     diff: str
-    """Unified diff or a remark, secrets masked; may be empty."""
+    """A unified diff or a note, with secrets masked; may be empty."""
+    code: str = ""
+    """The error code, if the action is `refuse`."""
 
     @property
-    def moves(self) -> bool:
-        """Starts or stops something."""
+    def is_unit_action(self) -> bool:
+        """Whether it starts, stops, restarts or reloads a unit."""
         return self.kind == "unit" and self.action in ("start", "restart", "reload", "stop")
 
 
 @dataclass(frozen=True, slots=True)
-class Room:
-    """One file system that something of ours lies on."""
+class FreeSpace:
+    """Free space on a file system that nines writes to."""
 
     path: str
-    """Its mount point."""
+    """The mount point."""
     bytes: int
-    """Free ones."""
     inodes: int | None
-    """Free ones; None where it has no such limit."""
+    """None if the file system has no inode limit."""
     services: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class HostLook:
-    """What was seen on one host."""
+    """The gathered state of one host."""
 
     changes: tuple[Change, ...]
     health: Mapping[str, Seen]
-    """By stage; only stages with a health check there."""
+    """By stage; only stages that have a health check on this host."""
     done: Mapping[int, Seen]
     """By position in `steps_of(stages)`; only steps of this host."""
     seconds: float
-    in_the_way: tuple[tuple[str, Obstacle, str], ...] = ()
-    """Obstacles that were found: the stage, which one, what was seen of it."""
+    obstacles: tuple[tuple[str, Obstacle, str], ...] = ()
+    """(stage, obstacle, output) for each obstacle that was found."""
     clock_off: float = 0.0
-    """Seconds that its clock is ahead of this machine's at least, less than 0 when behind; 0 when they may agree."""
-    room: tuple[Room, ...] = ()
+    """Minimum offset of its clock from this machine's, in seconds: positive if ahead, 0 if they may agree."""
+    free_space: tuple[FreeSpace, ...] = ()
     versions: Mapping[str, str] = field(default_factory=dict[str, str])
-    """Of the installed packages among those that are wanted."""
+    """Installed versions of the desired packages."""
     deployed: bool = False
     """Whether nines has ever started a unit there."""
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
-    """Everything that is wanted of one host, in the stages' order, each thing once."""
+class DesiredState:
+    """All resources of one host, in stage order, without duplicates."""
 
     host: str
     resources: tuple[Resource, ...]
@@ -100,14 +101,14 @@ class Wanted:
     """Stage of each resource."""
 
     def data(self) -> list[dict[str, Any]]:
-        """As the agent takes them: each with the service that it is of."""
+        """The resources as the agent takes them, each with its service."""
         return [
             {**resource.as_data(), "service": owner}
             for resource, owner in zip(self.resources, self.owners, strict=True)
         ]
 
     def changes(self, found: Iterable[Mapping[str, Any]]) -> tuple[Change, ...]:
-        """The agent's answer with names of services."""
+        """Convert the agent's changes, adding the service that owns each."""
         return tuple(
             Change(
                 host=self.host,
@@ -116,13 +117,14 @@ class Wanted:
                 subject=str(change["subject"]),
                 action=str(change["action"]),
                 diff=str(change["diff"]),
+                code=str(change.get("code", "")),
             )
             for change in found
         )
 
 
-def wanted_of(stages: Iterable[Stage]) -> dict[str, Wanted]:
-    """What is wanted of each host, by host. What two stages declare alike belongs to the first."""
+def desired_state(stages: Iterable[Stage]) -> dict[str, DesiredState]:
+    """Desired state by host. A resource that two stages declare identically belongs to the first."""
     found: dict[str, dict[Resource, str]] = {}
     for stage in stages:
         for part in stage.parts:
@@ -131,7 +133,7 @@ def wanted_of(stages: Iterable[Stage]) -> dict[str, Wanted]:
                 on_host.setdefault(resource, stage.name)
         for step in stage.steps:
             found.setdefault(step.host, {})
-    return {host: Wanted(host, tuple(owned), tuple(owned.values())) for host, owned in found.items()}
+    return {host: DesiredState(host, tuple(owned), tuple(owned.values())) for host, owned in found.items()}
 
 
 def steps_of(stages: Iterable[Stage]) -> tuple[tuple[str, Step], ...]:
@@ -140,26 +142,26 @@ def steps_of(stages: Iterable[Stage]) -> tuple[tuple[str, Step], ...]:
 
 
 def look(stages: tuple[Stage, ...], fleet: Fleet) -> dict[str, HostLook]:
-    """Look at all hosts at once, one agent run each. Raises HostError."""
-    wanted = wanted_of(stages)
-    return together({name: lambda w=one: _look(w, stages, fleet) for name, one in wanted.items()})
+    """Gather from all hosts concurrently, with one agent run each. Raises HostError."""
+    wanted = desired_state(stages)
+    return run_parallel({name: lambda w=one: _gather_host(w, stages, fleet) for name, one in wanted.items()})
 
 
-def look_where_possible(stages: tuple[Stage, ...], fleet: Fleet) -> tuple[dict[str, HostLook], list[HostError]]:
-    """The same of the hosts that answer, and the errors of the others."""
+def gather_reachable(stages: tuple[Stage, ...], fleet: Fleet) -> tuple[dict[str, HostLook], list[HostError]]:
+    """The state of the hosts that respond, and the errors of the others."""
 
-    def attempt(wanted: Wanted) -> HostLook | HostError:
+    def attempt(wanted: DesiredState) -> HostLook | HostError:
         try:
-            return _look(wanted, stages, fleet)
+            return _gather_host(wanted, stages, fleet)
         except HostError as error:
             return error
 
-    found = together({name: lambda w=one: attempt(w) for name, one in wanted_of(stages).items()})
-    looks = {name: each for name, each in found.items() if isinstance(each, HostLook)}
-    return looks, [each for each in found.values() if isinstance(each, HostError)]
+    found = run_parallel({name: lambda w=one: attempt(w) for name, one in desired_state(stages).items()})
+    states = {name: each for name, each in found.items() if isinstance(each, HostLook)}
+    return states, [each for each in found.values() if isinstance(each, HostError)]
 
 
-def _look(wanted: Wanted, stages: tuple[Stage, ...], fleet: Fleet) -> HostLook:
+def _gather_host(wanted: DesiredState, stages: tuple[Stage, ...], fleet: Fleet) -> HostLook:
     checks: dict[str, Check] = {}
     for stage in stages:
         for part in stage.parts:
@@ -171,7 +173,7 @@ def _look(wanted: Wanted, stages: tuple[Stage, ...], fleet: Fleet) -> HostLook:
     obstacles = [(stage.name, each) for stage in stages for each in stage.obstacles if each.host == wanted.host]
     checks |= {f"obstacle {index}": each.found for index, (_, each) in enumerate(obstacles)}
     sent = time.time()
-    answer = call(
+    response = call(
         pick(fleet, wanted.host),
         {
             "op": "look",
@@ -182,27 +184,31 @@ def _look(wanted: Wanted, stages: tuple[Stage, ...], fleet: Fleet) -> HostLook:
         timeout=LOOK_TIMEOUT,
     )
     received = time.time()
-    seen = {name: Seen(**value) for name, value in answer["checks"].items()}
+    seen = {name: Seen(**value) for name, value in response["checks"].items()}
     return HostLook(
-        changes=wanted.changes(answer["changes"]),
+        changes=wanted.changes(response["changes"]),
         health={name.removeprefix("health "): value for name, value in seen.items() if name.startswith("health ")},
         done={int(name.removeprefix("step ")): value for name, value in seen.items() if name.startswith("step ")},
-        seconds=float(answer["seconds"]),
-        in_the_way=tuple(
+        seconds=float(response["seconds"]),
+        obstacles=tuple(
             (name, each, found.seen)
             for index, (name, each) in enumerate(obstacles)
             if (found := seen[f"obstacle {index}"]).ok
         ),
-        clock_off=clock_off(sent, received, *answer["clock"]),
-        room=tuple(Room(one["path"], one["bytes"], one["inodes"], tuple(one["services"])) for one in answer["room"]),
-        versions=answer["versions"],
-        deployed=answer["deployed"],
+        clock_off=clock_off(sent, received, *response["clock"]),
+        free_space=tuple(
+            FreeSpace(one["path"], one["bytes"], one["inodes"], tuple(one["services"])) for one in response["room"]
+        ),
+        versions=response["versions"],
+        deployed=response["deployed"],
     )
 
 
 def clock_off(sent: float, received: float, began: float, ended: float) -> float:
-    """Between what two clocks said: the agent began after it was sent for, and ended before its answer was there. So
-    a slow way makes this smaller, never larger."""
+    """A lower bound of the clock offset, from the local `sent` and `received` and the host's `began` and `ended`.
+
+    The agent began after the request was sent and ended before the response arrived, so latency can only shrink it.
+    """
     if began < sent:
         return began - sent
     return max(0.0, ended - received)

@@ -1,4 +1,4 @@
-"""The journal of runs: one JSON object a line, appended as things happen."""
+"""The journal of runs: one JSON object per line, appended as events occur."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from fournines.state.masking import mask
 
 @contextmanager
 def journaled(observer: Observer, journal: Path) -> Generator[Observer]:
-    """An observer that writes each event to the journal, then passes it on; from several threads, one at a time.
+    """An observer that writes each event to the journal, then passes it on. Serializes calls from several threads.
 
     A line: {time, pid, kind, stage, host, text, seconds}; time is UTC, ISO 8601.
     """
     guard = threading.Lock()
     with open(os.open(journal, os.O_CREAT | os.O_RDWR | os.O_APPEND, 0o600), "ab+") as file:
-        # A run that was killed may have left half a line.
+        # A killed run may have left a partial line.
         if file.tell() and os.pread(file.fileno(), 1, file.tell() - 1) != b"\n":
             file.write(b"\n")
 
-        def tell(event: Event) -> None:
-            # Output of hosts is masked already; this is for text from anywhere else.
+        def emit(event: Event) -> None:
+            # Output of hosts is already masked; this covers text from other sources.
             event = replace(event, text=mask(event.text, short=False))
             line = {
                 "time": dt.datetime.now(dt.UTC).isoformat(timespec="milliseconds"),
@@ -44,4 +44,4 @@ def journaled(observer: Observer, journal: Path) -> Generator[Observer]:
                 file.flush()
                 observer(event)
 
-        yield tell
+        yield emit

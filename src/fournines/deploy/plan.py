@@ -1,4 +1,4 @@
-"""What an apply would do, without doing it."""
+"""The dry run of an apply."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from fournines.model.steps import Stage
 
 @dataclass(frozen=True, slots=True)
 class PendingStep:
-    """A step whose check says that it is not done."""
+    """A step that is not done yet."""
 
     service: str
     host: str
     name: str
     seen: str
-    """What its check saw."""
+    """Output of its check."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,9 +30,9 @@ class Plan:
     changes: tuple[Change, ...]
     steps: tuple[PendingStep, ...]
     health: Mapping[str, Mapping[str, Seen]]
-    """Host -> service -> what its health check said."""
+    """Host -> service -> result of its health check."""
     warnings: tuple[str, ...] = ()
-    """What is wrong and does not stop an apply."""
+    """Problems that do not stop an apply."""
 
     @property
     def empty(self) -> bool:
@@ -44,11 +44,11 @@ class Plan:
         return all(seen.ok for services in self.health.values() for seen in services.values())
 
     def __str__(self) -> str:
-        """The changes in order, a diff below its change; what several hosts have alike is told once."""
+        """The changes in order, each above its diff. A change that several hosts share is shown once."""
         if self.empty:
             return "Nothing to do: all hosts are as declared.\n"
         lines: list[str] = []
-        for hosts, change in _alike(self.changes):
+        for hosts, change in _group_identical(self.changes):
             lines.append(f"{','.join(hosts)}  {change.service}: {change.action} {change.kind} {change.subject}")
             lines += [f"    {line}" for line in change.diff.splitlines()]
         lines += [f"{step.host}  {step.service}: step: {step.name}" for step in self.steps]
@@ -89,32 +89,32 @@ class Plan:
 
 
 def plan(stages: tuple[Stage, ...], fleet: Fleet, bmcs: BmcChecks | None = None) -> Plan:
-    """Look at every host and tell what differs. Changes nothing.
+    """Compare every host with the stages. Changes nothing.
 
-    Raises HostError for a host that cannot be reached or is not fit, or whose service would ignore an option.
+    Raises HostError if a host is unreachable or fails preflight, or if a service would ignore an option.
     """
-    looks, warnings = preflight(stages, fleet, bmcs)
-    return replace(plan_from(stages, looks), warnings=warnings)
+    states, warnings = preflight(stages, fleet, bmcs)
+    return replace(plan_from(stages, states), warnings=warnings)
 
 
-def plan_from(stages: tuple[Stage, ...], looks: Mapping[str, HostLook]) -> Plan:
-    """The plan that follows from these looks; changes in the order of the stages, then of hosts."""
+def plan_from(stages: tuple[Stage, ...], states: Mapping[str, HostLook]) -> Plan:
+    """The plan for these host states, with changes ordered by stage, then by host."""
     place = {stage.name: position for position, stage in enumerate(stages)}
     changes = sorted(
-        (change for seen in looks.values() for change in seen.changes),
+        (change for seen in states.values() for change in seen.changes),
         key=lambda change: place.get(change.service, -1),
     )
-    done = {index: seen for one in looks.values() for index, seen in one.done.items()}
+    done = {index: seen for one in states.values() for index, seen in one.done.items()}
     steps = tuple(
         PendingStep(stage, step.host, step.name, done[index].seen)
         for index, (stage, step) in enumerate(steps_of(stages))
         if not done[index].ok
     )
-    return Plan(tuple(changes), steps, {host: seen.health for host, seen in looks.items()})
+    return Plan(tuple(changes), steps, {host: seen.health for host, seen in states.items()})
 
 
-def _alike(changes: Iterable[Change]) -> list[tuple[list[str], Change]]:
-    """Hosts with the same change, and that change."""
+def _group_identical(changes: Iterable[Change]) -> list[tuple[list[str], Change]]:
+    """Each distinct change, with the hosts that share it."""
     groups: dict[tuple[str, ...], tuple[list[str], Change]] = {}
     for change in changes:
         key = (change.service, change.kind, change.subject, change.action, change.diff)

@@ -1,8 +1,8 @@
-"""Preflight: everything that makes hosts unfit, reported at once and before anything is written.
+"""Finds every problem that blocks an apply, and reports them together before anything is written.
 
-Unreachable hosts, another state folder's secrets, a wrong name, interface or clock, no room, mixed versions, another's
-disk, a BMC that cannot fence, what a service has found in the way. All but the BMCs is seen by the one look that a plan
-needs anyway.
+These are: unreachable hosts, hosts built from another state folder, a wrong host name, interface or clock, a full disk,
+mixed package versions, a disk with foreign data, a BMC that cannot fence, and the obstacles that services declare. All
+but the BMC checks use the state that a plan gathers anyway.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from fournines.deploy import base
-from fournines.deploy.gather import HostLook, look_where_possible
-from fournines.deploy.transport import together, united
+from fournines.deploy.gather import HostLook, gather_reachable
+from fournines.deploy.transport import combine_errors, run_parallel
 from fournines.errors import HostError, NinesError
 from fournines.hosts import Fleet
 from fournines.hosts.ssh import SwitchedSshHost
@@ -24,49 +24,49 @@ from fournines.model.steps import Stage
 from fournines.services.tls import AUTHORITIES
 from fournines.state.masking import mask
 
-CLOCK_BOUND = 5.0
-"""Seconds. A service counts as gone after 15 s without a report, by the clock of the host that reported."""
-ROOM = 64 << 20
-"""Bytes. With less no daemon can be started for long: journals and logs alone take that."""
-INODES = 1000
+MAX_CLOCK_SKEW = 5.0
+"""Seconds. A service counts as down 15 s after its last report, which is timestamped by the reporting host."""
+MIN_FREE_BYTES = 64 << 20
+"""No daemon runs for long with less: journals and logs alone take this much."""
+MIN_FREE_INODES = 1000
 BMC_TIMEOUT = 15.0
-"""Seconds for one request. Every plan waits so long for a dead BMC."""
+"""Seconds for one request. A dead BMC delays every plan by this long."""
 
 BmcChecks = Mapping[str, Callable[[], None]]
-"""Host -> what raises HostError when its BMC could not fence it."""
+"""Host -> a function that raises HostError if the host's BMC could not fence it."""
 
 
 def preflight(
     stages: tuple[Stage, ...], fleet: Fleet, bmcs: BmcChecks | None = None
 ) -> tuple[dict[str, HostLook], tuple[str, ...]]:
-    """Looks at all hosts. Returns what was seen, and warnings: NTP servers and BMCs are outside the cloud, and their
-    failure must not keep an operator from changing hosts that are deployed already.
+    """Gather and check all hosts. Returns their states, and warnings.
 
-    Raises one NinesError that tells everything that is wrong, each with host, service and remedy.
+    NTP and BMC problems are only warnings on deployed hosts: their cause is outside the cloud, and must not block
+    changes. Raises one NinesError that lists every other problem, with its host, service and remedy.
     """
     with ThreadPoolExecutor(1) as pool:
-        asking = pool.submit(_bmc_errors, bmcs or {})
-        looks, unreachable = look_where_possible(stages, fleet)
-        advisory = [*asking.result(), *_advisory(looks)]
-    # Alone: with the wrong secrets everything else differs too, and disks seem to be somebody else's.
-    refuse(_built_elsewhere(looks))
-    deployed = {host for host, seen in looks.items() if seen.deployed}
-    refuse(
+        bmc_errors = pool.submit(_bmc_errors, bmcs or {})
+        states, unreachable = gather_reachable(stages, fleet)
+        advisory = [*bmc_errors.result(), *_advisory(states)]
+    # Report this alone: with the wrong secrets everything else differs too, and disks look foreign.
+    raise_if_any(_built_elsewhere(states))
+    deployed = {host for host, state in states.items() if state.deployed}
+    raise_if_any(
         [
             *unreachable,
-            *clocks({host: seen.clock_off for host, seen in looks.items()}),
-            *_rooms(looks),
-            *_refused(looks),
-            *_in_the_way(looks),
+            *clocks({host: state.clock_off for host, state in states.items()}),
+            *_full_disks(states),
+            *_refused(states),
+            *_blocking(states),
             *(error for error in advisory if error.host not in deployed),
-            *mixed_versions(stages, {host: seen.versions for host, seen in looks.items()}),
+            *mixed_versions(stages, {host: state.versions for host, state in states.items()}),
         ]
     )
-    return looks, tuple("; ".join(filter(None, (error.message, error.remedy))) for error in advisory)
+    return states, tuple("; ".join(filter(None, (error.message, error.remedy))) for error in advisory)
 
 
 def bmc_checks(fleet: Fleet, without: Collection[str] = ()) -> BmcChecks:
-    """For each real host with a BMC: whether its account may switch the power."""
+    """For each real host with a BMC, a check that its account may control the power."""
     return {
         name: replace(host.bmc, timeout=BMC_TIMEOUT).check_rights
         for name, host in fleet.items()
@@ -79,59 +79,60 @@ def _bmc_errors(bmcs: BmcChecks) -> list[HostError]:
         try:
             bmcs[host]()
         except HostError as error:
-            return HostError(host, mask(error.message.removeprefix(f"{host}: ")), error.remedy)
+            return HostError(host, mask(error.message.removeprefix(f"{host}: ")), error.remedy, code=error.code)
         return None
 
-    return [error for error in together({host: lambda h=host: attempt(h) for host in bmcs}).values() if error]
+    return [error for error in run_parallel({host: lambda h=host: attempt(h) for host in bmcs}).values() if error]
 
 
-def refuse(errors: list[NinesError]) -> None:
-    """Raises them as one, when there is any."""
+def raise_if_any(errors: list[NinesError]) -> None:
+    """Raise the errors, if there are any, as one."""
     if errors:
-        raise united(errors)
+        raise combine_errors(errors)
 
 
-def _built_elsewhere(looks: Mapping[str, HostLook]) -> list[NinesError]:
-    """Hosts that trust another authority by the name of this cloud's. Nothing here ever replaces one."""
+def _built_elsewhere(states: Mapping[str, HostLook]) -> list[NinesError]:
+    """Hosts that trust a different CA under this cloud's name. nines never replaces a CA."""
     errors: list[NinesError] = []
-    for host, seen in looks.items():
-        for change in seen.changes:
-            # In a diff of two certificates their first line is alike.
+    for host, state in states.items():
+        for change in state.changes:
+            # A context line in the diff means that the host already has a certificate there.
             if not change.subject.startswith(AUTHORITIES) or " -----BEGIN CERTIFICATE" not in change.diff:
                 continue
             cloud = change.subject.removeprefix(AUTHORITIES).removesuffix(".crt")
             errors.append(
                 HostError(
                     host,
-                    "it was built from another state folder: with the keys and passwords of this one, services would "
-                    "refuse each other, and the cloud would be down",
+                    "this host was built from another state folder: applying this folder's keys and passwords would "
+                    "break authentication between services and take the cloud down",
                     f"run nines where the cloud was built, or restore {cloud}/vault in the state folder ($NINES_STATE) "
-                    "from there or from a backup. To build the cloud anew, without anything that it holds: reinstall "
-                    "its hosts (a lab: nines down). If its authority was replaced on purpose: remove "
-                    f"{change.subject} on each host",
+                    "from there or from a backup. To rebuild the cloud and lose all its data: reinstall its hosts "
+                    f"(a lab: nines down). If its CA was replaced on purpose: remove {change.subject} on each host",
+                    code="PREFLIGHT-STATE-MISMATCH",
                 )
             )
     return errors
 
 
 def clocks(off: Mapping[str, float]) -> list[NinesError]:
-    """Those that are wrong. `off`: host -> seconds, as `HostLook.clock_off`."""
-    wrong = {host: by for host, by in off.items() if abs(by) > CLOCK_BOUND}
-    if len(off) > 1 and len(wrong) == len(off) and max(off.values()) - min(off.values()) <= CLOCK_BOUND:
+    """Errors for skewed clocks. `off`: host -> seconds that its clock is ahead of this machine's."""
+    wrong = {host: by for host, by in off.items() if abs(by) > MAX_CLOCK_SKEW}
+    if len(off) > 1 and len(wrong) == len(off) and max(off.values()) - min(off.values()) <= MAX_CLOCK_SKEW:
         by = -sum(off.values()) / len(off)
         return [
             NinesError(
-                f"the clock of this machine is {_seconds(by)} that of all hosts: they would take its certificates for "
-                "those of another time",
-                "set it: timedatectl set-ntp true",
+                f"this machine's clock is {_seconds(by)} all hosts: they may reject the certificates that it issues",
+                "synchronize it: timedatectl set-ntp true",
+                code="CLOCK-SKEW-LOCAL",
             )
         ]
     return [
         HostError(
             host,
-            f"its clock is {_seconds(by)} this machine's: other hosts would refuse its tokens and certificates, "
-            "and count its services as gone",
-            f"set it, and keep it set: apt-get install chrony on {host}",
+            f"clock is {_seconds(by)} this machine's: other hosts would reject its tokens and certificates, "
+            "and count its services as down",
+            f"synchronize it with NTP: apt-get install chrony on {host}",
+            code="CLOCK-SKEW",
         )
         for host, by in wrong.items()
     ]
@@ -141,62 +142,71 @@ def _seconds(by: float) -> str:
     return f"{abs(by):.0f} s {'ahead of' if by > 0 else 'behind'}"
 
 
-def _rooms(looks: Mapping[str, HostLook]) -> list[NinesError]:
+def _full_disks(states: Mapping[str, HostLook]) -> list[NinesError]:
     errors: list[NinesError] = []
-    for host, seen in looks.items():
-        for room in seen.room:
-            what = f"{room.bytes >> 20} MiB" if room.bytes < ROOM else ""
-            if not what and room.inodes is not None and room.inodes < INODES:
-                what = f"{room.inodes} inodes"
+    for host, state in states.items():
+        for space in state.free_space:
+            what = f"{space.bytes >> 20} MiB" if space.bytes < MIN_FREE_BYTES else ""
+            if not what and space.inodes is not None and space.inodes < MIN_FREE_INODES:
+                what = f"{space.inodes} inodes"
             if what:
                 errors.append(
                     HostError(
                         host,
-                        f"the disk is full: {what} free in {room.path}, where {_some(room.services)} write",
-                        f"make room in {room.path} (at least {ROOM >> 20} MiB and {INODES} inodes), then run it again",
+                        f"the disk is full: {what} free in {space.path}, used by {_first_three(space.services)}",
+                        f"free at least {MIN_FREE_BYTES >> 20} MiB and {MIN_FREE_INODES} inodes in {space.path}, "
+                        "then run nines again",
+                        code="DEPLOY-DISK-FULL",
                     )
                 )
     return errors
 
 
-def _refused(looks: Mapping[str, HostLook]) -> list[NinesError]:
-    """What a host's agent will not touch, such as a disk with somebody's data."""
+def _refused(states: Mapping[str, HostLook]) -> list[NinesError]:
+    """Resources that the agent refuses to change, such as a disk with foreign data."""
     errors: list[NinesError] = []
-    for host, seen in looks.items():
-        for change in seen.changes:
+    for host, state in states.items():
+        for change in state.changes:
             if change.action == "refuse" and change.kind == "identity":
-                errors.append(HostError(host, *change.diff.split("\n", 1)))
+                errors.append(HostError(host, *change.diff.split("\n", 1), code=change.code))
             elif change.action == "refuse":
                 remedy = f"correct hosts.{host}.disks in the cloud file, or the disk on {host}"
-                errors.append(HostError(host, f"{change.service}: {change.subject}: {change.diff}", remedy))
+                message = f"{change.service}: {change.subject}: {change.diff}"
+                errors.append(HostError(host, message, remedy, code=change.code))
     return errors
 
 
-def _advisory(looks: Mapping[str, HostLook]) -> list[HostError]:
+def _advisory(states: Mapping[str, HostLook]) -> list[HostError]:
+    """Advisory obstacles. The base stage's only one is the clock."""
     return [
-        HostError(host, told.strip(), obstacle.remedy)
-        for host, seen in looks.items()
-        for _, obstacle, told in seen.in_the_way
+        HostError(
+            host,
+            output.strip(),
+            obstacle.remedy,
+            code="CLOCK-UNSYNCHRONIZED" if stage == base.NAME else "PREFLIGHT-BLOCKED",
+        )
+        for host, state in states.items()
+        for stage, obstacle, output in state.obstacles
         if obstacle.advisory
     ]
 
 
-def _in_the_way(looks: Mapping[str, HostLook]) -> list[NinesError]:
-    """What services found. Several hosts may be asked the same."""
+def _blocking(states: Mapping[str, HostLook]) -> list[NinesError]:
+    """Blocking obstacles. The errors name no host, since several hosts may report the same one."""
     return [
-        NinesError(f"{service}: {line}", obstacle.remedy)
-        for seen in looks.values()
-        for service, obstacle, told in seen.in_the_way
+        NinesError(f"{service}: {line}", obstacle.remedy, code="PREFLIGHT-BLOCKED")
+        for state in states.values()
+        for service, obstacle, output in state.obstacles
         if not obstacle.advisory
-        for line in told.splitlines()
+        for line in output.splitlines()
     ]
 
 
 def mixed_versions(stages: Iterable[Stage], installed: Mapping[str, Mapping[str, str]]) -> list[NinesError]:
-    """A member of a service that was upgraded, or left behind, alone. `installed`: host -> package -> version.
+    """Members whose package versions differ from the rest of their service. `installed`: host -> package -> version.
 
-    Debian's updates of one release go together: a host that is new, or replaces a dead one, gets today's, and the old
-    ones are in no archive any more.
+    Debian's stable updates may be mixed: a new or replacement host gets the current ones, and the archive no longer
+    has the older ones.
     """
     errors: list[NinesError] = []
     for stage in stages:
@@ -208,32 +218,33 @@ def mixed_versions(stages: Iterable[Stage], installed: Mapping[str, Mapping[str,
             have = {host: installed[host][name] for host in wanted if name in installed.get(host, {})}
             usual = Counter(have.values()).most_common(1)
             for host, version in have.items():
-                if version != usual[0][0] and not _updated(version, usual[0][0]):
+                if version != usual[0][0] and not _is_stable_update(version, usual[0][0]):
                     odd.setdefault(host, {})[name] = version, usual[0][0]
         for host, packages in odd.items():
-            told = [f"{name} {version} (others: {usual})" for name, (version, usual) in packages.items()]
+            details = [f"{name} {version} (others: {usual})" for name, (version, usual) in packages.items()]
             same = " ".join(f"{name}={usual}" for name, (_, usual) in packages.items())
             errors.append(
                 HostError(
                     host,
-                    f"{stage.name}: half upgraded: {_some(told)}",
-                    f"have one version on all hosts: apt-get install {same} on {host}, or upgrade the others too",
+                    f"{stage.name}: mixed package versions: {_first_three(details)}",
+                    f"use one version on all hosts: apt-get install {same} on {host}, or upgrade the others too",
+                    code="PREFLIGHT-MIXED-VERSIONS",
                 )
             )
     return errors
 
 
-def _updated(one: str, other: str) -> bool:
-    """Whether one is Debian's update of the other, such as 1:11.8.3-0+deb13u1 of 1:11.8.2-1."""
+def _is_stable_update(one: str, other: str) -> bool:
+    """Whether one is a Debian stable update of the other, as 1:11.8.3-0+deb13u1 is of 1:11.8.2-1."""
     return _release(one) == _release(other) and any(re.search(r"[+~]deb\d+u\d", each) for each in (one, other))
 
 
 def _release(version: str) -> str:
-    """Its first two numbers, where it has them."""
+    """Major and minor version, if it has them."""
     found = re.match(r"(?:\d+:)?(\d+\.\d+)", version)
     return found[1] if found else version
 
 
-def _some(names: Iterable[str]) -> str:
+def _first_three(names: Iterable[str]) -> str:
     names = list(names)
     return ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")

@@ -1,4 +1,4 @@
-"""Masks secrets in the agent's answers, in every field that holds a program's output."""
+"""Masks secrets in the agent's responses, in every field that holds a program's output."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from typing import Any, cast
 from fournines.state.masking import Masker, masker
 
 _OUTPUT = frozenset({"seen", "stdout", "stderr", "said", "journal", "diff", "error", "text"})
-"""The other fields name paths, units and actions, which are sent back to hosts."""
+"""The other fields hold codes, or paths, units and actions that are sent back to hosts."""
 
 
-def redacted(answer: dict[str, Any], parsed: Collection[str] = ()) -> dict[str, Any]:
+def redacted(response: dict[str, Any], parsed: Collection[str] = ()) -> dict[str, Any]:
     """`parsed`: names of checks whose output is JSON that nines acts on."""
     secrets = masker()
 
@@ -28,11 +28,11 @@ def redacted(answer: dict[str, Any], parsed: Collection[str] = ()) -> dict[str, 
             return {**fields, "seen": _facts(fields["seen"], secrets)}
         return {name: walk(each, name) for name, each in fields.items()}
 
-    return walk(answer, "")
+    return walk(response, "")
 
 
 def _facts(text: str, secrets: Masker) -> str:
-    """A BMC password such as `admin` must not change a name or a state: short secrets are masked in sentences only."""
+    """Mask short secrets only in values with a space: a BMC password such as `admin` must not alter a name or state."""
     try:
         facts = json.loads(text)
     except ValueError:

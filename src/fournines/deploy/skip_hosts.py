@@ -1,4 +1,4 @@
-"""Hosts that an apply leaves as they are, because they are dead: of many compute hosts one always is."""
+"""`--without`: skip dead hosts in an apply. Among many compute hosts, one is always down."""
 
 from __future__ import annotations
 
@@ -9,30 +9,32 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Role
 from fournines.model.steps import Stage
 
-_KEPT: frozenset[Role] = frozenset({"control", "storage"})
-"""Of these, members vote or have copies: with one away, the restart of another may stop the cloud."""
+_REQUIRED_ROLES: frozenset[Role] = frozenset({"control", "storage"})
+"""These hosts hold quorum votes or replicas: with one down, restarting another may take the cloud down."""
 
 
 def may_be_left(host: Host) -> bool:
-    return host.roles.isdisjoint(_KEPT)
+    return host.roles.isdisjoint(_REQUIRED_ROLES)
 
 
 def refuse_unless_left(cloud: Cloud, names: Collection[str]) -> None:
-    """Raises NinesError for a host that the cloud has not, or cannot do without."""
+    """Raise NinesError for a host that is unknown or cannot be skipped."""
     for name in names:
         host = next((each for each in cloud.hosts if each.name == name), None)
         if host is None:
-            raise NinesError(f"no host {name} in this cloud", f"there are: {', '.join(h.name for h in cloud.hosts)}")
+            known = ", ".join(each.name for each in cloud.hosts)
+            raise NinesError(f"no host {name} in this cloud", f"its hosts: {known}", code="HOST-UNKNOWN")
         if not may_be_left(host):
+            roles = " and ".join(sorted(host.roles & _REQUIRED_ROLES))
             raise NinesError(
-                f"{name} is for {' and '.join(sorted(host.roles & _KEPT))}: while it is away, the restart of another "
-                "one may stop the cloud",
-                "mend it first; for good, take it out of the cloud file",
+                f"cannot skip {name}, a {roles} host: while it is down, restarting another may take the cloud down",
+                "repair it first, or remove it from the cloud file for good",
+                code="DEPLOY-HOST-REQUIRED",
             )
 
 
 def stages_without(stages: Collection[Stage], names: Collection[str]) -> tuple[Stage, ...]:
-    """The same, and nothing to be done on these hosts."""
+    """The stages without the parts and steps of these hosts."""
     return tuple(
         replace(
             stage,
@@ -44,7 +46,7 @@ def stages_without(stages: Collection[Stage], names: Collection[str]) -> tuple[S
 
 
 def cloud_without(cloud: Cloud, names: Collection[str]) -> Cloud:
-    """What is left to be proved."""
+    """The cloud to verify after an apply that skipped these hosts."""
     return replace(
         cloud,
         hosts=tuple(host for host in cloud.hosts if host.name not in names),

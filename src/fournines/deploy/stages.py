@@ -1,4 +1,4 @@
-"""From a cloud and the service catalogue to stages: what must be so on every host, and in which order."""
+"""Turns a cloud and the service catalogue into stages: the desired state of every host, in deployment order."""
 
 from __future__ import annotations
 
@@ -19,35 +19,38 @@ LAST = "leftovers"
 
 
 def stages(cloud: Cloud, vault: Vault) -> tuple[Stage, ...]:
-    """Every stage of a deployment: `base`, the services in the cloud's order, and `leftovers`: the end of what is not
-    declared any more, for which others do by then.
+    """All stages of a deployment: `base`, the services in the cloud's order, and `leftovers`.
 
-    Raises NinesError when two services want different things of one path, unit, user or kernel setting on one host or
-    listen on one port of it, or when the cloud has a service that the catalogue lacks.
+    `leftovers` stops units that are no longer declared. It comes last, when their replacements are running.
+
+    Raises NinesError if two services conflict over a path, unit, user, sysctl or port on one host, or if a service is
+    not in the catalogue.
     """
-    own = tuple(_stage(cloud, vault, placement) for placement in _own(cloud))
-    firewall.refuse_clashes(cloud)
+    own = tuple(_stage(cloud, vault, placement) for placement in _placements(cloud))
+    firewall.refuse_port_conflicts(cloud)
     services = (base.stage(cloud, vault), *own)
-    ends = tuple(HostPart(host=host.name, resources=(Leftovers(),), health=None) for host in cloud.hosts)
+    cleanup = tuple(HostPart(host=host.name, resources=(Leftovers(),), health=None) for host in cloud.hosts)
     steps = tuple(step for name in cloud.services for step in catalogue()[name].last_steps(cloud, vault))
     after = tuple(stage.name for stage in services)
-    deployed = (*services, Stage(name=LAST, after=after, parts=ends, steps=steps))
+    deployed = (*services, Stage(name=LAST, after=after, parts=cleanup, steps=steps))
     _refuse_conflicts(deployed)
     return deployed
 
 
 def renewal(cloud: Cloud, vault: Vault, hosts: Collection[str]) -> tuple[Stage, ...]:
-    """Of `stages` only the certificates of these hosts, and that daemons read them again: nothing is started, stopped
-    or restarted, so that it can be done while other hosts are off."""
+    """The stages reduced to these hosts' certificates and the reloads that they need.
+
+    Nothing is started, stopped or restarted, so this is safe while other hosts are down.
+    """
     found: list[Stage] = []
     for stage in stages(cloud, vault):
         parts: list[HostPart] = []
         for part in stage.parts:
-            # The authority is looked at too: hosts that have another one's are refused.
-            shown = {authority_file(cloud)}
+            # Include the CA, so that preflight refuses hosts that were built with another one.
+            paths = {authority_file(cloud)}
             if stage.name in catalogue():
-                shown = {each.path for each in catalogue()[stage.name].certificates(cloud, cloud.host(part.host))}
-            own = tuple(renewed for each in part.resources if (renewed := _renewed(each, shown)))
+                paths = {each.path for each in catalogue()[stage.name].certificates(cloud, cloud.host(part.host))}
+            own = tuple(renewed for each in part.resources if (renewed := _renewed(each, paths)))
             if own and part.host in hosts:
                 parts.append(replace(part, resources=own))
         if parts:
@@ -55,29 +58,29 @@ def renewal(cloud: Cloud, vault: Vault, hosts: Collection[str]) -> tuple[Stage, 
     return tuple(found)
 
 
-def _renewed(resource: Resource, shown: AbstractSet[str]) -> Resource | None:
-    """What of it is left in a renewal of the certificates at these paths."""
-    if isinstance(resource, File) and resource.path in shown:
+def _renewed(resource: Resource, paths: AbstractSet[str]) -> Resource | None:
+    """The resource as it takes part in renewing the certificates at these paths; None if it does not."""
+    if isinstance(resource, File) and resource.path in paths:
         return resource
-    if isinstance(resource, Unit) and not shown.isdisjoint(resource.reload_reads):
+    if isinstance(resource, Unit) and not paths.isdisjoint(resource.reload_reads):
         return replace(resource, enabled=None, running=None)
     return None
 
 
 def packages(cloud: Cloud) -> tuple[str, ...]:
     """Every Debian package that some host of the cloud needs, sorted."""
-    wanted = {name for placement in _own(cloud) for name in _service(placement).packages}
-    wanted |= {name for placement in _own(cloud) for name in _service(placement).extra_packages(cloud)}
+    wanted = {name for placement in _placements(cloud) for name in _service(placement).packages}
+    wanted |= {name for placement in _placements(cloud) for name in _service(placement).extra_packages(cloud)}
     return tuple(sorted(wanted | set(base.PACKAGES)))
 
 
 def masked(cloud: Cloud) -> tuple[str, ...]:
     """Every unit that must never start by itself on some host of the cloud, sorted."""
-    return tuple(sorted({name for placement in _own(cloud) for name in _service(placement).masked}))
+    return tuple(sorted({name for placement in _placements(cloud) for name in _service(placement).masked}))
 
 
-def _own(cloud: Cloud) -> Iterable[Placement]:
-    """The placements that are ours to deploy. Raises NinesError when one cannot be."""
+def _placements(cloud: Cloud) -> Iterable[Placement]:
+    """The placements to deploy. Raises NinesError if one cannot be built."""
     for placement in cloud.services.values():
         if not placement.built:
             what, key = f"the strategy {placement.strategy.name}", "strategy"
@@ -85,7 +88,8 @@ def _own(cloud: Cloud) -> Iterable[Placement]:
                 what = key = "tie_breaker"
             raise NinesError(
                 f"{placement.name}: {what} can be checked and predicted, not built",
-                f"leave services.{placement.name}.{key} out of the cloud file",
+                f"remove services.{placement.name}.{key} from the cloud file",
+                code="DEPLOY-UNSUPPORTED",
             )
     return cloud.services.values()
 
@@ -94,12 +98,16 @@ def _service(placement: Placement) -> Service:
     try:
         return catalogue()[placement.name]
     except KeyError:
-        raise NinesError(f"there is no service {placement.name}", f"there are: {', '.join(catalogue())}") from None
+        raise NinesError(
+            f"unknown service {placement.name}",
+            f"known services: {', '.join(catalogue())}",
+            code="DEPLOY-SERVICE-UNKNOWN",
+        ) from None
 
 
 def _stage(cloud: Cloud, vault: Vault, placement: Placement) -> Stage:
     service = _service(placement)
-    own = {other.name for other in _own(cloud)}
+    own = {other.name for other in _placements(cloud)}
     needed = [need.target for need in placement.needs if need.orders and need.target in own]
     return Stage(
         name=service.name,
@@ -120,7 +128,7 @@ def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
         resources=tuple(resources),
         health=service.health(cloud, host),
         spared=service.spared(cloud, host),
-        # A switch is missed by its guests.
+        # Restarting a virtual switch (fault class S) interrupts its guests.
         alone=host.for_guests
         and cloud.services[service.name].strategy.reach == "local"
         and service.fault_class(service.log_units[0]) != "S",
@@ -137,16 +145,17 @@ def _refuse_conflicts(deployed: Iterable[Stage]) -> None:
                 owner, other = seen.setdefault((part.host, kind, subject), (stage.name, data))
                 if other == data:
                     continue
-                who = stage.name if owner == stage.name else f"{owner} and {stage.name}"
+                owners = stage.name if owner == stage.name else f"{owner} and {stage.name}"
                 fields = sorted(key for key in {*data, *other} if data.get(key) != other.get(key))
                 raise NinesError(
-                    f"{part.host}: {who} declare the {kind} {subject} twice, with different {', '.join(fields)}",
+                    f"{part.host}: {owners} declare the {kind} {subject} twice, with different {', '.join(fields)}",
                     "a path or unit belongs to one service: change one of the two in src/fournines/services",
+                    code="DEPLOY-RESOURCE-CONFLICT",
                 )
 
 
 def identity(resource: Resource) -> tuple[str, str]:
-    """What a resource is about: (kind of subject, subject). All that live in the file tree share the kind `path`."""
+    """(kind of subject, subject), for finding conflicts. All file system resources share the kind `path`."""
     data = resource.as_data()
     if resource.kind == "leftovers":
         return resource.kind, ""

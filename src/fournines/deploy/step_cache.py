@@ -1,7 +1,7 @@
-"""Results of steps that are kept between clouds: state_root()/kept/NAME-DIGEST, one file a result.
+"""Caches step results across clouds, one file each: state_root()/kept/NAME-DIGEST.
 
-What a result depends on is asked of the host, so that another version of a package has another file. Any of them may
-be removed at any time.
+The digest covers the inputs that the host reports, so another package version gets another file. Any file may be
+deleted at any time.
 """
 
 from __future__ import annotations
@@ -16,24 +16,24 @@ from fournines.model.steps import Command, Keep
 from fournines.state import state_root, write_private
 
 
-class Kept:
-    """The kept result of one step that is to be run on a host."""
+class StepCache:
+    """The cached result of one step on one host."""
 
     def __init__(self, keep: Keep, host: Host) -> None:
         self._keep = keep
         self._host = host
         self._found: Path | None = None
 
-    def given(self) -> Command | None:
-        """The command that gives the kept result to the host; None when nothing is kept."""
+    def load_command(self) -> Command | None:
+        """The command that loads the cached result on the host; None if nothing is cached."""
         path = self._path()
         if not path.exists():
             return None
         return replace(self._keep.load, stdin=path.read_text(encoding="ascii"))
 
     def save(self) -> None:
-        """Keep what the step has made. Raises HostError."""
-        result = self._ask(self._keep.save)
+        """Cache the step's result. Raises HostError."""
+        result = self._run(self._keep.save)
         if result.strip():
             path = self._path()
             path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -41,12 +41,13 @@ class Kept:
 
     def _path(self) -> Path:
         if self._found is None:
-            key = hashlib.sha256(self._ask(self._keep.key).encode()).hexdigest()[:16]
+            key = hashlib.sha256(self._run(self._keep.key).encode()).hexdigest()[:16]
             self._found = state_root() / "kept" / f"{self._keep.name}-{key}"
         return self._found
 
-    def _ask(self, command: Command) -> str:
+    def _run(self, command: Command) -> str:
         try:
             return run(self._host, command.argv, stdin=command.stdin, timeout=command.timeout)
         except HostError as error:
-            raise HostError(self._host.name, f"{self._keep.name}: {error.message}", error.remedy) from error
+            message = f"{self._keep.name}: {error.message}"
+            raise HostError(self._host.name, message, error.remedy, code=error.code) from error

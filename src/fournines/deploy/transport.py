@@ -1,6 +1,6 @@
-"""Calling the agent on a host: one process a call, its source and the request on standard input.
+"""Calls the agent on a host: one process per call, with the agent's source and the request on standard input.
 
-Nothing is left on the host, and nothing secret is in an argument list.
+Nothing is left on the host, and no secret appears in an argument list.
 """
 
 from __future__ import annotations
@@ -20,22 +20,26 @@ from fournines.parallel import AT_ONCE
 from fournines.programs import STDIN_LOADER, framed
 from fournines.state.masking import mask
 
-TELL_EVERY_S = 10.0
+PROGRESS_EVERY_S = 10.0
 _COMMAND = ("python3", "-IS", "-c", STDIN_LOADER)
-_PATIENT, _PROMPT = 10, 4
-"""Niceness. What the host is for comes first, by far; but who asks how it is needs an answer also from one that is
-overloaded, and with 10 that took minutes."""
+_NICE_DEFAULT, _NICE_PROMPT = 10, 4
+"""Niceness. The host's services take priority, but a status query must get through on an overloaded host, where it
+takes minutes at 10."""
 
-_REMEDIES = {
-    "Host key verification failed": "if it was installed anew, remove its old key as ssh says; else find out who it is",
-    "Permission denied (": "see user and key in the cloud file (provider, or ssh of that host)",
-    "sudo: ": "let that user run every command by sudo without a password",
+_LOGIN_FAILURES = {
+    "Host key verification failed": (
+        "AGENT-HOST-KEY",
+        "if the host was reinstalled, remove its old key as ssh suggests; otherwise investigate",
+    ),
+    "Permission denied (": ("AGENT-LOGIN-DENIED", "check user and key in the cloud file (provider, or the host's ssh)"),
+    "sudo: ": ("AGENT-SUDO-DENIED", "give that user passwordless sudo for all commands"),
 }
-"""By what ssh or sudo said."""
+"""Text in the output of ssh or sudo -> (code, remedy)."""
+_OTHER_FAILURE = ("HOST-UNREACHABLE", "check that the host is up and has python3")
 
 Data = dict[str, Any]
 Progress = Callable[[str, float], None]
-"""Called about every 2 s with what was last seen and the seconds spent."""
+"""Called about every 2 s with the latest output and the elapsed seconds."""
 
 T = TypeVar("T")
 
@@ -49,28 +53,30 @@ def call(
     prompt: bool = False,
     parsed: Collection[str] = (),
 ) -> Data:
-    """One operation of the agent (see `agent/`) on a host; its result. `prompt`: also where the host is overloaded.
-    Secrets are masked in all that it returns, tells or raises; `parsed` as in `redacted`.
+    """Run one agent operation (see `agent/`) on a host and return its result.
 
-    Raises HostError when the host cannot be reached, the agent refuses or fails, answers nonsense, or takes longer
+    `prompt` raises the agent's priority, for hosts that may be overloaded. Secrets are masked in results, progress and
+    errors; for `parsed`, see `redacted`.
+
+    Raises HostError if the host is unreachable, or the agent refuses, crashes, sends invalid output or takes longer
     than `timeout` seconds.
     """
     try:
         process = subprocess.Popen(
-            host.argv(("nice", "-n", str(_PROMPT if prompt else _PATIENT), *_COMMAND)),
+            host.argv(("nice", "-n", str(_NICE_PROMPT if prompt else _NICE_DEFAULT), *_COMMAND)),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
         )
     except OSError as error:
-        raise HostError(host.name, f"cannot reach it: {error}") from error
-    late = threading.Event()
+        raise HostError(host.name, f"cannot connect: {error}", code="HOST-UNREACHABLE") from error
+    timed_out = threading.Event()
 
-    def cut() -> None:
-        late.set()
+    def expire() -> None:
+        timed_out.set()
         process.kill()
 
-    alarm = threading.Timer(timeout, cut)
+    alarm = threading.Timer(timeout, expire)
     alarm.daemon = True
     alarm.start()
     stderr: list[bytes] = []
@@ -79,9 +85,9 @@ def call(
     feeder.start()
     reader.start()
     try:
-        answer = _listen(host, process, progress)
-        # Something on the way may hold the pipe open after the answer; the alarm bounds that too.
-        code = process.wait()
+        response = _listen(host, process, progress)
+        # ssh or nsenter may linger after the response; the timer limits that too.
+        status = process.wait()
     finally:
         alarm.cancel()
         if process.poll() is None:
@@ -92,23 +98,29 @@ def call(
         for stream in (process.stdout, process.stderr):
             if stream is not None and not reader.is_alive():
                 stream.close()
-    if answer is None:
-        if late.is_set():
-            raise HostError(host.name, f"no answer within {timeout:g} s", "is it up, and reachable?")
-        # sudo warns of this until /etc/hosts is ours, and goes on.
+    if response is None:
+        if timed_out.is_set():
+            raise HostError(
+                host.name,
+                f"no response within {timeout:g} s",
+                "check that the host is up and reachable",
+                code="HOST-UNREACHABLE",
+            )
+        # A harmless warning, which sudo prints until nines has written /etc/hosts.
         lines = (line for line in stderr if not line.startswith(b"sudo: unable to resolve host"))
-        said = mask(b"".join(lines).decode(errors="replace")).strip()[-1000:]
-        remedy = next((remedy for words, remedy in _REMEDIES.items() if words in said), "is it up, with python3?")
-        raise HostError(host.name, f"no answer (exit {code}): {said or 'nothing was said'}", remedy)
-    answer = redacted(answer, parsed)
-    if "error" in answer:
-        raise HostError(host.name, str(answer["error"]), str(answer.get("remedy", "")))
-    return cast(Data, answer["result"])
+        output = mask(b"".join(lines).decode(errors="replace")).strip()[-1000:]
+        code, remedy = next((failure for text, failure in _LOGIN_FAILURES.items() if text in output), _OTHER_FAILURE)
+        raise HostError(host.name, f"no response (exit {status}): {output or 'no output'}", remedy, code=code)
+    response = redacted(response, parsed)
+    if "error" in response:
+        remedy, code = str(response.get("remedy", "")), str(response.get("code", ""))
+        raise HostError(host.name, str(response["error"]), remedy, code=code)
+    return cast(Data, response["result"])
 
 
 def _feed(process: subprocess.Popen[bytes], request: Mapping[str, Any]) -> None:
     assert process.stdin is not None  # noqa: S101
-    # A host that went away reads no more; what it answered, or that it did not, tells the rest.
+    # If the host is gone, the write fails; the missing response reports that.
     with contextlib.suppress(OSError), process.stdin as stdin:
         stdin.write(framed("agent.py"))
         stdin.write(json.dumps(request).encode())
@@ -122,7 +134,7 @@ def _collect(process: subprocess.Popen[bytes], into: list[bytes]) -> None:
 
 
 def _listen(host: Host, process: subprocess.Popen[bytes], progress: Progress | None) -> Data | None:
-    """The final answer; None when the stream ends without one."""
+    """The final response; None if the stream ends without one."""
     assert process.stdout is not None  # noqa: S101
     for line in process.stdout:
         try:
@@ -130,9 +142,12 @@ def _listen(host: Host, process: subprocess.Popen[bytes], progress: Progress | N
         except ValueError:
             message = None
         if not isinstance(message, dict):
-            shown = mask(line.decode(errors="replace")).strip()[:200]
+            excerpt = mask(line.decode(errors="replace")).strip()[:200]
             raise HostError(
-                host.name, f"this is no answer of the agent: {shown}", "does a login script print something?"
+                host.name,
+                f"unexpected output instead of the agent's response: {excerpt}",
+                "check whether a login script prints something",
+                code="AGENT-BAD-OUTPUT",
             )
         data = cast(Data, message)
         if "progress" in data:
@@ -148,26 +163,27 @@ def pick(fleet: Fleet, name: str) -> Host:
     try:
         return fleet[name]
     except KeyError:
-        raise HostError(name, "no such host in this cloud", f"there are: {', '.join(fleet)}") from None
+        known = ", ".join(fleet)
+        raise HostError(name, "no such host in this cloud", f"its hosts: {known}", code="HOST-UNKNOWN") from None
 
 
-def together(
+def run_parallel(
     names: Mapping[str, Callable[[], T]],
     at_once: int = AT_ONCE,
     awaited: Callable[[Sequence[str]], None] = lambda names: None,
 ) -> dict[str, T]:
-    """Do all at once, but no more than so many, one thread each; their results by name. `awaited` hears every
-    `TELL_EVERY_S` which have not ended.
+    """Run the named tasks in threads, at most `at_once` at a time, and return their results by name.
 
-    When some fail the others end first, then one error tells all failures.
+    `awaited` is called every `PROGRESS_EVERY_S` with the names still running. If tasks fail, the others finish first,
+    and one error reports all failures.
     """
     if not names:
         return {}
     pool = ThreadPoolExecutor(min(at_once, len(names)))
     running = {name: pool.submit(work) for name, work in names.items()}
-    # No `with`: an interrupted drill would wait for all of them before it heals.
+    # No `with`: an interrupted drill would wait for all tasks before it heals.
     pool.shutdown(wait=False)
-    while left := wait(running.values(), TELL_EVERY_S).not_done:
+    while left := wait(running.values(), PROGRESS_EVERY_S).not_done:
         awaited([name for name, future in running.items() if future in left])
     results: dict[str, T] = {}
     errors: list[NinesError] = []
@@ -180,37 +196,37 @@ def together(
         else:
             results[name] = future.result()
     if errors:
-        raise united(errors)
+        raise combine_errors(errors)
     return results
 
 
-def united(errors: Sequence[NinesError]) -> NinesError:
-    """One error that tells all of them, of the first one's kind. Where their remedies differ, each follows its
-    failure."""
+def combine_errors(errors: Sequence[NinesError]) -> NinesError:
+    """Combine errors into one, with the first one's class and code. Differing remedies each follow their failure."""
     if len(errors) == 1:
         return errors[0]
     failures = tuple(each for error in errors for each in error.failures or (error,))
-    # What several hosts have alike is told once.
-    alike: dict[str, list[NinesError]] = {}
+    # Report a failure that several hosts share only once.
+    by_text: dict[str, list[NinesError]] = {}
     for error in failures:
         text = error.message.removeprefix(f"{error.host}: ") if isinstance(error, HostError) else error.message
-        alike.setdefault(text, []).append(error)
-    remedies = {text: "; ".join(dict.fromkeys(it.remedy for it in same if it.remedy)) for text, same in alike.items()}
+        by_text.setdefault(text, []).append(error)
+    remedies = {text: "; ".join(dict.fromkeys(it.remedy for it in same if it.remedy)) for text, same in by_text.items()}
     several = len(set(remedies.values())) > 1
     lines: list[str] = []
-    for text, same in alike.items():
+    for text, same in by_text.items():
         lines.append(f"{hosts}: {text}" if (hosts := _hosts(same)) else text)
         if several and remedies[text]:
             lines.append(f"  to do: {remedies[text]}")
     message = "\n".join(lines)
-    remedy = "fix each of these, then run it again" if several else next(iter(remedies.values()))
+    remedy = "fix each of these, then run nines again" if several else next(iter(remedies.values()))
+    code = failures[0].code
     if isinstance(failures[0], HostError):
-        hosts = _hosts(next(iter(alike.values())))
-        found = HostError(hosts, message.removeprefix(f"{hosts}: "), remedy)
+        hosts = _hosts(next(iter(by_text.values())))
+        found = HostError(hosts, message.removeprefix(f"{hosts}: "), remedy, code=code)
         found.hosts = tuple(dict.fromkeys(host for it in failures if isinstance(it, HostError) for host in it.hosts))
     else:
-        found = (WaitError if isinstance(failures[0], WaitError) else NinesError)(message, remedy)
-    found.code, found.failures = failures[0].code, failures
+        found = (WaitError if isinstance(failures[0], WaitError) else NinesError)(message, remedy, code=code)
+    found.failures = failures
     return found
 
 

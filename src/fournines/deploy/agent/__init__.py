@@ -1,24 +1,25 @@
-"""The agent: reads and changes one host. Its source is piped to the host's python3 (>= 3.9), stdlib only.
+"""The agent reads and changes one host. It is piped to the host's python3 (>= 3.9) and uses only the standard library.
 
-nines never runs it in its own process (`transport.py` sends it). It takes one JSON request on standard input, answers
-in JSON lines on standard output, and exits. It keeps no process, and no file beyond those named here.
+nines never runs the agent in its own process: `transport.py` sends it. The agent reads one JSON request from standard
+input, writes JSON lines to standard output, and exits. It leaves no process behind, and only the files listed below.
 
-    look   {resources, checks, limit}    -> {changes, checks, ...}  what differs, what the checks say; changes nothing
-    write  {resources}                   -> {did, left}             removes every difference but unit starts and stops
-    units  {units, timeout}              -> {did, failed}           start, restart, reload, stop
-    wait   {check, bound}                -> {ok, seen, seconds}     one check until it holds
-    run    {name, command, done, bound}  -> {skipped, exit, ...}    a step: nothing when done, else run and await
-    diagnose {watched}                   -> {units}                 which units are failing, and their journals' reasons
+    look     {resources, checks, limit}    -> {changes, checks, ...}  differences and check results; read-only
+    write    {resources}                   -> {did, left}             apply all changes except unit starts and stops
+    units    {units, timeout}              -> {did, failed}           start, restart, reload, stop
+    wait     {check, bound}                -> {ok, seen, seconds}     poll one check until it passes
+    run      {name, command, done, bound}  -> {skipped, exit, ...}    run a step unless it is done, then wait for `done`
+    diagnose {watched}                     -> {units}                 failing units, with journal excerpts
 
-Answers: `{"progress": {"text", "seconds"}}` about every 2 s, at last `{"result": ...}` or `{"error", "remedy"}`.
-Every path is taken below `root` (of the request, else $NINES_ROOT, else the real root).
+Output: `{"progress": {"text", "seconds"}}` about every 2 s, then `{"result": ...}` or `{"error", "remedy", "code"}`.
+Paths are relative to the request's `root`, else to $NINES_ROOT, else to the real root.
 
-    /var/lib/fournines/stamps.json     unit -> digest of what it read when it was last started; `UNIT reload` -> of what
-                                       it reads again at a reload
-    /var/lib/fournines/daemon-reload   there while systemd has not yet reread what was written
-    /var/lib/fournines/oslo.json       which options the installed OpenStack packages know
-    /var/log/fournines-apt.log         output of the last installation of packages
-    /run/fournines/*.lock              held while changing: an agent whose operator died may still be at work
+    /var/lib/fournines/stamps.json     UNIT -> digest of its input files at its last start; `UNIT reload` -> digest of
+                                       the files that it rereads on reload
+    /var/lib/fournines/daemon-reload   exists while a `systemctl daemon-reload` is pending
+    /var/lib/fournines/oslo.json       cached option schema of the installed OpenStack packages
+    /var/log/fournines-apt.log         output of the last package installation
+    /run/fournines/*.lock              held during changes, since the agent of a killed run may still be working
 
-A change is {index, kind, subject, action, diff}; index points into the request's resources, null for the agent's own.
+A change is {index, kind, subject, action, diff}, plus `code` when the action is `refuse`. `index` points into the
+request's resources, and is null for the agent's own housekeeping.
 """

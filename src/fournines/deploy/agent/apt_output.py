@@ -1,4 +1,4 @@
-"""What the output of apt-get says: how far an installation is, and why it failed."""
+"""Parses apt-get's output for the progress of an installation and the cause of a failure."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ import re
 
 from fournines.deploy.agent.machine import Refusal
 
-SOURCES = "correct its package sources (/etc/apt/sources.list.d), try apt-get update there, then run nines again"
+SOURCES_REMEDY = "fix the host's apt sources (/etc/apt/sources.list.d), test with apt-get update, then run nines again"
 _MISSING = re.compile(r"Unable to locate package (\S+)|Package '?([^\s']+)'? has no installation candidate")
 _FAILED = re.compile(r"^dpkg: error processing (?:package|archive) (?:\S*/(?:\d+-)?)?([a-z0-9][a-z0-9+.-]*)", re.M)
-_BEGINS = ("Setting up ", "Unpacking ", "Preparing to unpack ", "Processing triggers ")
-_SHOWN = 8
+_PACKAGE_START = ("Setting up ", "Unpacking ", "Preparing to unpack ", "Processing triggers ")
+_MAX_LINES = 8
 
 
 def progress(output: str) -> str:
@@ -36,30 +36,38 @@ def errors(output: str) -> str:
 
 
 def failure(output: str, services: dict[str, str], log: str) -> Refusal:
-    """The cause of a failed `apt-get install` with a remedy that fits. `services`: package -> who needs it."""
+    """The cause of a failed `apt-get install`, with its remedy. `services`: package -> service that needs it."""
 
     def named(package: str) -> str:
         return f"{package} ({services[package]})" if services.get(package) else package
 
     if missing := [name for pair in _MISSING.findall(output) for name in pair if name]:
-        return Refusal(f"its package sources do not have {', '.join(map(named, missing))}", SOURCES)
+        return Refusal(f"apt cannot find {', '.join(map(named, missing))}", SOURCES_REMEDY, code="APT-SOURCES")
     if "No space left on device" in output or "enough free space" in output:
-        return Refusal(f"apt-get install: out of disk space: {errors(output)}", "make room there, then run it again")
-    # The first one: those that depend on it fail in turn.
+        return Refusal(
+            f"apt-get install: out of disk space: {errors(output)}",
+            "free disk space on the host, then run nines again",
+            code="DEPLOY-DISK-FULL",
+        )
+    # Report only the first package: its dependents fail in turn.
     if failed := _FAILED.search(output):
         before, after = output[: failed.start()].splitlines(), output[failed.end() :].splitlines()
-        begin = max((number + 1 for number, line in enumerate(before) if line.startswith(_BEGINS)), default=0)
-        said = [line.strip() for line in (*before[begin:][-_SHOWN:], *after[1:2]) if line.strip()]
+        begin = max((number + 1 for number, line in enumerate(before) if line.startswith(_PACKAGE_START)), default=0)
+        excerpt = [line.strip() for line in (*before[begin:][-_MAX_LINES:], *after[1:2]) if line.strip()]
         return Refusal(
-            f"dpkg failed on the package {named(failed[1])}:" + "".join(f"\n  {line[:300]}" for line in said),
-            f"fix that cause on the host (all output: {log}), then run nines again",
+            f"dpkg failed on the package {named(failed[1])}:" + "".join(f"\n  {line[:300]}" for line in excerpt),
+            f"fix the cause on the host (full output: {log}), then run nines again",
+            code="APT-INSTALL-FAILED",
         )
     if "unmet dependencies" in output.lower():
         unmet = [line.strip() for line in output.splitlines() if re.match(r" .*(Depends|Conflicts|Breaks): ", line)]
         return Refusal(
-            "apt-get install: unmet dependencies:" + "".join(f"\n  {line}" for line in unmet[:_SHOWN]),
-            "release held packages (apt-mark showhold) and use Debian 13's sources alone, then run nines again",
+            "apt-get install: unmet dependencies:" + "".join(f"\n  {line}" for line in unmet[:_MAX_LINES]),
+            "release held packages (apt-mark showhold) and use only Debian 13 sources, then run nines again",
+            code="APT-DEPENDENCIES",
         )
     if "Failed to fetch" in output:
-        return Refusal(f"apt-get install: {errors(output)}", SOURCES)
-    return Refusal(f"apt-get install: {errors(output)}", f"see {log} on the host, then run nines again")
+        return Refusal(f"apt-get install: {errors(output)}", SOURCES_REMEDY, code="APT-SOURCES")
+    return Refusal(
+        f"apt-get install: {errors(output)}", f"see {log} on the host, then run nines again", code="APT-INSTALL-FAILED"
+    )

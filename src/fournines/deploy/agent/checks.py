@@ -1,4 +1,4 @@
-"""Questions to the host: is it so, and what was seen?"""
+"""Runs checks on the host. A result is {ok, seen, seconds}, where `seen` is the check's output."""
 
 from __future__ import annotations
 
@@ -17,86 +17,90 @@ from fournines.deploy.agent.machine import Data, Refusal
 from fournines.deploy.agent.programs import head
 from fournines.deploy.agent.units import unit_states
 
-SEEN = 64 * 1024
+MAX_OUTPUT = 64 * 1024
 
 
 def evaluate(check: Data, limit: float = 3600.0) -> Data:
-    """{ok, seen, seconds}; never raises, never longer than the check's own timeout or `limit`."""
-    seen = started({"": check}, {"": evaluate_run([check], limit)[0]})
-    # This is polled: while the check fails anyway, systemd is left alone.
-    return (stable({"": check}, seen) if seen[""]["ok"] else seen)[""]
+    """Run one check. Never raises, and takes no longer than the check's own timeout or `limit`."""
+    seen = fail_inactive_units({"": check}, {"": evaluate_run([check], limit)[0]})
+    # This is polled, so query systemd only once the check itself passes.
+    return (fail_restart_loops({"": check}, seen) if seen[""]["ok"] else seen)[""]
 
 
 def evaluate_all(checks: dict[str, Data], limit: float) -> dict[str, Data]:
-    """The same of each, by name, all at once. What can be answered together is asked once. Restart loops aside:
-    see `stable`."""
+    """Run named checks concurrently. Identical checks, and batched ones with the same argv, run only once.
+
+    Does not detect restart loops: see `fail_restart_loops`.
+    """
     runs: dict[str, list[str]] = {}
     for name, check in checks.items():
-        alike = {"argv": check["argv"]} if check.get("batch") else {**check, "awaits": "", "watched": ()}
-        runs.setdefault(json.dumps(alike, sort_keys=True), []).append(name)
+        identity = {"argv": check["argv"]} if check.get("batch") else {**check, "awaits": "", "watched": ()}
+        runs.setdefault(json.dumps(identity, sort_keys=True), []).append(name)
     seen: dict[str, Data] = {}
 
-    def ask(names: list[str]) -> None:
-        asked = [checks[name] for name in names]
-        if asked[0].get("batch"):
-            seen.update(zip(names, evaluate_run(asked, limit), strict=False))
+    def run_group(names: list[str]) -> None:
+        group = [checks[name] for name in names]
+        if group[0].get("batch"):
+            seen.update(zip(names, evaluate_run(group, limit), strict=False))
         else:
-            seen.update(dict.fromkeys(names, evaluate_run(asked, limit)[0]))
+            seen.update(dict.fromkeys(names, evaluate_run(group, limit)[0]))
 
-    asking = [threading.Thread(target=ask, args=(names,), daemon=True) for names in runs.values()]
-    for thread in asking:
+    threads = [threading.Thread(target=run_group, args=(names,), daemon=True) for names in runs.values()]
+    for thread in threads:
         thread.start()
-    for thread in asking:
+    for thread in threads:
         thread.join()
-    return started(checks, seen)
+    return fail_inactive_units(checks, seen)
 
 
 def evaluate_run(checks: list[Data], limit: float) -> list[Data]:
-    """Of one check, or of commands that one run answers; units aside."""
+    """Run one check or one batch of commands, ignoring the state of units."""
     began, check = time.monotonic(), checks[0]
     timeout = max(0.1, min(max(float(each["timeout"]) for each in checks), limit))
     try:
-        answers = check_batch(checks, timeout) if check.get("batch") else [CHECKS[check["kind"]](check, timeout)]
+        results = check_batch(checks, timeout) if check.get("batch") else [CHECKS[check["kind"]](check, timeout)]
     except (OSError, ValueError, Refusal) as error:
         # ssl.SSLError and socket.timeout are OSErrors.
-        answers = [(False, str(error) or type(error).__name__)] * len(checks)
+        results = [(False, str(error) or type(error).__name__)] * len(checks)
     seconds = round(time.monotonic() - began, 3)
-    return [{"ok": ok, "seen": seen, "seconds": seconds} for ok, seen in answers]
+    return [{"ok": ok, "seen": seen, "seconds": seconds} for ok, seen in results]
 
 
-def started(checks: dict[str, Data], seen: dict[str, Data]) -> dict[str, Data]:
-    """What was seen, but that nothing is well while a unit of it has not started. One that starts again and again is on
-    its way, and has not. systemd is asked once for all."""
-    well = {name: checks[name]["units"] for name, one in seen.items() if one["ok"] and checks[name]["units"]}
-    units = sorted({unit for each in well.values() for unit in each})
+def fail_inactive_units(checks: dict[str, Data], seen: dict[str, Data]) -> dict[str, Data]:
+    """Fail each passing check that has an inactive unit, with one systemd query for all.
+
+    A unit that is restarting is `activating`, which counts as inactive.
+    """
+    passing = {name: checks[name]["units"] for name, one in seen.items() if one["ok"] and checks[name]["units"]}
+    units = sorted({unit for each in passing.values() for unit in each})
     try:
-        idle = {
+        inactive = {
             name: "{} is {ActiveState} ({SubState})".format(name, **state)
             for name, state in unit_states(units).items()
             if state["ActiveState"] not in ("active", "reloading", "refreshing")
         }
     except (OSError, Refusal) as error:
-        idle = dict.fromkeys(units, str(error))
-    for name, own in well.items():
-        if told := dict.fromkeys(idle[unit] for unit in own if unit in idle):
-            seen[name].update(ok=False, seen=", ".join(told))
+        inactive = dict.fromkeys(units, str(error))
+    for name, own in passing.items():
+        if problems := dict.fromkeys(inactive[unit] for unit in own if unit in inactive):
+            seen[name].update(ok=False, seen=", ".join(problems))
     return seen
 
 
-def stable(checks: dict[str, Data], seen: dict[str, Data]) -> dict[str, Data]:
-    """What was seen, but no check holds while a unit that it watches is in a restart loop."""
+def fail_restart_loops(checks: dict[str, Data], seen: dict[str, Data]) -> dict[str, Data]:
+    """Fail each check that watches a unit in a restart loop."""
     looping = restarts.loops(restarts.states(name for check in checks.values() for name, *_ in check["watched"]))
     for name, check in checks.items():
         own = [unit for unit in looping if any(fnmatch.fnmatchcase(unit, each[0]) for each in check["watched"])]
-        if told := [looping[unit] for unit in own if not excused(unit, check["watched"])]:
+        if problems := [looping[unit] for unit in own if not has_dead_disk(unit, check["watched"])]:
             before = [] if seen[name]["ok"] else [seen[name]["seen"]]
-            # Checks that were answered together share one result.
-            seen[name] = {**seen[name], "ok": False, "seen": "; ".join([*told, *before])}
+            # Copy: identical checks share one result.
+            seen[name] = {**seen[name], "ok": False, "seen": "; ".join([*problems, *before])}
     return seen
 
 
-def excused(unit: str, watched: list[list[str]]) -> bool:
-    """Whether a disk of that unit is dead: its service reports that, and the rest of the cloud goes on."""
+def has_dead_disk(unit: str, watched: list[list[str]]) -> bool:
+    """Whether the unit has a dead disk. Its service reports that, and it must not block the rest of the cloud."""
     return any(dead(disk) for name, *disks in watched if fnmatch.fnmatchcase(unit, name) for disk in disks)
 
 
@@ -112,33 +116,35 @@ def check_tls(check: Data, timeout: float) -> tuple[bool, str]:
     if check["own"]:
         context.load_cert_chain(check["own"])
     with (
-        socket.create_connection((check["address"], check["port"]), timeout) as link,
-        context.wrap_socket(link, server_hostname=check["address"]) as secure,
+        socket.create_connection((check["address"], check["port"]), timeout) as connection,
+        context.wrap_socket(connection, server_hostname=check["address"]) as secure,
     ):
-        shown: Any = secure.getpeercert()
-    return True, json.dumps({"not_after": ssl.cert_time_to_seconds(shown["notAfter"]), "serial": shown["serialNumber"]})
+        certificate: Any = secure.getpeercert()
+    return True, json.dumps(
+        {"not_after": ssl.cert_time_to_seconds(certificate["notAfter"]), "serial": certificate["serialNumber"]}
+    )
 
 
 def check_command(check: Data, timeout: float) -> tuple[bool, str]:
-    ran = programs.execute(list(check["argv"]), check["stdin"], timeout)
-    seen = "" if check["secret"] and ran.exit == 0 else head(ran.out, SEEN)
-    if not seen and ran.exit != 0:
-        seen = f"timed out after {timeout:g} s" if ran.exit is None else ran.said() or f"exit {ran.exit}"
-    return ran.exit == 0, seen
+    result = programs.execute(list(check["argv"]), check["stdin"], timeout)
+    seen = "" if check["secret"] and result.exit == 0 else head(result.out, MAX_OUTPUT)
+    if not seen and result.exit != 0:
+        seen = f"timed out after {timeout:g} s" if result.exit is None else result.message() or f"exit {result.exit}"
+    return result.exit == 0, seen
 
 
 def check_batch(checks: list[Data], timeout: float) -> list[tuple[bool, str]]:
-    ran = programs.execute(
+    result = programs.execute(
         list(checks[0]["argv"]), "[{}]".format(",".join(check["stdin"] for check in checks)), timeout
     )
     try:
-        answers = [(bool(ok), head(str(seen), SEEN)) for ok, seen in json.loads(ran.out)]
+        results = [(bool(ok), head(str(seen), MAX_OUTPUT)) for ok, seen in json.loads(result.out)]
     except ValueError:
-        answers = []
-    if len(answers) != len(checks):
-        why = f"timed out after {timeout:g} s" if ran.exit is None else ran.said() or f"exit {ran.exit}"
-        answers = [(False, why)] * len(checks)
-    return [(ok, "" if check["secret"] and ok else seen) for check, (ok, seen) in zip(checks, answers, strict=False)]
+        results = []
+    if len(results) != len(checks):
+        why = f"timed out after {timeout:g} s" if result.exit is None else result.message() or f"exit {result.exit}"
+        results = [(False, why)] * len(checks)
+    return [(ok, "" if check["secret"] and ok else seen) for check, (ok, seen) in zip(checks, results, strict=False)]
 
 
 def check_http(check: Data, timeout: float) -> tuple[bool, str]:
@@ -149,40 +155,40 @@ def check_http(check: Data, timeout: float) -> tuple[bool, str]:
     secure = url.scheme == "https"
     host = url.hostname or ""
     with contextlib.ExitStack() as stack:
-        link: socket.socket = stack.enter_context(
+        connection: socket.socket = stack.enter_context(
             socket.create_connection((host, url.port or (443 if secure else 80)), timeout)
         )
         if secure:
             import ssl
 
-            link = stack.enter_context(ssl.create_default_context().wrap_socket(link, server_hostname=host))
+            connection = stack.enter_context(ssl.create_default_context().wrap_socket(connection, server_hostname=host))
         target = (url.path or "/") + ("?" + url.query if url.query else "")
         request = "GET {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: nines\r\nAccept: */*\r\nConnection: close\r\n\r\n"
-        link.sendall(request.format(target, url.netloc.rsplit("@", 1)[-1]).encode())
-        answer = b""
-        while len(answer) < 2048:
+        connection.sendall(request.format(target, url.netloc.rsplit("@", 1)[-1]).encode())
+        response = b""
+        while len(response) < 2048:
             left = deadline - time.monotonic()
             if left <= 0:
                 raise OSError("timed out")
-            link.settimeout(left)
-            part = link.recv(2048)
-            answer += part
-            if not part or as_asked(answer, check):
+            connection.settimeout(left)
+            part = connection.recv(2048)
+            response += part
+            if not part or is_expected(response, check):
                 break
-    if not answer:
-        raise OSError("the server closed the connection without an answer")
-    first, _, body = answer.decode(errors="replace").partition("\r\n")
-    if as_asked(answer, check):
+    if not response:
+        raise OSError("the server closed the connection without a response")
+    first, _, body = response.decode(errors="replace").partition("\r\n")
+    if is_expected(response, check):
         return True, first
     return False, "{} {}".format(first, head(" ".join(body.partition("\r\n\r\n")[2].split()), 300)).strip()
 
 
-def as_asked(answer: bytes, check: Data) -> bool:
-    return b"\r\n" in answer and status_of(answer) in check["status"] and check["says"].encode() in answer
+def is_expected(response: bytes, check: Data) -> bool:
+    return b"\r\n" in response and status_of(response) in check["status"] and check["says"].encode() in response
 
 
-def status_of(answer: bytes) -> int:
-    words = answer.split(b"\r\n", 1)[0].split()
+def status_of(response: bytes) -> int:
+    words = response.split(b"\r\n", 1)[0].split()
     return int(words[1]) if len(words) > 1 and words[1].isdigit() else 0
 
 

@@ -1,4 +1,4 @@
-"""What else is to be known before a host is changed: its clock, and whether there is room for what will be written."""
+"""Free disk space on the file systems that an apply writes to."""
 
 from __future__ import annotations
 
@@ -8,9 +8,11 @@ from typing import Any
 from fournines.deploy.agent.machine import Data, Machine
 
 
-def room(machine: Machine, resources: list[Data]) -> list[Data]:
-    """Every file system that resources lie on: {path (its mount point), bytes and inodes that are free (null: it has
-    no such limit), services}."""
+def free_space(machine: Machine, resources: list[Data]) -> list[Data]:
+    """For each file system that holds a resource: {path (mount point), free bytes, free inodes, services}.
+
+    `inodes` is null if the file system has no inode limit.
+    """
     found: dict[int, dict[str, Any]] = {}
     for resource in resources:
         if resource["kind"] not in ("file", "directory", "link"):

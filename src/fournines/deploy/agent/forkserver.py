@@ -1,8 +1,7 @@
-"""Python programs of the host, without an interpreter of its own for each: starting one and its usual imports takes
-longer than what most of them then do, and a host is asked dozens of things at a time.
+"""A fork server for Python programs on the host.
 
-A process that is forked before the agent has threads forks again for each program. What a program imports is loaded
-before that, once for all of them.
+Starting an interpreter and its imports takes longer than most checks do, and a host runs dozens of checks at a time.
+The server is forked before the agent starts any thread. It preloads each program's imports, then forks to run it.
 """
 
 from __future__ import annotations
@@ -24,15 +23,15 @@ from importlib import import_module
 from typing import Any, NoReturn
 
 _ISOLATED = {"-IS": [], "-ISc": ["-c"]}
-"""Of interpreters with the standard library alone, as the agent's own is."""
+"""Flags for an interpreter that has only the standard library, like the agent's own."""
 _IMPORT = re.compile(r"^(?:import|from) +([\w., ]+?)(?: +import .*)?$", re.MULTILINE)
 _WORD = struct.Struct("i")
 
-_link: list[socket.socket] = []
+_connection: list[socket.socket] = []
 
 
 def start() -> None:
-    """From then on `able` is true of what can be run so. The agent has no thread yet."""
+    """Fork the server. Must be called before the agent starts a thread."""
     here, there = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     if os.fork() == 0:
         here.close()
@@ -40,12 +39,12 @@ def start() -> None:
             _serve(there)
         os._exit(0)
     there.close()
-    _link.append(here)
+    _connection.append(here)
 
 
-def able(argv: list[str]) -> bool:
-    """Whether it is a Python program whose interpreter is asked for nothing special."""
-    return bool(_link) and argv[0] == "python3" and len(argv) > 1 and (argv[1] in _ISOLATED or _plain(argv[1:]))
+def can_run(argv: list[str]) -> bool:
+    """Whether the server is running and `argv` is a Python program that needs no special interpreter flags."""
+    return bool(_connection) and argv[0] == "python3" and len(argv) > 1 and (argv[1] in _ISOLATED or _plain(argv[1:]))
 
 
 def _plain(words: list[str]) -> bool:
@@ -53,51 +52,53 @@ def _plain(words: list[str]) -> bool:
 
 
 def run(argv: list[str], streams: list[Any], timeout: float) -> int | None:
-    """Its exit; None when it was killed after `timeout` seconds, with all that it started. `streams`: files that it has
-    as standard input, output and error."""
-    until, said = time.monotonic() + timeout, b""
-    status, told = os.pipe()
+    """The program's exit status; None if its process group was killed after `timeout` seconds.
+
+    `streams`: the files for its standard input, output and error.
+    """
+    until, received = time.monotonic() + timeout, b""
+    status, status_fd = os.pipe()
     with contextlib.ExitStack() as stack:
         stack.callback(os.close, status)
-        asked = os.memfd_create("argv")
-        os.pwrite(asked, json.dumps(argv).encode(), 0)
-        socket.send_fds(_link[0], [b"!"], [asked, told, *(stream.fileno() for stream in streams)])
-        os.close(asked)
-        os.close(told)
-        while len(said) < 2 * _WORD.size:
+        argv_fd = os.memfd_create("argv")
+        os.pwrite(argv_fd, json.dumps(argv).encode(), 0)
+        socket.send_fds(_connection[0], [b"!"], [argv_fd, status_fd, *(stream.fileno() for stream in streams)])
+        os.close(argv_fd)
+        os.close(status_fd)
+        while len(received) < 2 * _WORD.size:
             ready, _, _ = select.select([status], [], [], max(0.0, until - time.monotonic()))
             if not ready:
-                # One that has not begun finds nobody who waits for it.
-                if len(said) >= _WORD.size:
+                # A child that has not sent its pid yet will fail to write to the closed pipe, and exit.
+                if len(received) >= _WORD.size:
                     with contextlib.suppress(ProcessLookupError):
-                        os.killpg(_WORD.unpack_from(said)[0], signal.SIGKILL)
+                        os.killpg(_WORD.unpack_from(received)[0], signal.SIGKILL)
                 return None
-            part = os.read(status, 2 * _WORD.size - len(said))
+            part = os.read(status, 2 * _WORD.size - len(received))
             if not part:
                 return -signal.SIGKILL
-            said += part
-    return int(_WORD.unpack_from(said, _WORD.size)[0])
+            received += part
+    return int(_WORD.unpack_from(received, _WORD.size)[0])
 
 
-def _serve(link: socket.socket) -> None:
+def _serve(connection: socket.socket) -> None:
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
-    packaged = False
-    nothing = os.open(os.devnull, os.O_RDWR)
+    site_loaded = False
+    devnull = os.open(os.devnull, os.O_RDWR)
     for own in range(3):
-        os.dup2(nothing, own)
+        os.dup2(devnull, own)
     while True:
-        message, given, _, _ = socket.recv_fds(link, 1, 5)
+        message, descriptors, _, _ = socket.recv_fds(connection, 1, 5)
         if not message:
             return
-        asked, told, stdin, *_ = given
-        argv = json.loads(_whole(asked))[1:]
+        argv_fd, status_fd, stdin, *_ = descriptors
+        argv = json.loads(_read_all(argv_fd))[1:]
         if argv[0] in _ISOLATED:
             argv = [*_ISOLATED[argv[0]], *argv[1:]]
-        elif not packaged:
+        elif not site_loaded:
             site.main()
-            packaged = True
+            site_loaded = True
         try:
-            source = argv.pop(1) if argv[0] == "-c" else _whole(stdin if argv[0] == "-" else argv[0])
+            source = argv.pop(1) if argv[0] == "-c" else _read_all(stdin if argv[0] == "-" else argv[0])
         except (OSError, ValueError) as error:
             source = f"raise SystemExit({str(error)!r})"
         for line in _IMPORT.findall(source):
@@ -107,33 +108,33 @@ def _serve(link: socket.socket) -> None:
                 with contextlib.suppress(ImportError, ValueError):
                     import_module(name.strip().partition(" ")[0])
         if os.fork() == 0:
-            link.close()
-            os.close(asked)
+            connection.close()
+            os.close(argv_fd)
             sys.argv = argv
-            _become(source, told, given[2:])
-        for one in given:
+            _run_child(source, status_fd, descriptors[2:])
+        for one in descriptors:
             os.close(one)
 
 
-def _whole(file: int | str) -> str:
-    """Read to its end, which is where it stands then."""
+def _read_all(file: int | str) -> str:
+    """Read the whole file. A descriptor stays open, positioned at the end."""
     with open(file, encoding="utf-8", closefd=isinstance(file, str)) as text:
         return text.read()
 
 
-def _become(source: str, told: int, streams: list[int]) -> NoReturn:
-    """That program, in a session of its own."""
+def _run_child(source: str, status_fd: int, streams: list[int]) -> NoReturn:
+    """Run the program in this process, in a new session. Writes its pid, then its exit status, to `status_fd`."""
     os.setsid()
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-    os.set_inheritable(told, False)
+    os.set_inheritable(status_fd, False)
     for own, stream in enumerate(streams):
         os.dup2(stream, own)
         os.close(stream)
     sys.stdin, sys.stdout, sys.stderr = (
-        open(own, mode, encoding="utf-8")  # noqa: SIM115 - they last as long as the program
+        open(own, mode, encoding="utf-8")  # noqa: SIM115 - open until the program exits
         for own, mode in enumerate("rww")
     )
-    os.write(told, _WORD.pack(os.getpid()))
+    os.write(status_fd, _WORD.pack(os.getpid()))
     module = sys.modules["__main__"] = types.ModuleType("__main__")
     code: Any = 0
     try:
@@ -149,5 +150,5 @@ def _become(source: str, told: int, streams: list[int]) -> NoReturn:
     with contextlib.suppress(OSError, ValueError):
         sys.stdout.flush()
         sys.stderr.flush()
-    os.write(told, _WORD.pack(code & 0xFF))
+    os.write(status_fd, _WORD.pack(code & 0xFF))
     os._exit(0)

@@ -1,7 +1,7 @@
-"""Whether a host is the one that is meant, with the networks that it was said to have.
+"""Verifies a host's name, addresses and MTUs against the cloud file.
 
-What is wrong is told with the look, as the action `refuse`: the problem, and its remedy on a second line. On a deployed
-host a missing address is a dead interface, and its daemons' health tells of that: the rest of the cloud goes on.
+`look` reports a problem as the action `refuse`, with the remedy on the diff's second line. On a deployed host a missing
+address means a dead interface: health checks report that, and it must not block the rest of the cloud.
 """
 
 from __future__ import annotations
@@ -12,34 +12,38 @@ import socket
 import struct
 
 from fournines.deploy.agent import programs
-from fournines.deploy.agent.machine import Data, Machine, Pairs, Refusal
+from fournines.deploy.agent.machine import Data, Differences, Machine, Refusal
 from fournines.deploy.agent.units import deployed
 
 _RTM_NEWADDR, _RTM_GETADDR, _DUMP, _IFA_LOCAL, _SIOCGIFMTU = 20, 22, 0x301, 2, 0x8921
 
 
-def see_identity(machine: Machine, wanted: Data) -> Pairs:
-    told: list[tuple[str, str]] = []
+def diff_identity(machine: Machine, wanted: Data) -> Differences:
+    problems: list[tuple[str, str, str]] = []
     name, own = (machine.read("/proc/sys/kernel/hostname") or b"").decode().strip(), wanted["name"]
     new, links = not deployed(machine), _links()
     if new and name != own:
-        told.append((f"its host name is {name}", f"if it is the right host, run there: hostnamectl hostname {own}"))
+        remedy = f"if this is the right host, run on it: hostnamectl hostname {own}"
+        problems.append((f"host name is {name}, not {own}", remedy, "PREFLIGHT-HOSTNAME"))
     for address, mtu in wanted["addresses"]:
         link = links.get(address, {})
         if not link and new:
             remedy = f"configure {address} on {own}, or correct hosts.{own}.networks"
-            told.append((f"none of its interfaces has the address {address}", remedy))
+            problems.append((f"no interface has the address {address}", remedy, "PREFLIGHT-ADDRESS"))
         elif link and link["mtu"] < mtu:
-            problem = f"the MTU of {link['ifname']}, with {address}, is {link['mtu']}; that of its network is {mtu}"
-            told.append((problem, f"raise the MTU of {link['ifname']} on {own}, or lower the network's mtu"))
+            problem = f"{link['ifname']} ({address}) has MTU {link['mtu']}, but its network needs {mtu}"
+            remedy = f"raise the MTU of {link['ifname']} on {own}, or lower the network's mtu"
+            problems.append((problem, remedy, "PREFLIGHT-MTU"))
     if wanted["bridged"]:
-        told += _shared(wanted, links)
-    return [("refuse", f"{problem}\n{remedy}") for problem, remedy in told]
+        problems += _shared(wanted, links)
+    return [("refuse", f"{problem}\n{remedy}", code) for problem, remedy, code in problems]
 
 
-def _shared(wanted: Data, links: dict[str, Data]) -> list[tuple[str, str]]:
-    """Other networks on the interface that goes into the external bridge. Where it is in there already, refusing would
-    undo nothing."""
+def _shared(wanted: Data, links: dict[str, Data]) -> list[tuple[str, str, str]]:
+    """Report other networks on the interface that will join the external bridge.
+
+    Once the interface is in the bridge, refusing would undo nothing.
+    """
     external, bridge = wanted["bridged"]
     link = links.get(external, {}).get("ifname", bridge)
     others = [it for it, _ in wanted["addresses"] if it != external and links.get(it, {}).get("ifname") == link]
@@ -49,21 +53,22 @@ def _shared(wanted: Data, links: dict[str, Data]) -> list[tuple[str, str]]:
         f"{link} has both the external address {external} and {', '.join(others)}: all its addresses would move to "
         f"{bridge}, which guests are on and where the firewall drops SSH"
     )
-    return [(problem, "give the external network its own interface; a VLAN interface is enough")]
+    remedy = "give the external network its own interface; a VLAN interface is enough"
+    return [(problem, remedy, "PREFLIGHT-SHARED-NIC")]
 
 
 def _links() -> dict[str, Data]:
-    """Address -> {ifname, mtu} of the interface that has it."""
-    ran = programs.execute(["ip", "-json", "address", "show"], timeout=20)
-    if ran.exit == -1:
+    """Address -> {ifname, mtu} of its interface."""
+    result = programs.execute(["ip", "-json", "address", "show"], timeout=20)
+    if result.exit == -1:
         return kernel_links()
-    if ran.exit != 0:
-        raise Refusal("ip address show: " + ran.said())
-    return {each.get("local", ""): link for link in json.loads(ran.out) for each in link.get("addr_info", ())}
+    if result.exit != 0:
+        raise Refusal("ip address show: " + result.message(), code="HOST-COMMAND-FAILED")
+    return {each.get("local", ""): link for link in json.loads(result.out) for each in link.get("addr_info", ())}
 
 
 def kernel_links() -> dict[str, Data]:
-    """The same by rtnetlink(7), for a host that has no iproute2 yet."""
+    """`_links` through rtnetlink(7), for a host that has no iproute2 yet."""
     found: dict[str, Data] = {}
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as kernel:
         kernel.settimeout(20)

@@ -1,50 +1,50 @@
-"""The kinds of resources that are seen and done one by one; packages and units are not."""
+"""Dispatch tables for the resource kinds that are handled one at a time: all but packages and units."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
-from fournines.deploy.agent.disks import do_disk, see_disk
+from fournines.deploy.agent.disks import apply_disk, diff_disk
 from fournines.deploy.agent.files import (
-    do_absent,
-    do_directory,
-    do_file,
-    do_link,
-    see_absent,
-    see_directory,
-    see_file,
-    see_link,
+    apply_absent,
+    apply_directory,
+    apply_file,
+    apply_link,
+    diff_absent,
+    diff_directory,
+    diff_file,
+    diff_link,
 )
-from fournines.deploy.agent.identity import see_identity
-from fournines.deploy.agent.machine import Data, Machine, Pairs
-from fournines.deploy.agent.mounts import do_mount, see_mount
-from fournines.deploy.agent.sysctls import do_sysctl, see_sysctl
-from fournines.deploy.agent.users import do_user, see_user
+from fournines.deploy.agent.identity import diff_identity
+from fournines.deploy.agent.machine import Data, Differences, Machine
+from fournines.deploy.agent.mounts import apply_mount, diff_mount
+from fournines.deploy.agent.sysctls import apply_sysctl, diff_sysctl
+from fournines.deploy.agent.users import apply_user, diff_user
 
-SEE: dict[str, Callable[[Machine, Data], Pairs]] = {
-    "file": see_file,
-    "directory": see_directory,
-    "link": see_link,
-    "absent": see_absent,
-    "sysctl": see_sysctl,
-    "mount": see_mount,
-    "user": see_user,
-    "disk": see_disk,
-    "identity": see_identity,
+DIFF: dict[str, Callable[[Machine, Data], Differences]] = {
+    "file": diff_file,
+    "directory": diff_directory,
+    "link": diff_link,
+    "absent": diff_absent,
+    "sysctl": diff_sysctl,
+    "mount": diff_mount,
+    "user": diff_user,
+    "disk": diff_disk,
+    "identity": diff_identity,
 }
 
 
 SUBJECT = {"sysctl": "key", "package": "name", "user": "name", "unit": "name", "identity": "name"}
 
 
-DO: dict[str, Callable[[Machine, Data], None]] = {
-    "user": do_user,
-    "absent": do_absent,
-    "directory": do_directory,
-    "file": do_file,
-    "link": do_link,
-    "sysctl": do_sysctl,
-    "disk": do_disk,
-    "mount": do_mount,
+APPLY: dict[str, Callable[[Machine, Data], None]] = {
+    "user": apply_user,
+    "absent": apply_absent,
+    "directory": apply_directory,
+    "file": apply_file,
+    "link": apply_link,
+    "sysctl": apply_sysctl,
+    "disk": apply_disk,
+    "mount": apply_mount,
 }
-"""In the order in which kinds are done."""
+"""Kinds are applied in this order."""

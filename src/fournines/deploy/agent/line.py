@@ -1,4 +1,4 @@
-"""Telling the operator."""
+"""The agent's output to the operator."""
 
 from __future__ import annotations
 
@@ -10,38 +10,38 @@ from collections.abc import Callable, Generator
 from typing import Any
 
 
-class Line:
-    """The way back to the operator. `gone` once nobody reads any more."""
+class Channel:
+    """Writes JSON lines to the operator. `closed` is set once the reader has disconnected."""
 
     def __init__(self, stream: Any) -> None:
         self.stream = stream
-        self.gone = False
+        self.closed = False
         self.lock = threading.Lock()
 
-    def say(self, data: dict[str, Any]) -> None:
+    def send(self, data: dict[str, Any]) -> None:
         with self.lock:
-            if self.gone:
+            if self.closed:
                 return
             try:
                 self.stream.write(json.dumps(data) + "\n")
                 self.stream.flush()
             except OSError:
-                self.gone = True
+                self.closed = True
 
     @contextlib.contextmanager
-    def beating(self, text: Callable[[], str]) -> Generator[None, None, None]:
-        """Tell `text()` every 2 s while the block works."""
+    def heartbeat(self, text: Callable[[], str]) -> Generator[None, None, None]:
+        """Send `text()` as progress every 2 s while the block runs."""
         began = time.monotonic()
-        over = threading.Event()
+        finished = threading.Event()
 
         def beat() -> None:
-            while not over.wait(2):
-                self.say({"progress": {"text": text(), "seconds": round(time.monotonic() - began, 1)}})
+            while not finished.wait(2):
+                self.send({"progress": {"text": text(), "seconds": round(time.monotonic() - began, 1)}})
 
         thread = threading.Thread(target=beat, daemon=True)
         thread.start()
         try:
             yield
         finally:
-            over.set()
+            finished.set()
             thread.join()

@@ -1,4 +1,4 @@
-"""The host's files and programs, below a root."""
+"""Access to the host's files, programs and locks."""
 
 from __future__ import annotations
 
@@ -12,29 +12,30 @@ from collections.abc import Callable, Generator
 from typing import Any
 
 from fournines.deploy.agent import programs
-from fournines.deploy.agent.line import Line
+from fournines.deploy.agent.line import Channel
 
 Data = dict[str, Any]
 Changes = list[Data]
-Pairs = list[tuple[str, str]]
-"""(action, diff) of differences."""
+Differences = list[tuple[str, ...]]
+"""One resource's differences: (action, diff), or ("refuse", reason, code)."""
 
 STATE = "/var/lib/fournines"
 LOCKS = "/run/fournines"
-LOCK_BOUND = 180.0
+LOCK_TIMEOUT = 180.0
 
 
 class Refusal(Exception):  # noqa: N818
-    """Something that the operator must know: its text is shown as it is, and what to do about it."""
+    """An expected failure. The operator's side raises it as a HostError with the same text, remedy and code."""
 
-    def __init__(self, text: str, remedy: str = "") -> None:
+    def __init__(self, text: str, remedy: str = "", *, code: str = "") -> None:
         super().__init__(text)
         self.remedy = remedy
+        self.code = code
 
 
 @functools.lru_cache(maxsize=4)
 def _by_name(table: bytes) -> dict[str, list[str]]:
-    """Lines of an /etc/passwd or /etc/group: read for each file that has an owner."""
+    """Parse /etc/passwd or /etc/group. Cached, since every file resource looks up its owner."""
     lines = (line.split(":") for line in table.decode(errors="replace").splitlines())
     return {words[0]: words for words in lines if len(words) > 3}
 
@@ -48,11 +49,11 @@ class Machine:
 
     def at(self, path: str) -> str:
         if not path.startswith("/") or ".." in path.split("/"):
-            raise Refusal("not an absolute path: " + path)
+            raise Refusal("not an absolute path: " + path, code="AGENT-BAD-REQUEST")
         return self.root + path
 
     def read(self, path: str) -> bytes | None:
-        """The content of a file; None where there is none."""
+        """The file's content; None if there is no such file."""
         try:
             with open(self.at(path), "rb") as file:
                 return file.read()
@@ -64,15 +65,15 @@ class Machine:
         return _by_name(self.read("/etc/" + table) or b"")
 
     def owner(self, user: str, group: str) -> tuple[int, int] | None:
-        """Their ids; None when one is not there (yet)."""
+        """(uid, gid); None if the user or the group does not exist yet."""
         users, groups = self.accounts("passwd"), self.accounts("group")
         if user not in users or group not in groups:
             return None
         return int(users[user][2]), int(groups[group][2])
 
     def put(self, path: str, data: bytes, mode: int = 0o644, owner: tuple[int, int] | None = None) -> None:
-        """Write a file so that any reader, at any moment, sees the old or the new one, with its owner and mode."""
-        real, temporary = self.at(path), self.at(unfinished(path))
+        """Replace a file atomically, including its owner and mode."""
+        real, temporary = self.at(path), self.at(temporary_path(path))
         os.makedirs(os.path.dirname(real), 0o755, exist_ok=True)
         with contextlib.suppress(FileNotFoundError):
             os.unlink(temporary)
@@ -87,7 +88,7 @@ class Machine:
                 os.fsync(descriptor)
             os.replace(temporary, real)
         except OSError:
-            # A full disk, most often: no half of a file takes the last room.
+            # Usually a full disk: do not let a partial file take the last free space.
             with contextlib.suppress(OSError):
                 os.unlink(temporary)
             raise
@@ -102,7 +103,7 @@ class Machine:
         self.written[os.path.dirname(real)] = None
 
     def link(self, path: str, target: str) -> None:
-        real, temporary = self.at(path), self.at(unfinished(path))
+        real, temporary = self.at(path), self.at(temporary_path(path))
         os.makedirs(os.path.dirname(real), 0o755, exist_ok=True)
         with contextlib.suppress(FileNotFoundError):
             os.unlink(temporary)
@@ -110,8 +111,8 @@ class Machine:
         os.replace(temporary, real)
         self.written[os.path.dirname(real)] = None
 
-    def settle(self) -> None:
-        """Make the renames last through a power loss."""
+    def sync(self) -> None:
+        """Fsync the changed directories, so that the renames survive a power loss."""
         for folder in self.written:
             descriptor = os.open(folder, os.O_RDONLY)
             try:
@@ -120,48 +121,60 @@ class Machine:
                 os.close(descriptor)
         self.written.clear()
 
-    def tool(self, *argv: str, timeout: float = 60.0) -> str:
+    def check_output(self, *argv: str, timeout: float = 60.0) -> str:
         """Standard output of a program that must succeed."""
-        ran = programs.execute(list(argv), timeout=timeout)
-        if ran.exit is None:
-            raise Refusal("{}: no end after {:g} s".format(" ".join(argv)[:200], timeout))
-        if ran.exit:
-            raise Refusal("{}: exit {}: {}".format(" ".join(argv)[:200], ran.exit, ran.said()))
-        return ran.out
+        result = programs.execute(list(argv), timeout=timeout)
+        if result.exit is None:
+            raise Refusal(f"{' '.join(argv)[:200]}: timed out after {timeout:g} s", code="HOST-COMMAND-FAILED")
+        if result.exit:
+            raise Refusal(f"{' '.join(argv)[:200]}: exit {result.exit}: {result.message()}", code="HOST-COMMAND-FAILED")
+        return result.out
 
     @contextlib.contextmanager
     def lock(
-        self, name: str, line: Line, bound: float | None = None, doing: Callable[[], str] = str
+        self, name: str, channel: Channel, timeout: float | None = None, progress: Callable[[], str] = str
     ) -> Generator[None, None, None]:
-        """Hold a lock of this host. The kernel frees it when the agent ends, however it ends. `doing` may tell how far
-        its holder is."""
-        bound = bound or LOCK_BOUND
+        """Hold a host-wide lock, which the kernel releases however the agent exits.
+
+        `progress` may return the current holder's progress, which is shown while waiting.
+        """
+        timeout = timeout or LOCK_TIMEOUT
         folder = self.at(LOCKS)
         os.makedirs(folder, 0o700, exist_ok=True)
         with open(os.path.join(folder, name.replace("/", "-") + ".lock"), "a+") as file:
             began = time.monotonic()
-            with line.beating(lambda: doing() or f"another run still works here ({name})"):
+            with channel.heartbeat(lambda: progress() or f"a lock held by another run ({name})"):
                 while True:
                     try:
                         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
                         break
                     except BlockingIOError:
-                        if time.monotonic() - began > bound:
-                            raise Refusal(f"another run has worked on {name} for more than {bound:g} s") from None
+                        if time.monotonic() - began > timeout:
+                            raise Refusal(
+                                f"timed out after {timeout:g} s waiting for a lock held by another run ({name})",
+                                code="AGENT-BUSY",
+                            ) from None
                         time.sleep(0.1)
             yield
 
 
 def remedy_of(error: OSError) -> str:
-    """What to do about an error that is the host's, not ours; empty for others."""
+    """The remedy for a full or read-only file system; empty for other errors."""
     if error.errno in (errno.ENOSPC, errno.EDQUOT):
-        return "make room on that file system, then run it again"
+        return "free space on that file system, then run nines again"
     if error.errno == errno.EROFS:
-        return "it is mounted read-only: see dmesg, mount it read-write, then run it again"
+        return "the file system is read-only: check dmesg, remount it read-write, then run nines again"
     return ""
 
 
-def unfinished(path: str) -> str:
-    """The temporary name of a file while it is written: fixed, so that the next run finds what a killed one left."""
+def code_of(error: OSError) -> str:
+    """The code for a failed write."""
+    if error.errno in (errno.ENOSPC, errno.EDQUOT):
+        return "DEPLOY-DISK-FULL"
+    return "DEPLOY-READ-ONLY" if error.errno == errno.EROFS else "DEPLOY-WRITE-FAILED"
+
+
+def temporary_path(path: str) -> str:
+    """The file's name while it is being written. It is fixed, so that the next run finds a killed run's leftover."""
     folder, name = os.path.split(path)
     return os.path.join(folder, "." + name + ".nines")

@@ -1,4 +1,4 @@
-"""Programs of the host, run to their end."""
+"""Runs programs on the host, with a timeout."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.deploy.agent import forkserver
 
 TAIL = 4096
 CUT = "[...]"
-"""Marks where output was truncated, so that the operator's side masks what is left there of a secret."""
+"""Marks truncated output, so that the operator's side can mask a secret that was cut in two."""
 
 
 def tail(text: str, size: int = TAIL) -> str:
@@ -24,23 +24,23 @@ def head(text: str, size: int) -> str:
     return text if len(text) <= size else text[: size - len(CUT)] + CUT
 
 
-class Ran:
-    """How a program ended. `exit` is None when it was cut off, -1 when it could not be started."""
+class Result:
+    """A finished program. `exit` is None if it timed out, and -1 if it could not be started."""
 
     def __init__(self, code: int | None, out: str, err: str) -> None:
         self.exit = code
         self.out = out
         self.err = err
 
-    def said(self) -> str:
+    def message(self) -> str:
         return tail(self.err.strip() or self.out.strip())
 
 
-def execute(argv: list[str], stdin: str = "", timeout: float = 60.0, log: str | None = None) -> Ran:
-    """Run a program to its end or for `timeout` seconds, then kill it with all that it started.
+def execute(argv: list[str], stdin: str = "", timeout: float = 60.0, log: str | None = None) -> Result:
+    """Run a program, and kill its process group after `timeout` seconds.
 
-    Its streams are files in memory: a daemon that it leaves behind cannot keep us waiting for a pipe's end. With
-    `log`, output and errors both go to that file, where others can follow them, and come back as `out`.
+    Its streams are memory files, not pipes, so a daemon that it leaves behind cannot block the agent. With `log`, both
+    output streams go to that file, where other runs can follow them, and are returned as `out`.
     """
     with contextlib.ExitStack() as stack:
         streams = [stack.enter_context(open(os.memfd_create(name), "w+b")) for name in ("stdin", "stdout", "stderr")]
@@ -50,11 +50,11 @@ def execute(argv: list[str], stdin: str = "", timeout: float = 60.0, log: str | 
             streams[1] = stack.enter_context(open(log, "w+b"))
         given = [streams[0], streams[1], streams[1 if log else 2]]
         try:
-            code = (forkserver.run if forkserver.able(argv) else _run)(argv, given, timeout)
+            code = (forkserver.run if forkserver.can_run(argv) else _run)(argv, given, timeout)
         except OSError as error:
-            return Ran(-1, "", f"cannot run {argv[0]}: {error.strerror}")
+            return Result(-1, "", f"cannot run {argv[0]}: {error.strerror}")
         out, err = (os.pread(s.fileno(), os.fstat(s.fileno()).st_size, 0) for s in streams[1:])
-    return Ran(code, out.decode(errors="replace"), err.decode(errors="replace"))
+    return Result(code, out.decode(errors="replace"), err.decode(errors="replace"))
 
 
 def _run(argv: list[str], streams: list[Any], timeout: float) -> int | None:

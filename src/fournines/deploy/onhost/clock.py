@@ -1,10 +1,10 @@
-"""Clock synchronization on this host, by whichever NTP client it has.
+"""Clock synchronization, with whichever NTP client the host has.
 
     clock.py check    [SERVER...]   exit 0: these servers are configured, and the kernel's clock is synchronized
-    clock.py apply    [SERVER...]   configures and starts the client; installs systemd-timesyncd where there is none
-    clock.py obstacle [SERVER...]   exit 0: `apply` would not help; prints why
+    clock.py apply    [SERVER...]   configure and start the client; install systemd-timesyncd if there is none
+    clock.py obstacle [SERVER...]   exit 0: `apply` would not help; prints the reason
 
-Without servers the client's own configuration counts.
+Without servers, the client's own configuration is used.
 """
 
 import os
@@ -18,22 +18,22 @@ FILES = {
     CHRONY: Path("/etc/chrony/sources.d/fournines.sources"),
 }
 PENDING = Path("/var/lib/fournines/ntp-restart")
-"""There from before the configuration is written until the client has read it."""
+"""Exists from before the configuration is written until the client has read it."""
 
 
-def ask(*argv: str) -> str:
+def output_of(*argv: str) -> str:
     return subprocess.run(argv, capture_output=True, text=True, check=False).stdout.strip()
 
 
-def do(*argv: str) -> None:
+def run(*argv: str) -> None:
     done = subprocess.run(argv, capture_output=True, text=True, check=False)
     if done.returncode:
         sys.exit(f"{' '.join(argv)}: {(done.stderr or done.stdout).strip()}")
 
 
 def client() -> str:
-    """The package that sets the clock; empty without one."""
-    listed = ask("dpkg-query", "--show", "--showformat", "${db:Status-Status} ${Package} ${Provides}\\n")
+    """The installed NTP client's package; empty if there is none."""
+    listed = output_of("dpkg-query", "--show", "--showformat", "${db:Status-Status} ${Package} ${Provides}\\n")
     rows = [line.replace(",", " ").split() for line in listed.splitlines() if line.startswith("installed ")]
     daemons = [row[1] for row in rows if "time-daemon" in row[2:]] + [row[1] for row in rows if row[1] == "linuxptp"]
     return daemons[0] if daemons else ""
@@ -56,27 +56,27 @@ def configured(name: str, servers: "list[str]") -> bool:
 
 
 def synchronized() -> bool:
-    return ask("timedatectl", "show", "--property=NTPSynchronized", "--value") == "yes"
+    return output_of("timedatectl", "show", "--property=NTPSynchronized", "--value") == "yes"
 
 
 def unsynchronized(name: str, servers: "list[str]") -> str:
-    asked = ", ".join(servers) or "its NTP servers"
-    return f"its clock is not synchronized: {name} gets no time from {asked}"
+    sources = ", ".join(servers) or "its NTP servers"
+    return f"clock is not synchronized: {name} gets no time from {sources}"
 
 
 def check(servers: "list[str]") -> "tuple[bool, str]":
     name = client()
     if not configured(name, servers):
-        return False, f"{name} is not configured as site.ntp says" if name else "it has no NTP client"
+        return False, f"{name} is not configured as in site.ntp" if name else "no NTP client is installed"
     return (True, "synchronized") if synchronized() else (False, unsynchronized(name, servers))
 
 
 def obstacle(servers: "list[str]") -> "tuple[bool, str]":
     name = client()
     if name and name not in FILES and servers:
-        return True, f"its clock is set by {name}, and site.ntp configures only chrony and systemd-timesyncd"
+        return True, f"the NTP client is {name}, but site.ntp can configure only chrony and systemd-timesyncd"
     if not configured(name, servers) or (
-        name in FILES and ask("systemctl", "is-active", f"{name}.service") != "active"
+        name in FILES and output_of("systemctl", "is-active", f"{name}.service") != "active"
     ):
         return False, ""
     return (False, "") if synchronized() else (True, unsynchronized(name, servers))
@@ -85,7 +85,7 @@ def obstacle(servers: "list[str]") -> "tuple[bool, str]":
 def apply(servers: "list[str]") -> "tuple[bool, str]":
     if not (name := client()):
         name = TIMESYNCD
-        do("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=120", "install", "--no-install-recommends", name)
+        run("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=120", "install", "--no-install-recommends", name)
     if name not in FILES:
         return (False, obstacle(servers)[1]) if servers else (True, "")
     if not configured(name, servers):
@@ -96,17 +96,17 @@ def apply(servers: "list[str]") -> "tuple[bool, str]":
             path.write_text(configuration(name, servers))
         else:
             path.unlink(missing_ok=True)
-        # A chronyd that starts may step the clock under running services.
-        if name == CHRONY and ask("systemctl", "is-active", "chrony.service") == "active":
-            do("chronyc", "reload", "sources")
+        # Restarting chronyd may step the clock under running services.
+        if name == CHRONY and output_of("systemctl", "is-active", "chrony.service") == "active":
+            run("chronyc", "reload", "sources")
         else:
-            do("systemctl", "restart", f"{name}.service")
+            run("systemctl", "restart", f"{name}.service")
         PENDING.unlink()
-    do("systemctl", "enable", "--now", f"{name}.service")
+    run("systemctl", "enable", "--now", f"{name}.service")
     return True, ""
 
 
 if __name__ == "__main__":
-    holds, seen = {"check": check, "apply": apply, "obstacle": obstacle}[sys.argv[1]](sys.argv[2:])
-    print(seen)
-    sys.exit(not holds)
+    ok, message = {"check": check, "apply": apply, "obstacle": obstacle}[sys.argv[1]](sys.argv[2:])
+    print(message)
+    sys.exit(not ok)

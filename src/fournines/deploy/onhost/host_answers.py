@@ -1,8 +1,8 @@
-"""Prints those of the given addresses at which a host answers, as a JSON list.
+"""Prints, as a JSON list, those of the given addresses at which a host responds.
 
     host_answers.py ADDRESS...
 
-An answer is an accepted or refused TCP connection to the SSH port, or an ARP reply, which a firewall does not drop.
+A response is an accepted or refused TCP connection to the SSH port, or an ARP reply, which a firewall does not drop.
 """
 
 import json
@@ -22,8 +22,8 @@ def answers(address: str) -> bool:
     except ConnectionRefusedError:
         return True
     except OSError:
-        shown = ["ip", "neighbour", "show", "to", address, "nud", "reachable"]
-        return bool(subprocess.run(shown, capture_output=True, text=True, check=True).stdout.strip())
+        argv = ["ip", "neighbour", "show", "to", address, "nud", "reachable"]
+        return bool(subprocess.run(argv, capture_output=True, text=True, check=True).stdout.strip())
     return True
 
 

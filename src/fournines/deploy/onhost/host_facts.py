@@ -1,11 +1,11 @@
-"""What ails this host itself, whatever its daemons answer: a JSON list of lines for people, empty when nothing does.
+"""Prints the problems of the host itself as a JSON list of messages; empty if there are none.
 
     host_facts.py NETWORK=ADDRESS... JOB...
 
-JOB: a unit that a timer starts, such as the one that keeps Keystone's keys.
+JOB: a unit that a timer starts, such as Keystone's Fernet key rotation.
 
-A daemon on a disk that takes no more writes answers its checks for hours, and a second link is missed when the first
-one fails.
+Health checks miss these: a daemon on a read-only disk passes its checks for hours, and a dead bond member goes
+unnoticed until the other one fails.
 """
 
 import errno
@@ -19,37 +19,37 @@ from typing import Any
 
 _KINDS = ("ext4", "xfs", "btrfs", "ext3", "ext2", "zfs", "overlay")
 _SHARE, _BYTES = 0.05, 5 << 30
-"""Free of a file system: less than both is little."""
+"""A file system is nearly full when its free space is below both."""
 _INODES = 0.01
-"""Free ones, of all: less is little."""
+"""Minimum fraction of free inodes."""
 _SLOW_S = 1.0
-"""A disk that is well keeps a few bytes in a hundredth of it."""
+"""A healthy disk syncs a few bytes in a hundredth of this."""
 
 
 def disks(mounts: str) -> "list[str]":
-    """Of the file systems on which the system and its daemons write; `mounts` as in /proc/self/mounts."""
+    """Problems of the root file system and those under /var. `mounts`: the text of /proc/self/mounts."""
     found: dict[str, str] = {}
     for line in mounts.splitlines():
         source, point, kind = line.split()[:3]
         if kind in _KINDS and (point == "/" or f"{point}/".startswith("/var/")):
             found.setdefault(source if source.startswith("/dev/") else point, point)
-    return [told for point in found.values() if (told := disk(point))]
+    return [problem for point in found.values() if (problem := disk(point))]
 
 
 def disk(point: str) -> str:
-    """Written to, for kernels do not always say that they refuse it after an error."""
+    """Test with a real write: after an I/O error the kernel does not always flag the mount as read-only."""
     try:
-        # It has no name, so that nothing is left of it, whatever becomes of us.
+        # An unnamed file leaves nothing behind, even if this process is killed.
         file = os.open(point, os.O_TMPFILE | os.O_WRONLY, 0o600)
         try:
-            # Twice, for it may just have been busy.
-            if (took := _kept(file)) >= _SLOW_S and (took := _kept(file)) >= _SLOW_S:
-                return f"{point} is slow: it took {took:.1f} s to keep a few bytes"
+            # Twice, since the disk may just have been busy.
+            if (took := _fsync_seconds(file)) >= _SLOW_S and (took := _fsync_seconds(file)) >= _SLOW_S:
+                return f"{point} is slow: fsync took {took:.1f} s"
         finally:
             os.close(file)
     except OSError as error:
         if error.errno not in (errno.EOPNOTSUPP, errno.EISDIR, errno.ENOENT):
-            return f"{point} takes no writes: {error.strerror}"
+            return f"{point} is not writable: {error.strerror}"
     state = os.statvfs(point)
     size, free = state.f_blocks * state.f_frsize, state.f_bavail * state.f_frsize
     if free < min(_SHARE * size, _BYTES):
@@ -59,8 +59,8 @@ def disk(point: str) -> str:
     return ""
 
 
-def _kept(file: int) -> float:
-    """Seconds until it has a few bytes more."""
+def _fsync_seconds(file: int) -> float:
+    """Seconds to write and fsync a few bytes."""
     began = time.monotonic()
     os.write(file, b"nines")
     os.fsync(file)
@@ -68,11 +68,11 @@ def _kept(file: int) -> float:
 
 
 def bond(name: str, text: str) -> "list[str]":
-    """Of a bond that still has a link; `text` as in /proc/net/bonding/NAME."""
+    """Dead members of a bond that is still up. `text`: the content of /proc/net/bonding/NAME."""
     first, *ports = text.split("Slave Interface: ")
     if "MII Status: up" not in first:
         return []
-    return [f"{name} goes on without {port.split()[0]}, which has no link" for port in ports if _down(port)]
+    return [f"{name} is degraded: {port.split()[0]} has no link" for port in ports if _down(port)]
 
 
 def _down(port: str) -> bool:
@@ -80,30 +80,30 @@ def _down(port: str) -> bool:
 
 
 def networks(addresses: "dict[str, str]", links: "list[dict[str, Any]]") -> "list[str]":
-    """Of the host's addresses, by network; `links` as `ip -json address show` prints them."""
+    """Networks whose address is missing or has no link. `links`: the output of `ip -json address show`."""
     found: list[str] = []
     for network, address in addresses.items():
         link = next((each for each in links if any(one.get("local") == address for one in each["addr_info"])), None)
         if link is None:
-            found.append(f"no interface has its address {address} on the network {network}")
+            found.append(f"no interface has the address {address} of the network {network}")
         elif "LOWER_UP" not in link["flags"]:
             found.append(f"{link['ifname']} has no link: the host is cut off from the network {network}")
     return found
 
 
 def failed(jobs: "list[str]") -> "list[str]":
-    """Those that failed when they ran last: nobody waits for them."""
+    """Jobs whose last run failed, which no health check would notice."""
     if not jobs:
         return []
     argv = ["systemctl", "list-units", "--state=failed", "--plain", "--no-legend", *jobs]
-    shown = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=5)
-    return [f"{line.split()[0]} failed when it ran last" for line in shown.stdout.splitlines() if line.strip()]
+    result = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=5)
+    return [f"the last run of {line.split()[0]} failed" for line in result.stdout.splitlines() if line.strip()]
 
 
 def main(*words: str) -> None:
     addresses = dict(each.split("=", 1) for each in words if "=" in each)
-    shown = subprocess.run(["ip", "-json", "address", "show"], capture_output=True, check=True, timeout=5)
-    found = networks(addresses, json.loads(shown.stdout)) + failed([each for each in words if "=" not in each])
+    result = subprocess.run(["ip", "-json", "address", "show"], capture_output=True, check=True, timeout=5)
+    found = networks(addresses, json.loads(result.stdout)) + failed([each for each in words if "=" not in each])
     for path in sorted(glob.glob("/proc/net/bonding/*")):
         with open(path) as file:
             found += bond(os.path.basename(path), file.read())

@@ -1,10 +1,10 @@
-"""Whether this host reaches the others on each network that they share, with packets as large as they may be there.
+"""Tests that this host reaches its peers on each shared network, with packets of the full MTU.
 
     reach.py < {NETWORK: {"mtu": bytes, "peers": {HOST: [ADDRESS, PORT]}}}
 
-PORT is one that the cloud's firewall opens to this host, whether anybody listens there or not; null: none. Where most
-of a network's hosts are not reached, this one is not on it as it should be; of a single one, that one tells. Asked once
-in a host's life: what breaks later, daemons notice.
+PORT is a port that the cloud's firewall opens to this host, with or without a listener; null if there is none. The test
+fails if most peers of a network are unreachable; a single bad peer fails its own test. It runs until it has passed
+once: daemons notice later breakage.
 """
 
 import json
@@ -18,14 +18,14 @@ _HEADERS = 28
 _SMALL = 576
 
 
-def answers(address: str, size: int) -> bool:
-    """To a packet of so many bytes that nobody on the way may split."""
-    asked = ["ping", "-n", "-q", "-c", "3", "-i", "0.3", "-W", "2", "-M", "do", "-s", str(size - _HEADERS), address]
-    return subprocess.run(asked, capture_output=True, check=False).returncode == 0
+def pings(address: str, size: int) -> bool:
+    """Whether the address answers a ping of that size with the don't-fragment bit."""
+    argv = ["ping", "-n", "-q", "-c", "3", "-i", "0.3", "-W", "2", "-M", "do", "-s", str(size - _HEADERS), address]
+    return subprocess.run(argv, capture_output=True, check=False).returncode == 0
 
 
-def let_in(address: str, port: int) -> bool:
-    """Also where nobody listens: then that is said at once."""
+def port_reachable(address: str, port: int) -> bool:
+    """Whether a TCP connection is accepted or refused, as opposed to dropped."""
     try:
         socket.create_connection((address, port), 3).close()
     except ConnectionRefusedError:
@@ -35,33 +35,35 @@ def let_in(address: str, port: int) -> bool:
     return True
 
 
-def lost(address: str, mtu: int) -> str:
-    if answers(address, mtu):
+def path_problem(address: str, mtu: int) -> str:
+    if pings(address, mtu):
         return ""
-    if answers(address, _SMALL):
-        return f"packets of {mtu} bytes are lost on the way, small ones are not: see the MTU of its switches"
-    return "" if let_in(address, 22) else "no answer"
+    if pings(address, _SMALL):
+        return f"packets of {mtu} bytes are lost, small ones are not: check the MTU of the switches"
+    return "" if port_reachable(address, 22) else "unreachable"
 
 
-def shut(address: str, port: "int | None") -> str:
-    if port is None or let_in(address, port):
+def firewall_problem(address: str, port: "int | None") -> str:
+    if port is None or port_reachable(address, port):
         return ""
-    return f"another firewall there drops what the cloud's own accepts, such as port {port}"
+    return f"another firewall on that host drops traffic that the cloud needs, such as port {port}"
 
 
 def main() -> int:
-    told: list[str] = []
+    problems: list[str] = []
     with ThreadPoolExecutor(32) as pool:
         for name, network in json.load(sys.stdin).items():
             peers, mtu = network["peers"], network["mtu"]
-            missed = {host: pool.submit(lost, address, mtu) for host, (address, _) in peers.items()}
+            missed = {host: pool.submit(path_problem, address, mtu) for host, (address, _) in peers.items()}
             wrong = {host: why.result() for host, why in missed.items() if why.result()}
             if 2 * len(wrong) <= len(peers):
-                closed = {host: pool.submit(shut, *peer) for host, peer in peers.items() if host not in wrong}
+                closed = {
+                    host: pool.submit(firewall_problem, *peer) for host, peer in peers.items() if host not in wrong
+                }
                 wrong = {host: why.result() for host, why in closed.items() if why.result()}
-            told += [f"{name}: {host}: {why}" for host, why in wrong.items()]
-    if told:
-        print("\n".join(told), file=sys.stderr)
+            problems += [f"{name}: {host}: {why}" for host, why in wrong.items()]
+    if problems:
+        print("\n".join(problems), file=sys.stderr)
         return 1
     with open(REACHED, "w"):
         return 0
