@@ -29,7 +29,7 @@ def host(make_host: Callable[[str], LocalHost]) -> LocalHost:
 
 @pytest.fixture
 def inside(host: LocalHost, monkeypatch: pytest.MonkeyPatch) -> LocalHost:
-    """The host `c1`, with the agent and the doubles run in this process."""
+    """The host `c1`, with the agent and the test doubles running in this process."""
     monkeypatch.setattr(programs, "execute", execute_doubles)
     monkeypatch.setenv("NINES_ROOT", str(host.root))
     return host

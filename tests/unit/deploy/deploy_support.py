@@ -1,4 +1,4 @@
-"""A host for the tests of converge: the real agent, run as on a host, under a folder as its root."""
+"""A test host: the real agent, with a temporary folder as its root and test doubles for system programs."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from typing import Any
 import host_os
 
 from fournines.deploy.agent import programs
-from fournines.deploy.agent.line import Line
+from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import Machine, Refusal
 from fournines.deploy.agent.main import OPERATIONS
-from fournines.deploy.agent.programs import Ran
+from fournines.deploy.agent.programs import Result
 from fournines.deploy.transport import Progress, call
 from fournines.errors import HostError
 from fournines.model.resources import Resource
@@ -68,7 +68,7 @@ class LocalHost:
         return ["env", "-i", path, f"NINES_ROOT={self.root}", *command]
 
     def prepare(self) -> LocalHost:
-        """Lay out what every system has."""
+        """Create the files that every system has."""
         self.put("/etc/passwd", "root:x:0:0:root:/root:/bin/bash\nmemcache:x:110:120::/nonexistent:/bin/false\n")
         self.put("/etc/group", "root:x:0:\nmemcache:x:120:\nadm:x:4:\n")
         self.put("/proc/self/mounts", "overlay / overlay rw 0 0\n")
@@ -84,7 +84,7 @@ class LocalHost:
         self.path(path).chmod(mode)
 
     def calls(self) -> list[str]:
-        """Changing calls of system programs since the last time this was asked."""
+        """The mutating calls of system programs since the previous call of this method."""
         log = self.path("/calls")
         if not log.exists():
             return []
@@ -105,9 +105,9 @@ class LocalHost:
         return call(self, {"op": op, **request}, timeout=60, progress=progress)
 
     def here(self, op: str, **request: Any) -> dict[str, Any]:
-        """An operation of the agent in this process: quicker. For the fixture `inside`."""
+        """Run an agent operation in this process, which is faster. Needs the fixture `inside`."""
         assert os.environ["NINES_ROOT"] == str(self.root)
-        return OPERATIONS[op](Machine(str(self.root)), request, Line(io.StringIO()))
+        return OPERATIONS[op](Machine(str(self.root)), request, Channel(io.StringIO()))
 
     def look(self, *resources: Resource) -> list[dict[str, Any]]:
         return self.here("look", resources=[r.as_data() for r in resources], checks={}, limit=10)["changes"]
@@ -119,43 +119,43 @@ class LocalHost:
 real_execute = programs.execute
 
 
-def execute_doubles(argv: list[str], stdin: str = "", timeout: float = 60.0, log: str | None = None) -> Ran:
-    """In place of the agent's `execute`: the doubles without processes, for tests that run them many times."""
+def execute_doubles(argv: list[str], stdin: str = "", timeout: float = 60.0, log: str | None = None) -> Result:
+    """Replaces the agent's `execute`: runs the doubles in this process, for speed."""
     if argv[0] not in PROGRAMS:
         return real_execute(argv, stdin, timeout, log)
     host_os.here.out, host_os.here.err = out, err = io.StringIO(), io.StringIO()
     if log:
         host_os.here.err = out
     code = host_os.main(argv[0], argv[1:])
-    return Ran(code, out.getvalue(), err.getvalue())
+    return Result(code, out.getvalue(), err.getvalue())
 
 
-class Progresses(io.StringIO):
-    """The operator's end of an agent in this process."""
+class ProgressSink(io.StringIO):
+    """Receives the progress of an in-process agent."""
 
     def __init__(self, progress: Progress | None) -> None:
         super().__init__()
         self.progress = progress
 
     def write(self, text: str, /) -> int:
-        told = json.loads(text)["progress"]
+        progress = json.loads(text)["progress"]
         if self.progress is not None:
-            self.progress(told["text"], told["seconds"])
+            self.progress(progress["text"], progress["seconds"])
         return len(text)
 
 
 def call_here(
     host: LocalHost, request: dict[str, Any], *, timeout: float, progress: Progress | None = None
 ) -> dict[str, Any]:
-    """In place of `transport.call`: the agent in this process and thread."""
+    """Replaces `transport.call`: runs the agent in this thread."""
     if host.doubles == NOWHERE:
-        raise HostError(host.name, "no answer")
+        raise HostError(host.name, "no response", code="HOST-UNREACHABLE")
     host_os.here.root = str(host.root)
     data = json.loads(json.dumps(request))
     try:
-        return OPERATIONS[data["op"]](Machine(str(host.root)), data, Line(Progresses(progress)))
+        return OPERATIONS[data["op"]](Machine(str(host.root)), data, Channel(ProgressSink(progress)))
     except Refusal as error:
-        raise HostError(host.name, str(error), error.remedy) from error
+        raise HostError(host.name, str(error), error.remedy, code=error.code) from error
     finally:
         host_os.here.root = None
 

@@ -1,13 +1,13 @@
 """A test double of a host's system programs, under $NINES_ROOT: systemctl, journalctl, dpkg, dpkg-query, apt-get,
-mount, useradd, usermod, groupadd, ip. Which one is said by the name it is called by. Plain files hold its state:
+mount, useradd, usermod, groupadd, ip. The name that it is called by selects the program. Its state is in plain files:
 
     units.json       unit -> {active, sub, since, enabled, reload, fails, restarts, uptime}
-    journal/UNIT     what it logged; entries/UNIT: what systemd logged about it, as JSON lines
+    journal/UNIT     the unit's log; entries/UNIT: systemd's entries about it, as JSON lines
     active/UNIT      active, inactive, failed
-    packages         one installed package a line, with its version where it is not 1
-    links            interfaces, as `ip -json address show` tells them
-    archive          packages that can be installed; all where there is no such file
-    calls            one line a changing call: program and arguments
+    packages         one installed package per line, with its version unless that is 1
+    links            interfaces, as `ip -json address show` prints them
+    archive          installable packages; all if this file is missing
+    calls            one line per mutating call: program and arguments
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ here = threading.local()
 """`root`, `out` and `err` of a call inside a test's own process, for each thread."""
 
 
-def say(text: str) -> None:
+def print_out(text: str) -> None:
     print(text, file=getattr(here, "out", sys.stdout))
 
 
-def complain(text: str) -> None:
+def print_err(text: str) -> None:
     print(text, file=getattr(here, "err", sys.stderr))
 
 
@@ -92,19 +92,19 @@ def systemctl(args: list[str]) -> int:
                 f"NeedDaemonReload={unit.get('reload', 'no')}\n"
                 f"InactiveExitTimestampMonotonic={unit.get('since', 0)}\n"
             )
-        say("\n".join(blocks))
+        print_out("\n".join(blocks))
         return 0
     record(["systemctl", *[word for word in args if word not in ("--", "--quiet")]])
     for name in names:
         unit = units.setdefault(name, {})
         if action in ("start", "restart"):
             if fails := unit.get("fails"):
-                # True, or so many times, and systemd starts it again by itself.
+                # True: fails for good. A number: fails that many times, with automatic restarts.
                 unit["active"] = "failed" if fails is True else "activating"
                 if fails is not True:
                     unit["fails"] = int(str(fails)) - 1
                 save(units)
-                complain(f"Job for {name} failed.")
+                print_err(f"Job for {name} failed.")
                 return 1
             if action == "restart" or unit.get("active") not in ("active", "activating"):
                 unit["since"] = int(time.monotonic() * 1e6)
@@ -125,28 +125,28 @@ def dpkg_query(args: list[str]) -> int:
     names = args[args.index("-f") + 2 :]
     for name in names:
         if name in installed:
-            say(f"{name} installed {installed[name]}")
+            print_out(f"{name} installed {installed[name]}")
         else:
-            complain(f"dpkg-query: no packages found matching {name}")
+            print_err(f"dpkg-query: no packages found matching {name}")
     return 0 if installed.keys() >= set(names) else 1
 
 
 def apt_get(args: list[str]) -> int:
     record(["apt-get", args[-1] if "update" in args else "install " + " ".join(args[args.index("--") + 1 :])])
     if not os.path.exists(at("usr/sbin/policy-rc.d")) and "update" not in args:
-        complain("a package would start by itself")
+        print_err("a package would start by itself")
         return 100
     if "update" in args:
         write_lines("index", ["fresh"])
         return 0
     if not os.path.exists(at("index")):
-        complain("E: Unable to locate package")
+        print_err("E: Unable to locate package")
         return 100
     wanted = args[args.index("--") + 1 :]
-    nowhere = [name for name in wanted if os.path.exists(at("archive")) and name not in lines("archive")]
-    for name in nowhere:
-        complain(f"E: Unable to locate package {name}")
-    if nowhere:
+    unavailable = [name for name in wanted if os.path.exists(at("archive")) and name not in lines("archive")]
+    for name in unavailable:
+        print_err(f"E: Unable to locate package {name}")
+    if unavailable:
         return 100
     write_lines("packages", sorted({*lines("packages"), *wanted}))
     return 0
@@ -197,13 +197,15 @@ def main(program: str, args: list[str]) -> int:
     if program == "mount":
         return mount(args)
     if program == "ip":
-        say("".join(lines("links")) or "[]")
+        print_out("".join(lines("links")) or "[]")
         return 0
     if program == "journalctl":
         if "--output=json" in args:
-            say("\n".join(lines("entries/" + next(word[5:] for word in args if word.startswith("UNIT=")))))
+            print_out("\n".join(lines("entries/" + next(word[5:] for word in args if word.startswith("UNIT=")))))
         else:
-            say("\n".join(lines(f"journal/{args[1]}") or [f"line {letter} of {args[1]}" for letter in "abcdefghij"]))
+            print_out(
+                "\n".join(lines(f"journal/{args[1]}") or [f"line {letter} of {args[1]}" for letter in "abcdefghij"])
+            )
         return 0
     if program == "dpkg":
         return 0

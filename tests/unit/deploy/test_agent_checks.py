@@ -22,7 +22,7 @@ from fournines.model.steps import Check, Command, Http, Tcp, Tls
 from fournines.state import Vault, masking
 
 
-class Answers(BaseHTTPRequestHandler):
+class Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         status = int(self.path.strip("/"))
         self.send_response(status)
@@ -35,7 +35,7 @@ class Answers(BaseHTTPRequestHandler):
 
 @contextmanager
 def http_server() -> Generator[int]:
-    server = HTTPServer(("127.0.0.1", 0), Answers)
+    server = HTTPServer(("127.0.0.1", 0), Handler)
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
     thread.start()
     try:
@@ -46,7 +46,7 @@ def http_server() -> Generator[int]:
         thread.join()
 
 
-def ask(check: Check, limit: float = 60) -> dict[str, Any]:
+def run_check(check: Check, limit: float = 60) -> dict[str, Any]:
     return evaluate(check.as_data(), limit)
 
 
@@ -58,25 +58,25 @@ def free_port() -> int:
 
 def test_http() -> None:
     with http_server() as port:
-        good = ask(Http(awaits="", url=f"http://127.0.0.1:{port}/200"))
-        bad = ask(Http(awaits="", url=f"http://127.0.0.1:{port}/503"))
-        also = ask(Http(awaits="", url=f"http://127.0.0.1:{port}/300", status=(200, 300)))
+        good = run_check(Http(awaits="", url=f"http://127.0.0.1:{port}/200"))
+        bad = run_check(Http(awaits="", url=f"http://127.0.0.1:{port}/503"))
+        also = run_check(Http(awaits="", url=f"http://127.0.0.1:{port}/300", status=(200, 300)))
     assert (good["ok"], good["seen"]) == (True, "HTTP/1.0 200 OK")
     assert (bad["ok"], bad["seen"]) == (False, "HTTP/1.0 503 Service Unavailable the database is away")
     assert also["ok"]
 
 
-def test_http_of_what_it_must_say() -> None:
+def test_http_with_required_text() -> None:
     with http_server() as port:
-        good = ask(Http(awaits="", url=f"http://127.0.0.1:{port}/403", status=(403,), says="is away"))
-        other = ask(Http(awaits="", url=f"http://127.0.0.1:{port}/403", status=(403,), says="is here"))
-        bad = ask(Http(awaits="", url=f"http://127.0.0.1:{port}/503", status=(403,), says="is away"))
+        good = run_check(Http(awaits="", url=f"http://127.0.0.1:{port}/403", status=(403,), says="is away"))
+        other = run_check(Http(awaits="", url=f"http://127.0.0.1:{port}/403", status=(403,), says="is here"))
+        bad = run_check(Http(awaits="", url=f"http://127.0.0.1:{port}/503", status=(403,), says="is away"))
     assert (good["ok"], good["seen"]) == (True, "HTTP/1.0 403 Forbidden")
     assert (other["ok"], other["seen"]) == (False, "HTTP/1.0 403 Forbidden the database is away")
     assert not bad["ok"]
 
 
-def test_http_is_bounded_though_the_server_keeps_talking() -> None:
+def test_http_times_out_while_the_server_keeps_sending() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
 
         def drip() -> None:
@@ -92,16 +92,16 @@ def test_http_is_bounded_though_the_server_keeps_talking() -> None:
         thread = threading.Thread(target=drip)
         thread.start()
         port = server.getsockname()[1]
-        result = ask(Http(awaits="", url=f"http://127.0.0.1:{port}/", timeout=0.4))
+        result = run_check(Http(awaits="", url=f"http://127.0.0.1:{port}/", timeout=0.4))
         thread.join()
     assert not result["ok"]
-    assert result["seconds"] < 20, "it would talk for longer"
+    assert result["seconds"] < 20, "the server would keep sending for longer"
 
 
 def test_tcp() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
-        assert ask(Tcp(awaits="", address="127.0.0.1", port=server.getsockname()[1]))["ok"]
-    refused = ask(Tcp(awaits="", address="127.0.0.1", port=free_port()))
+        assert run_check(Tcp(awaits="", address="127.0.0.1", port=server.getsockname()[1]))["ok"]
+    refused = run_check(Tcp(awaits="", address="127.0.0.1", port=free_port()))
     assert not refused["ok"]
     assert "refused" in refused["seen"]
 
@@ -125,19 +125,19 @@ def test_tcp() -> None:
     ],
 )
 def test_command(check: Command, ok: bool, seen: str) -> None:
-    result = ask(check)
+    result = run_check(check)
     assert (result["ok"], result["seen"]) == (ok, seen)
     assert result["seconds"] < 10
 
 
 def test_command_output_is_cut_at_64_kib() -> None:
-    result = ask(Command(awaits="", argv=("head", "-c", "100000", "/dev/zero")))
+    result = run_check(Command(awaits="", argv=("head", "-c", "100000", "/dev/zero")))
     assert len(result["seen"]) == 64 * 1024
 
 
 def test_a_program_that_leaves_a_daemon_behind_is_not_waited_for(tmp_path: Path) -> None:
     pid = tmp_path / "pid"
-    result = ask(Command(awaits="", argv=("sh", "-c", f"sleep 30 & echo $! > {pid}; echo up")))
+    result = run_check(Command(awaits="", argv=("sh", "-c", f"sleep 30 & echo $! > {pid}; echo up")))
     try:
         assert (result["ok"], result["seen"]) == (True, "up\n")
         assert result["seconds"] < 10
@@ -152,29 +152,29 @@ def test_checks_of_one_look_run_at_once_and_within_its_limit(host: LocalHost) ->
     checks = {str(number): Command(awaits="", argv=("sleep", "1")).as_data() for number in range(6)}
     checks["hung"] = Command(awaits="", argv=("sleep", "60"), timeout=60).as_data()
     answer = host.ask("look", resources=[], checks=checks, limit=5)
-    # One after the other the last would have been ended.
+    # Run sequentially, the last one would have timed out.
     assert [answer["checks"][str(number)]["ok"] for number in range(6)] == [True] * 6
     assert answer["checks"]["hung"]["seen"] == "timed out after 5 s"
     assert answer["seconds"] < 50
 
 
-def test_wait_streams_what_was_last_seen_then_the_result(host: LocalHost) -> None:
+def test_wait_streams_progress_then_the_result(host: LocalHost) -> None:
     flag = host.path("/flag")
-    told: list[tuple[str, float]] = []
+    updates: list[tuple[str, float]] = []
 
     def progress(text: str, seconds: float) -> None:
-        told.append((text, seconds))
-        if len(told) == 2:
+        updates.append((text, seconds))
+        if len(updates) == 2:
             flag.touch()
 
     check = Command(awaits="", argv=("sh", "-c", f"echo not yet; test -e {flag}"))
     answer = host.ask("wait", progress, check=check.as_data(), bound=30)
     assert answer["ok"]
-    assert {text for text, _ in told} == {"not yet\n"}
-    assert 1 < told[0][1] < told[1][1]
+    assert {text for text, _ in updates} == {"not yet\n"}
+    assert 1 < updates[0][1] < updates[1][1]
 
 
-def test_wait_ends_at_its_bound(host: LocalHost) -> None:
+def test_wait_times_out(host: LocalHost) -> None:
     check = Tcp(awaits="", address="127.0.0.1", port=free_port())
     answer = host.ask("wait", check=check.as_data(), bound=0.6)
     assert not answer["ok"]
@@ -182,8 +182,8 @@ def test_wait_ends_at_its_bound(host: LocalHost) -> None:
     assert 0.6 <= answer["seconds"] < 30
 
 
-def test_what_is_seen_last_is_what_the_check_says(host: LocalHost) -> None:
-    """Most take a second. Those that began shortly before the end were cut off, and an operator read that alone."""
+def test_the_last_attempt_of_a_wait_is_not_cut_short(host: LocalHost) -> None:
+    """A check that starts just before the deadline must finish, or the operator sees only "timed out"."""
     check = Command(awaits="", argv=("sh", "-c", "sleep 1; echo joining; false"))
     assert host.ask("wait", check=check.as_data(), bound=1.5)["seen"] == "joining\n"
 
@@ -204,7 +204,7 @@ def test_step(host: LocalHost) -> None:
     assert step(host, done, Command(awaits="", argv=("false",)))["skipped"]
 
 
-def test_a_step_that_fails_because_its_work_is_there_already_is_done(host: LocalHost) -> None:
+def test_a_failing_step_counts_as_done_if_its_check_passes(host: LocalHost) -> None:
     flag = host.path("/flag")
     done = Command(awaits="", argv=("test", "-e", str(flag)))
     ran = step(host, done, Command(awaits="", argv=("sh", "-c", f"touch {flag}; exit 1")))
@@ -224,12 +224,12 @@ def test_a_secret_step_that_succeeds_shows_nothing(host: LocalHost, tmp_path: Pa
 
 @contextmanager
 def tls_server(pem: Path, ca: Path | None = None) -> Generator[int]:
-    """With `ca`: one that asks its clients for a certificate of that authority."""
+    """With `ca`, the server requires a client certificate from that CA."""
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=ca)
     context.load_cert_chain(pem)
-    context.maximum_version = ssl.TLSVersion.TLSv1_2  # The client hears of a refusal within its handshake.
+    context.maximum_version = ssl.TLSVersion.TLSv1_2  # So that the client sees a rejection during its handshake.
     context.verify_mode = ssl.CERT_REQUIRED if ca else ssl.CERT_NONE
-    server = HTTPServer(("127.0.0.1", 0), Answers)
+    server = HTTPServer(("127.0.0.1", 0), Handler)
     server.handle_error = lambda request, client_address: None
     server.socket = context.wrap_socket(server.socket, server_side=True)
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
@@ -246,42 +246,42 @@ def test_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     vault = Vault(tmp_path / "vault")
     pem = tmp_path / "m.pem"
     pem.write_text("".join(vault.certificate("m", ["127.0.0.1"])))
-    # The authorities that this host trusts.
+    # The host's trust store.
     monkeypatch.setenv("SSL_CERT_FILE", str(vault.ca_file))
     with tls_server(pem) as port:
-        good = ask(Tls(awaits="", address="127.0.0.1", port=port))
+        good = run_check(Tls(awaits="", address="127.0.0.1", port=port))
     held = vault.certificates()["m"]
     assert good["ok"]
     shown = json.loads(good["seen"])
     assert shown["not_after"] == held.not_valid_after_utc.timestamp()
     assert int(shown["serial"], 16) == held.serial_number
     with tls_server(pem, ca=vault.ca_file) as port:
-        assert ask(Tls(awaits="", address="127.0.0.1", port=port, own=str(pem)))["ok"]
-        assert "SSL" in ask(Tls(awaits="", address="127.0.0.1", port=port))["seen"]
+        assert run_check(Tls(awaits="", address="127.0.0.1", port=port, own=str(pem)))["ok"]
+        assert "SSL" in run_check(Tls(awaits="", address="127.0.0.1", port=port))["seen"]
     monkeypatch.setenv("SSL_CERT_FILE", str(Vault(tmp_path / "another").ca_file))
     with tls_server(pem) as port:
-        assert "CERTIFICATE_VERIFY_FAILED" in ask(Tls(awaits="", address="127.0.0.1", port=port))["seen"]
+        assert "CERTIFICATE_VERIFY_FAILED" in run_check(Tls(awaits="", address="127.0.0.1", port=port))["seen"]
 
 
-def test_a_service_that_answers_is_not_well_while_a_unit_of_it_has_not_started(inside: LocalHost) -> None:
+def test_a_check_fails_while_one_of_its_units_is_inactive(inside: LocalHost) -> None:
     units = ("nova-api.service", "nova-conductor.service", "nova-scheduler.service")
     for unit in units:
         inside.set_unit(unit, active="active", sub="running")
     with http_server() as port:
         check = Http(awaits="", url=f"http://127.0.0.1:{port}/200", units=units)
-        assert ask(check)["ok"]
-        # One that ends at each start, seen between two of them.
+        assert run_check(check)["ok"]
+        # A unit that exits on every start, between two restarts.
         inside.set_unit("nova-conductor.service", active="activating", sub="auto-restart")
-        assert ask(check) | {"seconds": 0} == {
+        assert run_check(check) | {"seconds": 0} == {
             "ok": False,
             "seen": "nova-conductor.service is activating (auto-restart)",
             "seconds": 0,
         }
         inside.set_unit("nova-conductor.service", active="reloading", sub="reload")
-        assert ask(check)["ok"]
-        # What it does not answer is told first.
+        assert run_check(check)["ok"]
+        # The check's own failure takes precedence.
         inside.set_unit("nova-scheduler.service", active="failed", sub="failed")
-        assert "503" in ask(Http(awaits="", url=f"http://127.0.0.1:{port}/503", units=units))["seen"]
+        assert "503" in run_check(Http(awaits="", url=f"http://127.0.0.1:{port}/503", units=units))["seen"]
 
 
 ANSWERS = """
@@ -291,21 +291,21 @@ print(json.dumps([[each["good"], f"{each['name']}, of {len(asked)} in {os.getpid
 """
 
 
-def alike(name: str, *, good: bool = True, program: str = ANSWERS, secret: bool = False) -> dict[str, Any]:
+def batched(name: str, *, good: bool = True, program: str = ANSWERS, secret: bool = False) -> dict[str, Any]:
     stdin = json.dumps({"name": name, "good": good})
     argv = (sys.executable, "-ISc", program)
     return Command(awaits=name, argv=argv, stdin=stdin, secret=secret, batch=True).as_data()
 
 
-def test_one_run_answers_all_that_ask_the_same_program() -> None:
-    asked = {"a": alike("a"), "b": alike("b", good=False), "c": alike("c", secret=True)}
+def test_batched_checks_share_one_run() -> None:
+    asked = {"a": batched("a"), "b": batched("b", good=False), "c": batched("c", secret=True)}
     other = Command(awaits="", argv=("echo", "by itself")).as_data()
     seen = evaluate_all({**asked, "other": other}, 60)
     assert {name: each["ok"] for name, each in seen.items()} == {"a": True, "b": False, "c": True, "other": True}
-    (said, run), (_, also) = (seen[name]["seen"].split(" in ") for name in "ab")
-    assert (said, run) == ("a, of 3", also)
+    (text, run), (_, also) = (seen[name]["seen"].split(" in ") for name in "ab")
+    assert (text, run) == ("a, of 3", also)
     assert (seen["c"]["seen"], seen["other"]["seen"]) == ("", "by itself\n")
-    assert evaluate(asked["b"])["seen"].startswith("b, of 1 in "), "alone it is asked as well"
+    assert evaluate(asked["b"])["seen"].startswith("b, of 1 in "), "a batch of one works too"
 
 
 @pytest.mark.parametrize(
@@ -316,12 +316,12 @@ def test_one_run_answers_all_that_ask_the_same_program() -> None:
         ("pass", "exit 0"),
     ],
 )
-def test_a_run_without_an_answer_for_each_answers_none(program: str, seen: str) -> None:
-    found = evaluate_all({name: alike(name, program=program) for name in "ab"}, 60)
+def test_an_incomplete_batch_result_fails_all_its_checks(program: str, seen: str) -> None:
+    found = evaluate_all({name: batched(name, program=program) for name in "ab"}, 60)
     assert [(found[name]["ok"], found[name]["seen"]) for name in "ab"] == [(False, seen)] * 2
 
 
-def test_who_asks_the_same_is_told_the_same(tmp_path: Path) -> None:
+def test_identical_checks_run_once(tmp_path: Path) -> None:
     count = Command(awaits="health", argv=("sh", "-c", f"echo once >>{tmp_path}/runs; cat {tmp_path}/runs"))
     seen = evaluate_all({"health": count.as_data(), "facts": {**count.as_data(), "awaits": "facts"}}, 60)
     assert [seen[name]["seen"] for name in ("health", "facts")] == ["once\n"] * 2

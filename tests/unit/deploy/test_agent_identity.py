@@ -1,8 +1,9 @@
-"""Real hosts are as the cloud file says before anything is done to them."""
+"""Real hosts must match the cloud file before anything is changed."""
 
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -29,30 +30,35 @@ def prepare(host: LocalHost, name: str, **addresses: tuple[str, int]) -> None:
     host.put("/links", json.dumps(links))
 
 
-def refused(host: LocalHost) -> list[str]:
+def refused(host: LocalHost) -> dict[str, str]:
+    """Code -> problem."""
     seen = host.look(WANTED)
     assert all((each["action"], each["subject"]) == ("refuse", "ctl1") for each in seen)
-    return [each["diff"].splitlines()[0] for each in seen]
+    problems = {each["code"]: each["diff"].splitlines()[0] for each in seen}
+    assert len(problems) == len(seen)
+    return problems
 
 
-def test_another_host_or_a_network_that_is_not_as_said_is_refused(inside: LocalHost) -> None:
+def test_a_wrong_host_name_mtu_or_address_is_refused(inside: LocalHost) -> None:
     prepare(inside, "debian", eno1=("10.20.0.11", 1500), eno2=("10.20.1.11", 1500))
-    assert refused(inside) == [
-        "its host name is debian",
-        "the MTU of eno2, with 10.20.1.11, is 1500; that of its network is 9000",
-        "none of its interfaces has the address 10.20.2.11",
-    ]
+    problems = refused(inside)
+    assert list(problems) == ["PREFLIGHT-HOSTNAME", "PREFLIGHT-MTU", "PREFLIGHT-ADDRESS"]
+    assert "debian" in problems["PREFLIGHT-HOSTNAME"]
+    assert re.search(r"eno2 .*10\.20\.1\.11.* 1500.* 9000", problems["PREFLIGHT-MTU"])
+    assert "10.20.2.11" in problems["PREFLIGHT-ADDRESS"]
     prepare(inside, "ctl1", eno1=("10.20.0.11", 1500), eno2=("10.20.1.11", 9000), eno3=("10.20.2.11", 9216))
-    assert refused(inside) == []
+    assert refused(inside) == {}
 
 
-def test_an_interface_that_died_does_not_keep_others_from_being_worked_on(inside: LocalHost) -> None:
+def test_a_missing_address_does_not_block_a_deployed_host(inside: LocalHost) -> None:
     inside.put("/var/lib/fournines/stamps.json", "{}")
     prepare(inside, "ctl1", eno1=("10.20.0.11", 1500), eno2=("10.20.1.11", 1500))
-    assert refused(inside) == ["the MTU of eno2, with 10.20.1.11, is 1500; that of its network is 9000"]
+    problems = refused(inside)
+    assert list(problems) == ["PREFLIGHT-MTU"]
+    assert "eno2" in problems["PREFLIGHT-MTU"]
 
 
-def test_real_hosts_are_asked_who_they_are(tmp_path: Path) -> None:
+def test_real_hosts_have_an_identity_resource(tmp_path: Path) -> None:
     cloud = load(Path(__file__).parents[3] / "clouds/metal-example.yaml", catalogue())
     part = base.stage(cloud, Vault(tmp_path / "vault")).parts[0]
     external = ("203.0.113.11", 1500)
@@ -67,16 +73,17 @@ def test_real_hosts_are_asked_who_they_are(tmp_path: Path) -> None:
 )
 def test_management_and_external_address_on_one_interface(inside: LocalHost, management, external, problems) -> None:
     inside.put("/proc/sys/kernel/hostname", "ctl1\n")
-    having = {"10.20.0.11": management, "203.0.113.11": external}
-    links = [{"ifname": link, "mtu": 1500, "addr_info": [{"local": address}]} for address, link in having.items()]
+    interfaces = {"10.20.0.11": management, "203.0.113.11": external}
+    links = [{"ifname": link, "mtu": 1500, "addr_info": [{"local": address}]} for address, link in interfaces.items()]
     inside.put("/links", json.dumps(links))
-    wanted = Identity(name="ctl1", addresses=tuple((address, 1500) for address in having))
-    assert inside.look(wanted) == [], "without a bridge nothing moves"
-    assert len(inside.look(replace(wanted, bridged=("203.0.113.11", "br-external")))) == problems
+    wanted = Identity(name="ctl1", addresses=tuple((address, 1500) for address in interfaces))
+    assert inside.look(wanted) == [], "without a bridge no address moves"
+    changes = inside.look(replace(wanted, bridged=("203.0.113.11", "br-external")))
+    assert [change["code"] for change in changes] == ["PREFLIGHT-SHARED-NIC"] * problems
 
 
 def test_a_host_without_iproute2(inside: LocalHost, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The kernel is asked instead: here that of this machine."""
+    """Falls back to rtnetlink, which here queries this machine's kernel."""
     monkeypatch.setattr(programs, "execute", lambda argv, **_: real_execute(["/no/such/" + argv[0]]))
     inside.put("/proc/sys/kernel/hostname", "ctl1\n")
     mtu = int(Path("/sys/class/net/lo/mtu").read_text())

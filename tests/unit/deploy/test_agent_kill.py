@@ -1,4 +1,4 @@
-"""The agent's `write` killed between any two of its operations, then repeated: all is there, nothing is left over."""
+"""`write`, killed between any two operations and then repeated, converges and leaves nothing behind."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ WANTED: tuple[Resource, ...] = (
     Unit(name="other.service", masked=True, enabled=None, running=None),
     Unit(name="app.service", reads=("/etc/app.conf", "/var/lib/app/key")),
 )
-# What changes the host. A kill comes before or, with the next call, after each.
+# The system calls that change the host. Each is a point at which the agent is killed.
 CALLS = ("mkdir", "open", "fchown", "fchmod", "chmod", "chown", "fsync", "replace", "unlink", "symlink")
 
 
@@ -40,7 +40,7 @@ def prepared(host: LocalHost) -> LocalHost:
 
 
 def write_until(host: LocalHost, number: int) -> bool:
-    """Write in a process that dies, without a word, at its `number`-th operation. Whether it came to the end."""
+    """Write in a process that exits abruptly at its `number`-th operation. Returns whether the write completed."""
     pid = os.fork()
     if pid:
         return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) == 0
@@ -50,7 +50,7 @@ def write_until(host: LocalHost, number: int) -> bool:
         def wrapped(*args: Any, **options: Any) -> Any:
             nonlocal left, in_program
             if in_program:
-                # Programs of the host outlive the agent: each is one operation.
+                # The host's programs outlive the agent, so each counts as one operation.
                 return call(*args, **options)
             if left == 0:
                 os._exit(9)

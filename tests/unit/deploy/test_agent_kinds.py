@@ -1,4 +1,4 @@
-"""Every kind of resource by its fixtures: look, write, no difference any more, drift, look, write, none again."""
+"""Each kind of resource, from its fixtures: diff, write, no diff; then drift, diff, write, no diff."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from deploy_support import LocalHost, execute_doubles
 
 from fournines.deploy.agent import oslo, programs
 from fournines.deploy.agent.machine import Refusal
-from fournines.deploy.agent.programs import Ran
+from fournines.deploy.agent.programs import Result
 from fournines.errors import HostError
 from fournines.hosts.onhost import oslo_schema
 from fournines.model.resources import File, Package
@@ -37,11 +37,11 @@ def nova(content: str, *oslo: str, groups: tuple[tuple[str, str], ...] = ()) -> 
 
 
 @pytest.fixture
-def knowing(inside: LocalHost) -> LocalHost:
-    """A host with Nova installed, whose schema was asked for before."""
+def nova_host(inside: LocalHost) -> LocalHost:
+    """A host with Nova installed and its option schema cached."""
     inside.put(f"{oslo_schema.LIBRARIES}/nova-31.0.0.egg-info/entry_points.txt", "")
     made_of = oslo_schema.distributions(str(inside.path(oslo_schema.LIBRARIES)))
-    inside.put(oslo.KEPT, json.dumps({"made_of": made_of, **KNOWN}))
+    inside.put(oslo.CACHE, json.dumps({"made_of": made_of, **KNOWN}))
     return inside
 
 
@@ -62,127 +62,133 @@ username = placement
 """
 
 
-def test_what_the_service_knows_is_written(knowing: LocalHost) -> None:
-    assert knowing.look(nova(GOOD))
-    knowing.write(nova(GOOD))
-    assert knowing.look(nova(GOOD)) == []
+def test_known_options_are_written(nova_host: LocalHost) -> None:
+    assert nova_host.look(nova(GOOD))
+    nova_host.write(nova(GOOD))
+    assert nova_host.look(nova(GOOD)) == []
     backend = "[DEFAULT]\nmy-ip = 1\n[ceph-1]\nvolume_driver = x\n"
-    assert knowing.look(nova(backend, groups=(("ceph-1", "backend_defaults"),)))
+    assert nova_host.look(nova(backend, groups=(("ceph-1", "backend_defaults"),)))
 
 
 @pytest.mark.parametrize(
-    ("change", "told"),
+    ("change", "expected"),
     [
         (
             ("rabbit_quorum_queue=", "rabbit_quorum_queues="),
-            f"[oslo_messaging_rabbit] rabbit_quorum_queues in {CONF} is no option of nova; "
+            f"[oslo_messaging_rabbit] rabbit_quorum_queues in {CONF} is not an option of nova; "
             "did you mean rabbit_quorum_queue?",
         ),
-        (("ssl:", "my_ip:"), f"[oslo_messaging_rabbit] my_ip in {CONF} is no option of nova; it is one of [DEFAULT]"),
+        (
+            ("ssl:", "my_ip:"),
+            f"[oslo_messaging_rabbit] my_ip in {CONF} is not an option of nova; it belongs in [DEFAULT]",
+        ),
         (
             ("[placement]", "[placment]"),
-            f"[placment] auth_url in {CONF} is no option of nova; there is no such section, did you mean [placement]?",
+            f"[placment] auth_url in {CONF} is not an option of nova; "
+            "there is no such section, did you mean [placement]?",
         ),
-        # What the real validator lets pass: it cannot know what a plugin takes.
-        (("username", "user"), f"[placement] user in {CONF} is no option of nova; did you mean username?"),
-        (("auth_type = password\n", ""), f"[placement] auth_url in {CONF} is no option of nova"),
+        # oslo-config-validator accepts these, since it does not know the options of auth plugins.
+        (("username", "user"), f"[placement] user in {CONF} is not an option of nova; did you mean username?"),
+        (("auth_type = password\n", ""), f"[placement] auth_url in {CONF} is not an option of nova"),
         (("= password", "= pasword"), f"[placement] auth_type in {CONF}: no such plugin: pasword"),
     ],
 )
 def test_an_unknown_option_is_refused_with_the_nearest_known_one(
-    knowing: LocalHost, change: tuple[str, str], told: str
+    nova_host: LocalHost, change: tuple[str, str], expected: str
 ) -> None:
     wrong = nova(GOOD.replace(*change))
     assert wrong.content != GOOD
-    for act in (knowing.look, knowing.write):
+    for act in (nova_host.look, nova_host.write):
         with pytest.raises(Refusal) as caught:
             act(wrong)
-        assert told in str(caught.value)
+        assert caught.value.code == "OSLO-OPTION-UNKNOWN"
+        assert expected in str(caught.value)
         assert "hunter2" not in str(caught.value)
         assert caught.value.remedy
-    assert not knowing.path(CONF).exists()
+    assert not nova_host.path(CONF).exists()
 
 
-def test_all_unknown_options_of_all_files_are_told_at_once(knowing: LocalHost) -> None:
+def test_all_unknown_options_are_reported_together(nova_host: LocalHost) -> None:
     other = File(path="/etc/nova/other.conf", content="[DEFAULT]\nmy_ipp = 1\n", oslo=("nova.conf",))
     with pytest.raises(Refusal) as caught:
-        knowing.look(nova("[DEFAULT]\na_b_c = 1\nd_e_f = 2\n"), other)
+        nova_host.look(nova("[DEFAULT]\na_b_c = 1\nd_e_f = 2\n"), other)
     assert [line.split()[1] for line in str(caught.value).splitlines()[1:]] == ["a_b_c", "d_e_f", "my_ipp"]
     with pytest.raises(Refusal, match=r"\n  and 5 more$"):
-        knowing.look(nova("[DEFAULT]\n" + "".join(f"x_{number} = 1\n" for number in range(25))))
+        nova_host.look(nova("[DEFAULT]\n" + "".join(f"x_{number} = 1\n" for number in range(25))))
 
 
-def test_a_file_without_namespaces_is_not_judged(knowing: LocalHost) -> None:
-    assert knowing.look(File(path="/etc/my.cnf", content="[anything]\ngoes = 1\n"))
+def test_a_file_without_namespaces_is_not_validated(nova_host: LocalHost) -> None:
+    assert nova_host.look(File(path="/etc/my.cnf", content="[anything]\ngoes = 1\n"))
 
 
 def test_a_namespace_that_no_package_has_is_refused_but_only_once_all_are_installed(
-    knowing: LocalHost, monkeypatch: pytest.MonkeyPatch
+    nova_host: LocalHost, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(programs, "execute", answering([]))
+    monkeypatch.setattr(programs, "execute", fake_execute([]))
     wrong = nova("[x]\ny = 1\n", "novva.conf")
-    assert knowing.look(Package(name="nova-api"), wrong), "nothing is known of what is not installed"
-    with pytest.raises(Refusal, match=rf"^{CONF}: no options of novva.conf to compare with: no installed package"):
-        knowing.look(wrong)
-    with pytest.raises(Refusal, match=r"no options of bad\.tests to compare with: ModuleNotFoundError"):
-        knowing.look(nova("", "bad.tests"))
+    assert nova_host.look(Package(name="nova-api"), wrong), "not validated while packages are missing"
+    with pytest.raises(Refusal, match=rf"^{CONF}: .*novva\.conf: no installed package") as caught:
+        nova_host.look(wrong)
+    assert caught.value.code == "OSLO-SCHEMA-MISSING"
+    with pytest.raises(Refusal, match=r"bad\.tests: ModuleNotFoundError") as caught:
+        nova_host.look(nova("", "bad.tests"))
+    assert caught.value.code == "OSLO-SCHEMA-MISSING"
 
 
 def test_after_packages_were_installed_the_check_comes_before_any_file(
-    knowing: LocalHost, monkeypatch: pytest.MonkeyPatch
+    nova_host: LocalHost, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    knowing.put("/index", "")
-    knowing.path(oslo.KEPT).unlink()
-    questions: list[list[str]] = []
-    monkeypatch.setattr(programs, "execute", answering(questions))
+    nova_host.put("/index", "")
+    nova_host.path(oslo.CACHE).unlink()
+    queries: list[list[str]] = []
+    monkeypatch.setattr(programs, "execute", fake_execute(queries))
     wanted = (Package(name="nova-api"), nova("[DEFAULT]\nmy_ipp = 1\n", "nova.conf"))
-    assert len(knowing.look(*wanted)) == 2
-    assert questions == [], "nothing is asked while packages are missing"
+    assert len(nova_host.look(*wanted)) == 2
+    assert queries == [], "no query while packages are missing"
     with pytest.raises(Refusal, match="did you mean my_ip"):
-        knowing.write(*wanted)
-    assert "apt-get install nova-api" in knowing.calls()
-    assert not knowing.path(CONF).exists()
+        nova_host.write(*wanted)
+    assert "apt-get install nova-api" in nova_host.calls()
+    assert not nova_host.path(CONF).exists()
 
 
-def test_the_schema_is_asked_for_once_for_each_set_of_installed_packages(
-    knowing: LocalHost, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    questions: list[list[str]] = []
-    monkeypatch.setattr(programs, "execute", answering(questions))
-    knowing.path(oslo.KEPT).unlink()
+def test_the_schema_is_cached_until_packages_change(nova_host: LocalHost, monkeypatch: pytest.MonkeyPatch) -> None:
+    queries: list[list[str]] = []
+    monkeypatch.setattr(programs, "execute", fake_execute(queries))
+    nova_host.path(oslo.CACHE).unlink()
     for _ in range(2):
-        knowing.look(nova("[DEFAULT]\nmy_ip = 1\n", "nova.conf"))
-    assert questions == [["nova.conf"]]
+        nova_host.look(nova("[DEFAULT]\nmy_ip = 1\n", "nova.conf"))
+    assert queries == [["nova.conf"]]
     for _ in range(2):
-        knowing.look(nova(GOOD))
-    assert questions == [["nova.conf"], ["oslo.messaging"]], "only what is not known yet"
-    # dpkg renames files into the folder, whichever part of the version is new.
-    entry = knowing.path(f"{oslo_schema.LIBRARIES}/nova-31.0.0.egg-info/entry_points.txt")
+        nova_host.look(nova(GOOD))
+    assert queries == [["nova.conf"], ["oslo.messaging"]], "only the namespace that is not cached"
+    # dpkg renames files into the folder on every upgrade, whichever part of the version changed.
+    entry = nova_host.path(f"{oslo_schema.LIBRARIES}/nova-31.0.0.egg-info/entry_points.txt")
     entry.with_name("new").write_text("")
     entry.with_name("new").rename(entry)
     for _ in range(2):
-        knowing.look(nova(GOOD))
-    assert questions[2:] == [["nova.conf", "oslo.messaging"]]
+        nova_host.look(nova(GOOD))
+    assert queries[2:] == [["nova.conf", "oslo.messaging"]]
 
 
-def answering(questions: list[list[str]]) -> Callable[..., Ran]:
-    """The doubles, and a python3 that answers for the packages' own listing."""
+def fake_execute(queries: list[list[str]]) -> Callable[..., Result]:
+    """The doubles, plus a python3 that returns the `KNOWN` schema and records each query."""
 
-    def execute(argv: list[str], stdin: str = "", timeout: float = 60.0, log=None) -> Ran:
+    def execute(argv: list[str], stdin: str = "", timeout: float = 60.0, log=None) -> Result:
         if argv[0] != "python3":
             return execute_doubles(argv, stdin, timeout, log)
         assert argv[1:3] == ["-IB", "-c"]
         assert "oslo.config.opts" in argv[3], "the program's own source"
-        questions.append(argv[4:])
+        queries.append(argv[4:])
         found = {name: groups for name, groups in KNOWN["namespaces"].items() if name in argv[4:]}
         made_of = oslo_schema.distributions(os.environ["NINES_ROOT"] + oslo_schema.LIBRARIES)
-        return Ran(0, json.dumps({**KNOWN, "namespaces": found, "made_of": made_of}), "")
+        return Result(0, json.dumps({**KNOWN, "namespaces": found, "made_of": made_of}), "")
 
     return execute
 
 
 def test_the_program_runs_from_the_source_that_was_sent(host: LocalHost) -> None:
-    """By a real agent and this machine's python3, which has no OpenStack: it says so."""
+    """Uses a real agent and this machine's python3, which has no OpenStack."""
     host.put(f"{oslo_schema.LIBRARIES}/nova-31.0.0.egg-info/entry_points.txt", "")
-    with pytest.raises(HostError, match=r"no options of nova\.conf, oslo.messaging to compare with: no installed"):
+    with pytest.raises(HostError, match=r"nova\.conf, oslo\.messaging: no installed") as caught:
         host.ask("look", resources=[nova(GOOD).as_data()], checks={}, limit=10)
+    assert caught.value.code == "OSLO-SCHEMA-MISSING"

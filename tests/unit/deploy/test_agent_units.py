@@ -1,4 +1,4 @@
-"""Starts and restarts: exactly when what a unit reads has changed, whoever started it, wherever a run was killed."""
+"""A unit restarts exactly when its files have changed, whoever started it and wherever a run was killed."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import time
 import pytest
 from deploy_support import LocalHost, words
 
+from fournines.deploy.agent.machine import Refusal
 from fournines.deploy.transport import call
 from fournines.errors import HostError
 from fournines.model.resources import File, Leftovers, Unit
@@ -20,27 +21,27 @@ CHANGED = File(path="/etc/app.conf", content="a = 2\n")
 APP = Unit(name="app.service", reads=("/etc/app.conf",))
 
 
-def asked(unit: Unit, action: str) -> dict[str, object]:
+def unit_request(unit: Unit, action: str) -> dict[str, object]:
     reads = {"reads": list(unit.reads), "reload_reads": list(unit.reload_reads)}
     return {"name": unit.name, "action": action, **reads}
 
 
-def move(host: LocalHost, action: str, unit: Unit = APP) -> dict[str, str]:
-    units = [asked(unit, action)]
+def act(host: LocalHost, action: str, unit: Unit = APP) -> dict[str, str]:
+    units = [unit_request(unit, action)]
     answer = host.here("units", units=units, timeout=10)
     assert answer["failed"] == []
     return answer["did"]
 
 
 def started(host: LocalHost) -> None:
-    """The application runs with its first configuration, as an apply leaves it."""
+    """Leave the application running with its first configuration, as an apply would."""
     host.write(CONF, APP)
-    assert move(host, "start") == {"app.service": "start"}
+    assert act(host, "start") == {"app.service": "start"}
     assert host.look(CONF, APP) == []
     host.calls()
 
 
-def test_write_starts_nothing_and_tells_what_is_left(inside: LocalHost) -> None:
+def test_write_starts_nothing_and_returns_pending_actions(inside: LocalHost) -> None:
     answer = inside.write(CONF, APP)
     assert words(answer["left"]) == ["start unit app.service"]
     assert inside.calls() == ["systemctl enable --no-reload app.service", "systemctl daemon-reload"]
@@ -50,9 +51,9 @@ def test_a_changed_file_makes_it_stale_until_restarted(inside: LocalHost) -> Non
     started(inside)
     assert words(inside.look(CHANGED, APP)) == ["update file /etc/app.conf", "restart unit app.service"]
     assert words(inside.write(CHANGED, APP)["left"]) == ["restart unit app.service"]
-    # A run killed here: the next one still knows.
+    # If a run is killed here, the next one still restarts it.
     assert words(inside.look(CHANGED, APP)) == ["restart unit app.service"]
-    assert move(inside, "restart") == {"app.service": "restart"}
+    assert act(inside, "restart") == {"app.service": "restart"}
     assert inside.look(CHANGED, APP) == []
 
 
@@ -60,52 +61,52 @@ def test_reload_instead_of_restart(inside: LocalHost) -> None:
     unit = Unit(name="app.service", reads=("/etc/app.conf",), reload_reads=("/etc/app.pem",))
     old, new = (File(path="/etc/app.pem", content=content) for content in ("old", "new"))
     inside.write(CONF, old, unit)
-    assert move(inside, "start", unit) == {"app.service": "start"}
+    assert act(inside, "start", unit) == {"app.service": "start"}
     inside.calls()
     assert words(inside.look(CONF, new, unit)) == ["update file /etc/app.pem", "reload unit app.service"]
     assert words(inside.write(CONF, new, unit)["left"]) == ["reload unit app.service"]
-    assert move(inside, "reload", unit) == {"app.service": "reload"}
+    assert act(inside, "reload", unit) == {"app.service": "reload"}
     assert inside.calls() == ["systemctl reload app.service"]
     assert inside.look(CONF, new, unit) == []
-    # A reload reads no other file again.
+    # A reload does not reread the other files.
     assert words(inside.write(CHANGED, old, unit)["left"]) == ["restart unit app.service"]
-    assert move(inside, "reload", unit) == {"app.service": "reload"}
+    assert act(inside, "reload", unit) == {"app.service": "reload"}
     assert words(inside.look(CHANGED, old, unit)) == ["restart unit app.service"]
-    assert move(inside, "restart", unit) == {"app.service": "restart"}
+    assert act(inside, "restart", unit) == {"app.service": "restart"}
     assert inside.look(CHANGED, old, unit) == [], "a restart reads everything"
 
 
-def somebody(host: LocalHost, path: str) -> None:
-    """Writes into a file."""
+def edit_externally(host: LocalHost, path: str) -> None:
+    """Change a file outside nines."""
     host.put(path, "a = 3\n")
-    time.sleep(0.02)  # ctime has the grain of the kernel's tick
+    time.sleep(0.02)  # ctime has the resolution of a kernel tick
 
 
-def test_what_was_started_with_what_somebody_wrote_is_restarted_though_the_file_is_mended(inside: LocalHost) -> None:
+def test_a_unit_started_with_a_drifted_file_is_restarted_after_the_repair(inside: LocalHost) -> None:
     started(inside)
-    somebody(inside, "/etc/app.conf")
-    assert words(inside.look(CONF, APP)) == ["update file /etc/app.conf"], "it has not read that"
+    edit_externally(inside, "/etc/app.conf")
+    assert words(inside.look(CONF, APP)) == ["update file /etc/app.conf"], "the unit has not read the change"
     inside.set_unit("app.service", active="active", enabled="enabled", since=int(time.monotonic() * 1e6))
     assert words(inside.look(CONF, APP)) == ["update file /etc/app.conf", "restart unit app.service"]
     assert words(inside.write(CONF, APP)["left"]) == ["restart unit app.service"]
-    # A run killed here: the next one still knows.
+    # If a run is killed here, the next one still restarts it.
     assert words(inside.look(CONF, APP)) == ["restart unit app.service"]
-    assert move(inside, "restart") == {"app.service": "restart"}
+    assert act(inside, "restart") == {"app.service": "restart"}
     assert inside.look(CONF, APP) == []
 
 
-def test_what_may_have_been_reloaded_with_what_somebody_wrote_is_reloaded(inside: LocalHost) -> None:
+def test_a_unit_that_may_have_reloaded_a_drifted_file_is_reloaded(inside: LocalHost) -> None:
     unit = Unit(name="app.service", reload_reads=("/etc/app.conf",))
     inside.write(CONF, unit)
-    assert move(inside, "start", unit) == {"app.service": "start"}
-    somebody(inside, "/etc/app.conf")
+    assert act(inside, "start", unit) == {"app.service": "start"}
+    edit_externally(inside, "/etc/app.conf")
     assert words(inside.write(CONF, unit)["left"]) == ["reload unit app.service"]
     assert words(inside.look(CONF, unit)) == ["reload unit app.service"]
-    assert move(inside, "reload", unit) == {"app.service": "reload"}
+    assert act(inside, "reload", unit) == {"app.service": "reload"}
     assert inside.look(CONF, unit) == []
 
 
-def test_started_by_somebody_else_is_stale(inside: LocalHost) -> None:
+def test_a_unit_started_outside_nines_is_stale(inside: LocalHost) -> None:
     inside.set_unit("app.service", active="active", enabled="enabled")
     inside.write(CONF, APP)
     assert words(inside.look(CONF, APP)) == ["restart unit app.service"]
@@ -114,16 +115,16 @@ def test_started_by_somebody_else_is_stale(inside: LocalHost) -> None:
 def test_a_start_that_finds_it_running_with_older_files_leaves_it_to_the_rolling_restart(inside: LocalHost) -> None:
     inside.set_unit("app.service", active="active", enabled="enabled", since=1)
     inside.write(CONF, APP)
-    assert move(inside, "start") == {"app.service": "stale"}
+    assert act(inside, "start") == {"app.service": "stale"}
     assert inside.calls() == []
 
 
 def test_a_start_that_finds_it_started_after_the_files_only_stamps_it(inside: LocalHost) -> None:
     inside.write(CONF, APP)
     inside.calls()
-    time.sleep(0.02)  # ctime has the grain of the kernel's tick
+    time.sleep(0.02)  # ctime has the resolution of a kernel tick
     inside.set_unit("app.service", active="active", since=int(time.monotonic() * 1e6))
-    assert move(inside, "start") == {"app.service": "already"}
+    assert act(inside, "start") == {"app.service": "already"}
     assert inside.calls() == []
     assert inside.look(CONF, APP) == []
 
@@ -133,16 +134,16 @@ def test_a_start_under_way_is_joined_unless_it_began_with_older_files(inside: Lo
     time.sleep(0.02)
     inside.set_unit("app.service", active="activating", since=int(time.monotonic() * 1e6))
     assert words(inside.look(CONF, APP)) == ["start unit app.service"]
-    assert move(inside, "start") == {"app.service": "start"}
+    assert act(inside, "start") == {"app.service": "start"}
     inside.set_unit("app.service", active="activating", since=1)
     assert words(inside.look(CONF, APP)) == ["start unit app.service"]
-    assert move(inside, "start") == {"app.service": "restart"}
+    assert act(inside, "start") == {"app.service": "restart"}
     assert inside.look(CONF, APP) == []
 
 
 def test_a_restart_that_another_run_has_done_meanwhile_is_not_repeated(inside: LocalHost) -> None:
     started(inside)
-    assert move(inside, "restart") == {"app.service": "already"}
+    assert act(inside, "restart") == {"app.service": "already"}
     assert inside.calls() == []
 
 
@@ -152,9 +153,9 @@ def test_a_unit_of_pacemaker_is_reloaded_only_when_it_runs_with_older_files(insi
     assert inside.look(CONF, unit) == []
     time.sleep(0.02)
     inside.set_unit("app.service", active="active", since=int(time.monotonic() * 1e6))
-    assert inside.look(CONF, unit) == [], "Pacemaker started it with what is there"
+    assert inside.look(CONF, unit) == [], "Pacemaker started it with the current files"
     assert words(inside.write(CHANGED, unit)["left"]) == ["reload unit app.service"]
-    assert move(inside, "reload", unit) == {"app.service": "reload"}
+    assert act(inside, "reload", unit) == {"app.service": "reload"}
     assert inside.look(CHANGED, unit) == []
 
 
@@ -162,11 +163,11 @@ def test_stop(inside: LocalHost) -> None:
     inside.set_unit("app.service", active="active", enabled="enabled")
     unit = Unit(name="app.service", enabled=None, running=False)
     assert words(inside.look(unit)) == ["stop unit app.service"]
-    assert move(inside, "stop", unit) == {"app.service": "stop"}
+    assert act(inside, "stop", unit) == {"app.service": "stop"}
     assert inside.look(unit) == []
 
 
-def test_a_disk_that_left_is_for_its_service_to_end_while_the_host_has_others(inside: LocalHost) -> None:
+def test_a_template_instance_is_no_leftover_while_another_is_declared(inside: LocalHost) -> None:
     for name in ("osd@1.service", "osd@2.service"):
         inside.set_unit(name, active="active", enabled="enabled")
     inside.put("/var/lib/fournines/stamps.json", json.dumps({"osd@1.service": "1", "osd@2.service": "1"}))
@@ -176,11 +177,11 @@ def test_a_disk_that_left_is_for_its_service_to_end_while_the_host_has_others(in
     assert words(inside.look(Leftovers())) == both
 
 
-def test_a_leftover_that_was_stopped_is_somebody_elses_from_then_on(inside: LocalHost) -> None:
-    """Such as a database that its operator runs himself now: each apply would have stopped it."""
+def test_a_stopped_leftover_is_no_longer_managed(inside: LocalHost) -> None:
+    """The operator may now run that database outside nines, and an apply must not stop it again."""
     started(inside)
     assert words(inside.write(CONF, Leftovers())["left"]) == ["stop unit app.service"]
-    assert move(inside, "stop", Unit(name=APP.name)) == {"app.service": "stop"}
+    assert act(inside, "stop", Unit(name=APP.name)) == {"app.service": "stop"}
     inside.set_unit("app.service", active="active", enabled="enabled")
     assert inside.look(CONF, Leftovers()) == []
 
@@ -188,7 +189,7 @@ def test_a_leftover_that_was_stopped_is_somebody_elses_from_then_on(inside: Loca
 def test_a_failed_start_shows_the_journal_and_leaves_no_stamp(inside: LocalHost) -> None:
     inside.write(CONF, APP)
     inside.set_unit("app.service", fails=True)
-    units = [asked(APP, "start")]
+    units = [unit_request(APP, "start")]
     answer = inside.here("units", units=units, timeout=10)
     (failed,) = answer["failed"]
     assert failed["said"] == "Job for app.service failed."
@@ -198,26 +199,24 @@ def test_a_failed_start_shows_the_journal_and_leaves_no_stamp(inside: LocalHost)
 
 
 @pytest.mark.parametrize("action", ["start", "restart"])
-def test_a_unit_that_systemd_starts_again_by_itself_may_fail_before_what_it_needs_is_there(
-    inside: LocalHost, action: str
-) -> None:
+def test_a_start_follows_systemds_automatic_restarts(inside: LocalHost, action: str) -> None:
     inside.write(CONF, APP)
     inside.set_unit("app.service", fails=2)
     inside.calls()
-    assert move(inside, action) == {"app.service": "start"}
+    assert act(inside, action) == {"app.service": "start"}
     assert inside.calls() == ["systemctl start app.service"] * 3
 
 
-def test_a_unit_that_fails_for_ever_is_told_after_three_starts(inside: LocalHost) -> None:
+def test_a_unit_that_keeps_failing_is_reported_after_three_starts(inside: LocalHost) -> None:
     inside.write(CONF, APP)
     inside.set_unit("app.service", fails=1000)
     inside.calls()
-    (failed,) = inside.here("units", units=[asked(APP, "start")], timeout=10)["failed"]
+    (failed,) = inside.here("units", units=[unit_request(APP, "start")], timeout=10)["failed"]
     assert failed["said"] == "Job for app.service failed."
     assert inside.calls() == ["systemctl start app.service"] * 3
 
 
-def test_systemd_rereads_after_a_run_that_was_killed_before_it_did(inside: LocalHost) -> None:
+def test_a_killed_runs_daemon_reload_is_caught_up(inside: LocalHost) -> None:
     inside.put("/var/lib/fournines/daemon-reload", "")
     assert words(inside.look(CONF)) == ["create file /etc/app.conf", "reload systemd unit files"]
     inside.write(CONF)
@@ -227,14 +226,16 @@ def test_systemd_rereads_after_a_run_that_was_killed_before_it_did(inside: Local
 
 def test_a_unit_that_cannot_be_enabled_is_an_error(inside: LocalHost) -> None:
     inside.set_unit("app.service", enabled="static")
-    with pytest.raises(Exception, match=r"still to do after writing: enable unit app.service .*\[Install\]"):
+    with pytest.raises(Refusal, match=r": enable unit app.service .*\[Install\]") as caught:
         inside.write(Unit(name="app.service", running=None))
+    assert caught.value.code == "DEPLOY-NOT-CONVERGED"
 
 
 def test_a_unit_file_of_the_operator_is_not_masked_away(inside: LocalHost) -> None:
     inside.put("/etc/systemd/system/own.service", "[Service]\n")
-    with pytest.raises(Exception, match="there is a unit file of that name"):
+    with pytest.raises(Refusal, match=r"/etc/systemd/system/own\.service") as caught:
         inside.write(Unit(name="own.service", masked=True, enabled=None, running=None))
+    assert caught.value.code == "UNIT-MASK-CONFLICT"
 
 
 def test_an_agent_whose_operator_died_holds_up_the_next_until_it_ends(host: LocalHost) -> None:
@@ -259,11 +260,13 @@ def test_an_agent_whose_operator_died_holds_up_the_next_until_it_ends(host: Loca
     assert flag.read_text() == "done once\n"
 
 
-def test_refusals_carry_the_host_and_the_place(host: LocalHost) -> None:
+def test_refusals_carry_host_path_and_code(host: LocalHost) -> None:
     if os.geteuid() == 0:
         wanted = File(path="/etc/x", content="", owner="nobody-here").as_data()
-        with pytest.raises(HostError, match=r"^c1: file /etc/x: there is no user nobody-here or no group root$"):
+        with pytest.raises(HostError, match=r"^c1: file /etc/x: .* nobody-here:root$") as caught:
             host.ask("write", resources=[wanted])
+        assert caught.value.code == "DEPLOY-OWNER-UNKNOWN"
     host.put("/etc/full/a", "")
-    with pytest.raises(HostError, match=r"^c1: absent /etc/full: Directory not empty$"):
+    with pytest.raises(HostError, match=r"^c1: absent /etc/full: Directory not empty$") as caught:
         host.ask("write", resources=[{"kind": "absent", "path": "/etc/full"}])
+    assert caught.value.code == "DEPLOY-WRITE-FAILED"

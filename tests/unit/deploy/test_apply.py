@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -19,7 +20,7 @@ import pytest
 from deploy_support import NOWHERE, LocalHost, call_here, execute_doubles
 
 from fournines.deploy import apply as apply_module
-from fournines.deploy import gather as look_module
+from fournines.deploy import gather as gather_module
 from fournines.deploy import rollout as rollout_module
 from fournines.deploy.agent import programs
 from fournines.deploy.apply import Outcome, apply
@@ -45,7 +46,7 @@ class Lab:
         return self.folder / name
 
     def active(self, host: str, unit: str) -> Command:
-        """Healthy: the unit is active there, and no flag says that it is sick."""
+        """Passes if the unit is active on that host and has no `sick` flag."""
         state, sick = self.hosts[host].path(f"/active/{unit}"), self.flag(f"sick-{unit}-{host}")
         script = f"state=inactive; read -r state < {state}; echo $state; [ $state = active ] && ! [ -e {sick} ]"
         return Command(awaits=f"{unit} to serve", argv=("sh", "-c", script))
@@ -75,7 +76,7 @@ class Lab:
         return apply(stages, self.hosts, self.events.append, self.journal)
 
     def calls(self) -> list[str]:
-        """Starts, restarts and steps on all hosts since this was last asked, in the order in which they happened."""
+        """Starts, restarts and steps on all hosts since the previous call, in order."""
         log = self.folder / "calls"
         found = log.read_text().splitlines() if log.exists() else []
         log.unlink(missing_ok=True)
@@ -86,15 +87,15 @@ class Lab:
 
 @pytest.fixture
 def piped(make_host: Callable[[str], LocalHost], tmp_path: Path) -> Lab:
-    """Hosts whose agents are processes of their own, their source piped to them."""
+    """Hosts whose agents run as separate processes, with their source piped in."""
     return Lab(make_host, tmp_path)
 
 
 @pytest.fixture
 def lab(piped: Lab, monkeypatch: pytest.MonkeyPatch) -> Lab:
-    """The same with the agents in this process, which is quicker."""
+    """Hosts whose agents run in this process, which is faster."""
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply_module, look_module, rollout_module):
+    for module in (apply_module, gather_module, rollout_module):
         monkeypatch.setattr(module, "call", call_here)
     return piped
 
@@ -130,7 +131,7 @@ def test_order_then_a_second_apply_that_does_nothing(piped: Lab) -> None:
 
 
 def test_independent_stages_run_at_once_and_a_failure_lets_the_others_end(lab: Lab) -> None:
-    """`a` fails while `b` still waits for its health: `b` ends well, `d` after both never starts."""
+    """`a` fails while `b` still waits for its health: `b` completes, and `d`, which needs both, never starts."""
     a, b = lab.stage("a", bound=1), lab.stage("b")
     d = lab.stage("d", after=("a", "b"))
     for name in NAMES:
@@ -145,8 +146,9 @@ def test_independent_stages_run_at_once_and_a_failure_lets_the_others_end(lab: L
 
     with pytest.raises(WaitError) as caught:
         apply((a, b, d), lab.hosts, heal, lab.journal)
-    assert "c1: waited 1 s for a.service to serve (a); last seen: active" in str(caught.value)
-    assert "c3: waited 1 s" in str(caught.value)
+    assert caught.value.codes == ("DEPLOY-UNHEALTHY",)
+    for name, failure in zip(NAMES, caught.value.message.splitlines()[::2], strict=True):
+        assert re.fullmatch(rf"{name}: .* 1 s .* a\.service to serve \(a\); last seen: active", failure)
     assert caught.value.message.splitlines()[1::2] == [f"  to do: nines logs {name} a" for name in NAMES]
     assert ("done", "b") in [(event.kind, event.stage) for event in lab.events if event.host is None]
     assert not [call for call in lab.calls() if "d.service" in call]
@@ -169,8 +171,8 @@ def test_rolling_restart_one_at_a_time_in_the_stages_order_with_health_between(l
     assert seen == [f"{name} {what}" for name in ("c3", "c1", "c2") for what in ("restart db.service", "healthy")]
 
 
-def test_many_that_nobody_else_needs_are_restarted_at_a_time(lab: Lab) -> None:
-    """After the first one has come back. With 200 compute hosts one by one took hours, when a broker was replaced."""
+def test_independent_members_restart_in_batches(lab: Lab) -> None:
+    """Batches follow one canary. One at a time, 200 compute hosts would take hours."""
     parts = [HostPart(host=f"g{number}", resources=(), health=None, alone=True) for number in range(1, 31)]
     parts.insert(7, HostPart(host="c1", resources=(), health=None))
     rollout = rollout_module.Rollout(Stage(name="agent", after=(), parts=tuple(parts)), (), lab.hosts, silent)
@@ -180,7 +182,7 @@ def test_many_that_nobody_else_needs_are_restarted_at_a_time(lab: Lab) -> None:
     assert sorted(host for batch in batches for host in batch) == sorted(part.host for part in parts)
 
 
-def test_a_service_that_left_is_ended_when_all_else_is_done(lab: Lab) -> None:
+def test_a_removed_service_is_stopped_last(lab: Lab) -> None:
     ends = tuple(HostPart(host=name, resources=(Leftovers(),), health=None) for name in NAMES)
     last = Stage(name="leftovers", after=("api",), parts=ends)
     lab.apply(lab.stage("old"), lab.stage("api"), last)
@@ -194,10 +196,10 @@ def test_a_service_that_left_is_ended_when_all_else_is_done(lab: Lab) -> None:
     assert calls[:3] == [f"{name} restart api.service" for name in NAMES]
     assert sorted(calls[3:]) == [f"{name} stop old.service" for name in NAMES]
     assert plan(changed, lab.hosts).empty
-    assert lab.apply(lab.stage("old"), *changed).changed, "it may come back"
+    assert lab.apply(lab.stage("old"), *changed).changed, "the service can be added again"
 
 
-def test_a_step_between_what_starts_and_what_restarts(lab: Lab) -> None:
+def test_a_step_between_starts_and_restarts(lab: Lab) -> None:
     lab.apply(lab.stage("db"))
     lab.calls()
     lab.hosts["c3"].set_unit("db.service", active="inactive")
@@ -205,8 +207,8 @@ def test_a_step_between_what_starts_and_what_restarts(lab: Lab) -> None:
     assert lab.calls() == ["c3 start db.service", "c1 step forget", "c1 restart db.service", "c2 restart db.service"]
 
 
-def needed(lab: Lab, stage: Stage, must: bool) -> Stage:
-    """The same where c2 must answer for each member that its copy is elsewhere."""
+def with_restart_gate(lab: Lab, stage: Stage, must: bool) -> Stage:
+    """The stage with a restart gate for each member, which c2 checks."""
 
     def spared(name: str) -> Spared:
         argv = ("test", "-e", str(lab.flag(f"spared-{name}")))
@@ -216,64 +218,63 @@ def needed(lab: Lab, stage: Stage, must: bool) -> Stage:
 
 
 @pytest.mark.parametrize("must", [False, True])
-def test_a_member_that_the_others_need_is_kept_for_a_while(
-    lab: Lab, monkeypatch: pytest.MonkeyPatch, must: bool
-) -> None:
-    lab.apply(needed(lab, lab.stage("db"), must))
+def test_a_restart_waits_for_its_gate(lab: Lab, monkeypatch: pytest.MonkeyPatch, must: bool) -> None:
+    lab.apply(with_restart_gate(lab, lab.stage("db"), must))
     lab.calls()
-    monkeypatch.setattr(rollout_module, "SPARED_S", 3)
+    monkeypatch.setattr(rollout_module, "RESTART_GATE_S", 3)
     for name in ("c1", "c3"):
         lab.flag(f"spared-{name}").touch()
-    changed = needed(lab, lab.stage("db", content="a = 2\n"), must)
+    changed = with_restart_gate(lab, lab.stage("db", content="a = 2\n"), must)
     lab.apply(changed)
-    # What was seen last may be that a busy machine did not answer.
+    # Drop the check's output: on a busy machine it may be a timeout.
     notes = [(event.host, event.text.rpartition(": ")[0]) for event in lab.events if event.kind == "note"]
     if not must:
         assert lab.calls() == [f"{name} restart db.service" for name in NAMES]
         assert notes == [("c2", "restarted without another copy")]
         return
-    assert lab.calls() == ["c1 restart db.service"], "c3 is left too"
-    assert notes == [("c2", "not restarted without another copy; a later nines apply does it")]
+    assert lab.calls() == ["c1 restart db.service"], "c3 is deferred too"
+    assert notes == [("c2", "not restarted without another copy; the next nines apply retries")]
     lab.flag("spared-c2").touch()
     lab.apply(changed)
     assert lab.calls() == ["c2 restart db.service", "c3 restart db.service"]
 
 
-def test_a_reload_needs_nobody_to_spare_the_member(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Certificates are renewed also while a controller is dead, without whom no broker can be spared."""
+def test_a_reload_ignores_the_restart_gate(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Certificates must be renewable while a controller is dead and no broker may restart."""
 
-    def shown(certificate: str) -> Stage:
+    def with_certificate(certificate: str) -> Stage:
         stage, file = lab.stage("db"), File(path="/etc/db.pem", content=certificate)
         unit = Unit(name="db.service", reads=("/etc/db.conf",), reload_reads=(file.path,))
         parts = (replace(part, resources=(part.resources[0], file, unit)) for part in stage.parts)
-        return needed(lab, replace(stage, parts=tuple(parts)), must=True)
+        return with_restart_gate(lab, replace(stage, parts=tuple(parts)), must=True)
 
-    lab.apply(shown("old"))
+    lab.apply(with_certificate("old"))
     lab.calls()
-    monkeypatch.setattr(rollout_module, "SPARED_S", 0.3)
-    lab.apply(shown("new"))
+    monkeypatch.setattr(rollout_module, "RESTART_GATE_S", 0.3)
+    lab.apply(with_certificate("new"))
     assert lab.calls() == [f"{name} reload db.service" for name in NAMES]
 
 
 def test_no_member_is_touched_while_another_is_not_healthy(lab: Lab) -> None:
     lab.apply(lab.stage("db"))
     lab.calls()
-    # c2 has the new file already and is sick: c1 and c3 are stale and serve.
+    # c2 is up to date but unhealthy; c1 and c3 are stale and healthy.
     lab.flag("sick-db.service-c2").touch()
     changed = lab.stage("db", content="a = 2\n", bound=1)
     new = changed.parts[1].resources[0]
     assert isinstance(new, File)
     old = lab.stage("db", bound=1)
     mixed = replace(old, parts=(changed.parts[0], old.parts[1], changed.parts[2]))
-    with pytest.raises(WaitError, match=r"^c2: waited 1 s for db.service to serve \(db\); last seen: active$"):
+    with pytest.raises(WaitError, match=r"^c2: .* 1 s .* db\.service to serve \(db\); last seen: active$") as caught:
         lab.apply(mixed)
+    assert caught.value.code == "DEPLOY-UNHEALTHY"
     assert lab.calls() == []
     lab.flag("sick-db.service-c2").unlink()
     lab.apply(mixed)
     assert lab.calls() == ["c1 restart db.service", "c3 restart db.service"]
 
 
-def test_what_needs_a_restarted_service_is_looked_at_once_more_and_waited_for_only_where_it_suffers(
+def test_dependents_of_a_restarted_service_are_rechecked_and_awaited_only_if_unhealthy(
     lab: Lab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def stages(content: str) -> tuple[Stage, ...]:
@@ -281,25 +282,26 @@ def test_what_needs_a_restarted_service_is_looked_at_once_more_and_waited_for_on
         return lab.stage("db", content=content), api, lab.stage("page", after=("api", "db"))
 
     lab.apply(*stages("a = 1\n"))
-    asked: list[str] = []
+    requests: list[str] = []
 
     def call(host: LocalHost, request: dict[str, Any], **options: Any) -> object:
-        asked.append(f"{host.name} {request['op']}")
+        requests.append(f"{host.name} {request['op']}")
         return call_here(host, request, **options)
 
-    for module in (apply_module, look_module, rollout_module):
+    for module in (apply_module, gather_module, rollout_module):
         monkeypatch.setattr(module, "call", call)
     lab.apply(*stages("a = 2\n"))
-    # At first, and when db has been restarted.
-    assert sorted(each for each in asked if "look" in each) == sorted(f"{name} look" for name in NAMES * 2)
-    assert not [each for each in asked if "run" in each], "the step's check was among what was looked at"
+    # Once at the start, and once after db has restarted.
+    assert sorted(each for each in requests if "look" in each) == sorted(f"{name} look" for name in NAMES * 2)
+    assert not [each for each in requests if "run" in each], "the look included the step's check"
 
-    def suffer(event: Event) -> None:
+    def break_api(event: Event) -> None:
         if event.kind == "change" and event.text == "restart db.service":
             lab.flag("sick-api.service-c2").touch()
 
-    with pytest.raises(WaitError, match=r"^c2: waited 1 s for api\.service to serve"):
-        apply(stages("a = 3\n"), lab.hosts, suffer, lab.journal)
+    with pytest.raises(WaitError, match=r"^c2: .* api\.service to serve") as caught:
+        apply(stages("a = 3\n"), lab.hosts, break_api, lab.journal)
+    assert caught.value.code == "DEPLOY-UNHEALTHY"
 
 
 def test_a_member_that_does_not_come_back_stops_the_rolling_restart(lab: Lab) -> None:
@@ -311,16 +313,17 @@ def test_a_member_that_does_not_come_back_stops_the_rolling_restart(lab: Lab) ->
             lab.flag(f"sick-db.service-{event.host}").touch()
 
     bad = lab.stage("db", content="a = bad\n", bound=1)
-    with pytest.raises(WaitError, match=r"^c1: waited 1 s for db\.service to serve"):
+    with pytest.raises(WaitError, match=r"^c1: .* db\.service to serve") as caught:
         apply((bad,), lab.hosts, break_c1, lab.journal)
+    assert caught.value.code == "DEPLOY-UNHEALTHY"
     assert lab.calls() == ["c1 restart db.service"]
-    # The mended file: the sick one first, then the others.
+    # With the corrected file, the broken member restarts first.
     lab.flag("sick-db.service-c1").unlink()
     lab.apply(lab.stage("db", content="a = 3\n", bound=1))
     assert lab.calls() == [f"{name} restart db.service" for name in NAMES]
 
 
-def test_a_wrong_file_on_all_members_is_mended_the_sick_first(lab: Lab) -> None:
+def test_unhealthy_stale_members_restart_first(lab: Lab) -> None:
     lab.apply(lab.stage("db"))
     lab.calls()
     for name in ("c2", "c3"):
@@ -334,8 +337,8 @@ def test_a_wrong_file_on_all_members_is_mended_the_sick_first(lab: Lab) -> None:
     assert lab.calls() == [f"{name} restart db.service" for name in ("c2", "c3", "c1")]
 
 
-def test_where_none_serves_all_are_restarted_together_and_soon(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One member that needs the others, as of a database, would wait for them in vain; and clients wait for all."""
+def test_all_members_restart_together_if_none_is_healthy(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A database member restarted alone would wait in vain for its peers, and clients are already down."""
     monkeypatch.setattr(rollout_module, "DOWN_S", 0.5)
     lab.apply(lab.stage("db"))
     lab.calls()
@@ -343,16 +346,16 @@ def test_where_none_serves_all_are_restarted_together_and_soon(lab: Lab, monkeyp
         lab.flag(f"sick-db.service-{name}").touch()
     restarted: set[str | None] = set()
 
-    def get_well_when_all_have_restarted(event: Event) -> None:
+    def recover_once_all_restarted(event: Event) -> None:
         if event.kind == "change" and event.text == "restart db.service":
             restarted.add(event.host)
         if restarted == {*NAMES}:
             for name in NAMES:
                 lab.flag(f"sick-db.service-{name}").unlink(missing_ok=True)
 
-    # Ten hours: it would not wait for them.
-    mended = lab.stage("db", content="mended\n", bound=36000)
-    apply((mended,), lab.hosts, get_well_when_all_have_restarted, lab.journal)
+    # The apply must not wait out this ten-hour timeout.
+    fixed = lab.stage("db", content="mended\n", bound=36000)
+    apply((fixed,), lab.hosts, recover_once_all_restarted, lab.journal)
     assert sorted(lab.calls()) == [f"{name} restart db.service" for name in NAMES]
 
 
@@ -360,25 +363,28 @@ def test_a_failed_start_names_host_unit_and_journal(lab: Lab) -> None:
     lab.hosts["c2"].set_unit("db.service", fails=True)
     with pytest.raises(HostError) as caught:
         lab.apply(lab.stage("db"))
+    assert caught.value.code == "UNIT-FAILED"
     assert caught.value.message.startswith("c2: db: cannot start db.service: Job for db.service failed.\n  line c of")
     assert "line j of db.service" in caught.value.message
     assert sorted(lab.calls()) == [f"{name} start db.service" for name in NAMES]
     assert not [event for event in lab.events if event.kind == "done" and event.host is None and event.stage == "db"]
 
 
-def test_a_step_that_does_not_do_its_work(lab: Lab) -> None:
+def test_a_step_that_fails_or_has_no_effect(lab: Lab) -> None:
     done = Command(awaits="the table to be there", argv=("sh", "-c", "echo no table; false"))
     run = Command(awaits="", argv=("sh", "-c", "echo access denied >&2; exit 2"))
     failing = Step(name="make the table", host="c2", done=done, run=run, bound=0.3, again=())
-    with pytest.raises(HostError, match=r"^c2: db: make the table: exit 2: access denied$"):
+    with pytest.raises(HostError, match=r"^c2: db: make the table: exit 2: access denied$") as failed:
         lab.apply(replace(lab.stage("db"), steps=(failing,)))
+    assert failed.value.code == "STEP-FAILED"
     idle = replace(failing, run=Command(awaits="", argv=("true",)))
-    with pytest.raises(WaitError, match=r"it ran, then waited 0.3 s for the table to be there; last seen: no table$"):
+    with pytest.raises(WaitError, match=r" 0\.3 s .* the table to be there; last seen: no table$") as incomplete:
         lab.apply(replace(lab.stage("db"), steps=(idle,)))
+    assert incomplete.value.code == "STEP-INCOMPLETE"
 
 
 def test_a_step_that_fails_is_tried_again(lab: Lab, tmp_path: Path) -> None:
-    """Succeeds at the third try, and says why it needed it."""
+    """Succeeds at the third attempt, and reports each failure."""
     tries = tmp_path / "tries"
     done = Command(awaits="the table", argv=("sh", "-c", f"test $(wc -l < {tries}) = 3"))
     run = Command(
@@ -388,27 +394,30 @@ def test_a_step_that_fails_is_tried_again(lab: Lab, tmp_path: Path) -> None:
     outcome = lab.apply(replace(lab.stage("db"), steps=(step,)))
     assert outcome.steps == (("c2", "make the table"),)
     notes = [event.text for event in lab.events if event.kind == "note"]
-    assert notes == ["make the table: exit 1: lost; again in 0 s"] * 2
+    assert notes == ["make the table: exit 1: lost; retrying in 0 s"] * 2
 
     tries.write_text("\n" * 3)
     endless = replace(step, done=replace(done, argv=("false",)), run=replace(run, argv=("sleep", "60"), timeout=0.5))
-    with pytest.raises(HostError, match=r"^c2: db: make the table: timed out after 0.5 s$"):
+    with pytest.raises(HostError, match=r"^c2: db: make the table: .* 0\.5 s$") as caught:
         lab.apply(replace(lab.stage("db"), steps=(endless,)))
+    assert caught.value.code == "STEP-TIMEOUT"
     assert len(notes) == len([event for event in lab.events if event.kind == "note"])
 
 
-def test_one_host_down_is_said_before_anything_is_written(lab: Lab) -> None:
+def test_an_unreachable_host_is_reported_before_anything_is_written(lab: Lab) -> None:
     lab.hosts["c3"] = replace(lab.hosts["c3"], doubles=NOWHERE)
-    with pytest.raises(HostError, match=r"^c3: "):
+    with pytest.raises(HostError) as caught:
         lab.apply(lab.stage("db"))
+    assert (caught.value.code, caught.value.hosts) == ("HOST-UNREACHABLE", ("c3",))
     assert not lab.hosts["c1"].path("/etc/db.conf").exists()
 
 
-def test_stages_that_need_each_other(lab: Lab) -> None:
-    with pytest.raises(NinesError, match="these stages need each other: "):
+def test_invalid_stage_order(lab: Lab) -> None:
+    with pytest.raises(NinesError, match=r"a -> b -> a|b -> a -> b") as cycle:
         lab.apply(lab.stage("a", after=("b",)), lab.stage("b", after=("a",)))
-    with pytest.raises(NinesError, match="a comes after b, which is not deployed"):
+    with pytest.raises(NinesError, match=r"^a .* b, .*not deployed") as missing:
         lab.apply(lab.stage("a", after=("b",)))
+    assert cycle.value.code == missing.value.code == "STAGE-ORDER-INVALID"
 
 
 def test_the_journal_is_one_object_a_line_and_has_no_secrets(lab: Lab) -> None:
@@ -431,7 +440,7 @@ def test_the_journal_is_one_object_a_line_and_has_no_secrets(lab: Lab) -> None:
 
 
 def test_apply_killed_while_it_starts_and_while_it_restarts_then_repeated(piped: Lab) -> None:
-    """The whole operator process dies by SIGKILL; its agents may live on. The next apply ends the work."""
+    """SIGKILL ends the operator's process, and its agents may keep running. The next apply finishes the work."""
     program = """
         import sys
         sys.path.insert(0, sys.argv[1])
@@ -454,7 +463,7 @@ def test_apply_killed_while_it_starts_and_while_it_restarts_then_repeated(piped:
                 log.exists() and moment in log.read_text().replace("systemctl ", "")
                 for log in (lab.journal, lab.folder / "calls")
             ):
-                assert process.poll() is None, "it came to its end before the moment of the kill"
+                assert process.poll() is None, "the apply finished before it could be killed"
                 assert time.monotonic() < bound
                 time.sleep(0.01)
             os.kill(process.pid, signal.SIGKILL)
@@ -472,7 +481,7 @@ def killable(lab: Lab, content: str) -> tuple[Stage, ...]:
     return database, lab.stage("api", after=("db",), content=content)
 
 
-def test_a_wait_is_told_while_it_lasts(lab: Lab) -> None:
+def test_a_wait_emits_progress(lab: Lab) -> None:
     flag = lab.flag("sick-db.service-c2")
     flag.touch()
     waits: list[Event] = []

@@ -1,5 +1,4 @@
-"""Hosts that cannot be worked on as they are: each is told with host, service and remedy, before anything is written;
-mended, the next apply goes on."""
+"""Each host problem is reported with host, service and remedy before anything is written. Once fixed, apply works."""
 
 from __future__ import annotations
 
@@ -18,10 +17,10 @@ import pytest
 from deploy_support import LocalHost, call_here, execute_doubles
 
 from fournines.deploy import apply as apply_module
-from fournines.deploy import gather as look_module
+from fournines.deploy import gather as gather_module
 from fournines.deploy import rollout as rollout_module
 from fournines.deploy.agent import packages, programs
-from fournines.deploy.agent.ports import listening, places_told
+from fournines.deploy.agent.ports import endpoints_in_journal, listening
 from fournines.deploy.apply import apply
 from fournines.deploy.gather import clock_off
 from fournines.deploy.plan import plan
@@ -49,7 +48,7 @@ class Cloud:
         self.hosts = hosts
         self.folder = folder
         self.alter: Alter = lambda host, answer: None
-        """What one host's look says instead."""
+        """Modifies a host's response to `look`."""
 
     def stage(self, *resources: Resource, health: Check | None = None) -> Stage:
         wanted = resources or DB
@@ -80,25 +79,25 @@ def cloud(make_host: Callable[[str], LocalHost], tmp_path: Path, monkeypatch: py
         host.put("/packages", "db\n")
         host.put("/index", "")
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply_module, look_module, rollout_module):
+    for module in (apply_module, gather_module, rollout_module):
         monkeypatch.setattr(module, "call", made.call)
     return made
 
 
 def refused(cloud: Cloud, *stages: Stage) -> NinesError:
-    """What both `plan` and `apply` say; neither has written anything."""
+    """The error that both `plan` and `apply` raise, without writing anything."""
     with pytest.raises(NinesError) as planned:
         plan(stages or (cloud.stage(),), cloud.hosts)
     with pytest.raises(NinesError) as applied:
         cloud.apply(*stages)
-    assert planned.value.message == applied.value.message
+    assert (planned.value.codes, planned.value.message) == (applied.value.codes, applied.value.message)
     assert cloud.untouched()
     assert applied.value.exit_code != 0
     assert applied.value.remedy
     return applied.value
 
 
-def goes_on(cloud: Cloud) -> None:
+def assert_converges(cloud: Cloud) -> None:
     cloud.alter = lambda host, answer: None
     assert cloud.apply()
     assert not cloud.apply()
@@ -108,13 +107,13 @@ def goes_on(cloud: Cloud) -> None:
     ("began", "ended", "off"),
     [
         (100.2, 100.9, 0),
-        # A slow way there or back is no wrong clock.
+        # Latency in either direction is not clock skew.
         (100.9, 100.95, 0),
         (93.2, 93.9, -6.8),
         (107.2, 107.9, 6.9),
     ],
 )
-def test_how_far_a_clock_is_off_at_least(began: float, ended: float, off: float) -> None:
+def test_clock_offset_is_a_lower_bound(began: float, ended: float, off: float) -> None:
     assert clock_off(100, 101, began, ended) == pytest.approx(off)
 
 
@@ -126,13 +125,14 @@ def shifted(hosts: tuple[str, ...], by: float) -> Alter:
     return alter
 
 
-def test_what_a_service_finds_in_the_way(cloud: Cloud, tmp_path: Path) -> None:
+def test_an_obstacle_blocks_the_apply(cloud: Cloud, tmp_path: Path) -> None:
     guests = tmp_path / "guests"
     guests.write_text("g7 has 2 guests\ng8 has 1 guests\n")
     found = Command(awaits="", argv=("cat", str(guests)))
     obstacles = tuple(Obstacle(host=host, found=found, remedy="move them") for host in ("c1", "c2"))
     stage = replace(cloud.stage(), obstacles=obstacles)
     error = refused(cloud, stage)
+    assert error.codes == ("PREFLIGHT-BLOCKED",)
     assert (error.message, error.remedy) == ("database: g7 has 2 guests\ndatabase: g8 has 1 guests", "move them")
     guests.unlink()
     assert cloud.apply(stage)
@@ -140,7 +140,7 @@ def test_what_a_service_finds_in_the_way(cloud: Cloud, tmp_path: Path) -> None:
 
 
 def test_a_state_folder_that_did_not_build_the_hosts(cloud: Cloud, tmp_path: Path) -> None:
-    """Told alone: its advice comes before that on disks, which look like somebody else's."""
+    """Reported alone, without the misleading advice to wipe disks that now look foreign."""
     authority = f"{AUTHORITIES}lab.crt"
     disk = Disk(path="/disk", ours="CEPH", serial="S1", called="S1", had="/had", minimum=0)
 
@@ -149,18 +149,19 @@ def test_a_state_folder_that_did_not_build_the_hosts(cloud: Cloud, tmp_path: Pat
 
     for host in cloud.hosts.values():
         host.put("/disk", "somebody's data")
-    with pytest.raises(HostError, match="holds somebody's data"):
+    with pytest.raises(HostError) as caught:
         cloud.apply(built_from("first"))
+    assert caught.value.codes == ("DEVICE-NOT-EMPTY",)
     cloud.hosts["c1"].put(authority, Vault(tmp_path / "first").ca())
     cloud.hosts["c2"].put(authority, Vault(tmp_path / "first").ca())
     error = refused(cloud, built_from("second"))
-    assert error.message.startswith("c1, c2: it was built from another state folder: ")
-    assert "data" not in error.message
+    assert error.codes == ("PREFLIGHT-STATE-MISMATCH",)
+    assert error.message.startswith("c1, c2: ")
     assert "restore lab/vault" in error.remedy
     assert f"remove {authority} on each host" in error.remedy
     for host in cloud.hosts.values():
         host.put("/disk", "CEPH")
-    assert cloud.apply(built_from("first")), "its own go on, and one that is new or reinstalled"
+    assert cloud.apply(built_from("first")), "the right folder works, also for a new or reinstalled host"
     cloud.hosts["c1"].put(authority, Vault(tmp_path / "first").ca(), mode=0o600)
     assert cloud.apply(built_from("first"))
 
@@ -169,7 +170,8 @@ def test_a_wrong_clock(cloud: Cloud) -> None:
     cloud.alter = shifted(("c2",), -90)
     error = refused(cloud)
     assert isinstance(error, HostError)
-    assert error.message.startswith("c2: its clock is 90 s behind this machine's: ")
+    assert (error.codes, error.hosts) == (("CLOCK-SKEW",), ("c2",))
+    assert "90 s behind" in error.message
     assert "chrony on c2" in error.remedy
     cloud.alter = shifted(("c2",), -2)
     assert cloud.apply(), "2 s do no harm"
@@ -179,26 +181,27 @@ def test_a_wrong_clock_of_this_machine_is_not_blamed_on_the_hosts(cloud: Cloud) 
     cloud.alter = shifted(NAMES, 3600)
     error = refused(cloud)
     assert not isinstance(error, HostError)
-    assert error.message.startswith("the clock of this machine is 3600 s behind that of all hosts")
-    goes_on(cloud)
+    assert error.codes == ("CLOCK-SKEW-LOCAL",)
+    assert "3600 s behind" in error.message
+    assert_converges(cloud)
 
 
-@pytest.mark.parametrize(
-    ("free", "told"), [({"bytes": 5 << 20}, "5 MiB free in "), ({"inodes": 7}, "7 inodes free in ")]
-)
-def test_a_full_disk(cloud: Cloud, free: dict[str, int], told: str) -> None:
+@pytest.mark.parametrize(("free", "amount"), [({"bytes": 5 << 20}, " 5 MiB free"), ({"inodes": 7}, " 7 inodes free")])
+def test_a_full_disk(cloud: Cloud, free: dict[str, int], amount: str) -> None:
     def full(host: str, answer: dict[str, Any]) -> None:
         if host == "c3":
             answer["room"] = [{**one, **free} for one in answer["room"]]
 
     cloud.alter = full
     error = refused(cloud)
-    assert error.message.startswith(f"c3: the disk is full: {told}")
-    assert error.message.endswith("where database write")
-    goes_on(cloud)
+    assert error.codes == ("DEPLOY-DISK-FULL",)
+    assert error.message.startswith("c3: ")
+    assert amount in error.message
+    assert error.message.endswith(" database")
+    assert_converges(cloud)
 
 
-def test_a_disk_that_becomes_full_leaves_no_half_of_a_file(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_disk_that_fills_up_leaves_no_partial_file(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
     real = os.fsync
 
     def fails(descriptor: int) -> None:
@@ -211,29 +214,33 @@ def test_a_disk_that_becomes_full_leaves_no_half_of_a_file(cloud: Cloud, monkeyp
         with pytest.raises(HostError) as caught:
             cloud.apply()
     assert caught.value.message == "c1, c2, c3: database: file /etc/db.conf: No space left on device"
-    assert "make room" in caught.value.remedy
+    assert caught.value.codes == ("DEPLOY-DISK-FULL",)
+    assert caught.value.remedy
     assert not [path for host in cloud.hosts.values() for path in host.root.glob("etc/.*")]
-    goes_on(cloud)
+    assert_converges(cloud)
 
 
 def test_a_host_with_another_version_than_the_others(cloud: Cloud) -> None:
     cloud.hosts["c2"].put("/packages", "db 2\n")
     error = refused(cloud)
-    assert error.message == "c2: database: half upgraded: db 2 (others: 1)"
+    assert error.codes == ("PREFLIGHT-MIXED-VERSIONS",)
+    assert error.message.startswith("c2: database: ")
+    assert error.message.endswith(": db 2 (others: 1)")
     assert "apt-get install db=1 on c2" in error.remedy
     cloud.hosts["c2"].put("/packages", "db\n")
-    goes_on(cloud)
+    assert_converges(cloud)
 
 
-def test_another_version_that_was_installed_just_now_is_seen_before_anything_starts(cloud: Cloud) -> None:
+def test_a_freshly_installed_version_is_compared_before_anything_starts(cloud: Cloud) -> None:
     cloud.hosts["c1"].put("/packages", "db 2\n")
     cloud.hosts["c2"].put("/packages", "db 2\n")
     cloud.hosts["c3"].put("/packages", "")
-    with pytest.raises(HostError, match=r"^c3: database: half upgraded: db 1"):
+    with pytest.raises(HostError, match=r"^c3: database: .*: db 1") as caught:
         cloud.apply()
+    assert caught.value.code == "PREFLIGHT-MIXED-VERSIONS"
     assert all(unit.get("active") is None for unit in cloud.hosts["c1"].units().values())
     cloud.hosts["c3"].put("/packages", "db 2\n")
-    goes_on(cloud)
+    assert_converges(cloud)
 
 
 @pytest.mark.parametrize(
@@ -247,14 +254,14 @@ def test_another_version_that_was_installed_just_now_is_seen_before_anything_sta
     ],
 )
 def test_a_host_that_has_debians_updates(cloud: Cloud, new: str, good: bool) -> None:
-    """As a new one has, and one that replaces a dead controller, when the others are some months old."""
+    """A new or replacement host has newer stable updates than hosts installed months ago."""
     for name in ("c1", "c2"):
         cloud.hosts[name].put("/packages", "db 1:11.8.2-1\n")
     cloud.hosts["c3"].put("/packages", f"db {new}\n")
     if good:
-        goes_on(cloud)
+        assert_converges(cloud)
     else:
-        assert "half upgraded" in refused(cloud).message
+        assert refused(cloud).codes == ("PREFLIGHT-MIXED-VERSIONS",)
 
 
 def test_a_package_that_the_archive_lacks(cloud: Cloud) -> None:
@@ -262,15 +269,16 @@ def test_a_package_that_the_archive_lacks(cloud: Cloud) -> None:
     cloud.hosts["c2"].put("/archive", "other\n")
     with pytest.raises(HostError) as caught:
         cloud.apply()
-    assert caught.value.message == "c2: its package sources do not have db (database)"
+    assert (caught.value.code, caught.value.hosts) == ("APT-SOURCES", ("c2",))
+    assert caught.value.message.endswith(" db (database)")
     assert "/etc/apt/sources.list.d" in caught.value.remedy
     assert not cloud.hosts["c2"].path("/etc/db.conf").exists()
     cloud.hosts["c2"].put("/archive", "db\n")
-    goes_on(cloud)
+    assert_converges(cloud)
 
 
 def test_a_host_that_upgrades_itself_is_waited_for(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As a new one does after its first boot. Nothing keeps its daemons from starting meanwhile."""
+    """As after a first boot. No policy-rc.d may block that upgrade's daemons meanwhile."""
     one = cloud.hosts["c2"]
     one.put("/packages", "")
     one.put("/var/lib/dpkg/lock-frontend", "")
@@ -282,44 +290,43 @@ def test_a_host_that_upgrades_itself_is_waited_for(cloud: Cloud, monkeypatch: py
         assert other.stdout
         other.stdout.readline()
         lock.close()
-        monkeypatch.setattr(packages, "OTHERS_BOUND", 0.1)
-        with pytest.raises(HostError, match=rf"^c2: .*, pid {other.pid}, has .*lock-frontend open: it has worked"):
+        monkeypatch.setattr(packages, "APT_LOCK_TIMEOUT", 0.1)
+        with pytest.raises(HostError, match=rf"^c2: .*, pid {other.pid}, has .*lock-frontend open") as caught:
             cloud.apply()
+        assert caught.value.code == "APT-LOCKED"
         assert not one.path("/usr/sbin/policy-rc.d").exists()
-        monkeypatch.setattr(packages, "OTHERS_BOUND", 60)
+        monkeypatch.setattr(packages, "APT_LOCK_TIMEOUT", 60)
         threading.Timer(0.5, other.terminate).start()
         assert cloud.apply()
     assert one.path("/packages").read_text() == "db\n"
 
 
-def test_a_port_that_somebody_else_holds(cloud: Cloud) -> None:
+def test_a_port_held_by_a_foreign_process(cloud: Cloud) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
         cloud.hosts["c1"].set_unit("db.service", fails=True)
         stage = cloud.stage(*DB, health=Tcp(awaits="the database", address="127.0.0.1", port=port))
         with pytest.raises(HostError) as caught:
             cloud.apply(stage)
-    assert caught.value.message.startswith(
-        f"c1: database: cannot start db.service: port {port} of 127.0.0.1 is held by "
-    )
+    assert caught.value.code == "UNIT-PORT-IN-USE"
+    assert caught.value.message.startswith(f"c1: database: cannot start db.service: port {port} of 127.0.0.1 ")
     assert f"(pid {os.getpid()}, " in caught.value.message
-    assert "end it on c1" in caught.value.failures[0].remedy
+    assert " on c1 " in caught.value.failures[0].remedy
     cloud.hosts["c1"].set_unit("db.service", fails=False)
-    goes_on(cloud)
+    assert_converges(cloud)
 
 
-def test_a_member_that_never_serves_because_of_a_taken_port(cloud: Cloud) -> None:
-    """It runs, or Pacemaker starts it; only its health tells."""
+def test_a_health_check_that_fails_because_the_port_is_in_use(cloud: Cloud) -> None:
+    """The unit is running, or Pacemaker starts it, so only the health check fails."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
         server.listen()
         url = f"http://127.0.0.1:{port}/"
         health = Http(awaits="the API to answer", url=url, timeout=0.2)
         stage = replace(cloud.stage(*DB, health=health), bound=0.5)
-        with pytest.raises(
-            HostError, match=rf"database: no sign of the API to answer: port {port} of 127.0.0.1 is held"
-        ):
+        with pytest.raises(HostError, match=rf"database: .*the API to answer: port {port} of 127.0.0.1 ") as caught:
             cloud.apply(stage)
+    assert caught.value.code == "UNIT-PORT-IN-USE"
 
 
 @pytest.mark.parametrize(
@@ -344,9 +351,9 @@ def test_a_member_that_never_serves_because_of_a_taken_port(cloud: Cloud) -> Non
         ("Failed to start Ranch listener: eaddrinuse (address already in use)\n port: 5672", ("", 5672)),
     ],
 )
-def test_what_programs_say_of_a_taken_port(journal: str, place: tuple[str, int]) -> None:
-    assert place in places_told(["starting", *journal.splitlines(), "gone"])
-    assert places_told(["listening on 10.83.0.11:5000"]) == []
+def test_address_in_use_messages_are_parsed(journal: str, place: tuple[str, int]) -> None:
+    assert place in endpoints_in_journal(["starting", *journal.splitlines(), "gone"])
+    assert endpoints_in_journal(["listening on 10.83.0.11:5000"]) == []
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
@@ -356,7 +363,7 @@ def test_the_kernels_list_of_listeners(address: str) -> None:
         assert listening()[os.fstat(server.fileno()).st_ino] == (address, server.getsockname()[1])
 
 
-KEPT = """
+SHARED_WITH_PID_1 = """
 import os, socket
 from fournines.deploy.agent.ports import processes
 
@@ -368,9 +375,9 @@ with socket.create_server(("127.0.0.1", 0)) as server:
 """
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="it is the first process of a namespace of its own")
-def test_a_port_that_systemd_keeps_is_its_servers() -> None:
-    """An operator was told to end process 1."""
-    argv = ["unshare", "--pid", "--fork", "--mount-proc", sys.executable, "-c", KEPT]
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs to run as pid 1 of a new namespace")
+def test_a_socket_that_systemd_holds_belongs_to_its_service() -> None:
+    """The remedy must never be to kill pid 1."""
+    argv = ["unshare", "--pid", "--fork", "--mount-proc", sys.executable, "-c", SHARED_WITH_PID_1]
     server, holder = subprocess.run(argv, check=True, capture_output=True, text=True).stdout.split()
     assert server == holder != "1"

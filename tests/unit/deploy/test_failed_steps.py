@@ -26,7 +26,7 @@ def test_a_failed_secret_step(host, tmp_path, monkeypatch):
     first = cloud.hosts[0]
     cloud = replace(cloud, hosts=(replace(first, bmc=replace(first.bmc, password_file=str(tmp_path / "bmc"))),))
     state = State(cloud.name)
-    # Connects to nothing; from here on the cloud's secrets are masked.
+    # Connects to nothing, but registers the cloud's secrets for masking.
     fleet(cloud, state)
     password = state.vault().password("database nova")
     argv = ("sh", "-c", f'echo "{ERANGE}: $(cat)" >&2; exit 34')
@@ -36,6 +36,7 @@ def test_a_failed_secret_step(host, tmp_path, monkeypatch):
     events = []
     with pytest.raises(HostError) as caught:
         apply(stages, {"c1": host}, events.append, tmp_path / "journal")
+    assert caught.value.code == "STEP-FAILED"
     assert caught.value.message == f"c1: ceph: make pools: exit 34: {ERANGE}: *** and ***"
     with pytest.raises(HostError) as ran:
         run(host, argv, stdin=command.stdin)

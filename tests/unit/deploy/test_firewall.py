@@ -1,4 +1,4 @@
-"""Who may open a connection to a host: rules from what services declare, and ports that clash."""
+"""Firewall rules from the ports that services declare, and port conflicts."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def named(kind: type[Store], port: Iterable[Port], proxied: Proxy | None = None)
 
 
 def having(lab: Cloud, monkeypatch: pytest.MonkeyPatch, *offered: Service) -> Cloud:
-    """The lab's hosts with these services beside HAProxy's own two."""
+    """The lab's hosts with these services and the two HAProxy services."""
     real = {name: catalogue()[name] for name in ("haproxy", "haproxy-local")}
     offers: Mapping[str, Service] = MappingProxyType({**real, **{service.name: service for service in offered}})
     monkeypatch.setattr(firewall, "catalogue", lambda: offers)
@@ -75,21 +75,21 @@ def lab() -> Cloud:
     return the_lab()
 
 
-def accepted(rules: str, who: str) -> set[str]:
-    """`tcp 22` and so on, of the rules for those who match `who`."""
+def accepted(rules: str, prefix: str) -> set[str]:
+    """The ports, such as `tcp 22`, that rules with this match expression accept."""
     found: set[str] = set()
-    for protocol, numbers in re.findall(rf"^ *{re.escape(who)}(tcp|udp) dport {{ (.*) }} accept$", rules, re.M):
+    for protocol, numbers in re.findall(rf"^ *{re.escape(prefix)}(tcp|udp) dport {{ (.*) }} accept$", rules, re.M):
         found |= {f"{protocol} {number}" for number in numbers.split(", ")}
     return found
 
 
 def test_the_labs_rules(lab: Cloud) -> None:
-    """The whole text is in tests/golden; here is what must not be lost in it."""
+    """tests/golden has the full text; these are the properties that must survive a change to it."""
     rules = firewall.ruleset(lab, lab.host("c2"))
     control = accepted(rules, "ip saddr @control ip daddr 10.71.0.12 ")
     assert control >= {"tcp 3306", "tcp 4444-4499", "tcp 4567", "tcp 4568", "tcp 9200"}, "Galera"
     assert control >= {"tcp 25672", "tcp 4369", "tcp 2379", "tcp 2380", "tcp 5000"}
-    assert not control & {"tcp 11211", "tcp 8404", "tcp 8405"}, "what listens on 127.0.0.1 alone"
+    assert not control & {"tcp 11211", "tcp 8404", "tcp 8405"}, "these listen only on 127.0.0.1"
     assert accepted(rules, "ip daddr 10.71.0.10 ") >= {"tcp 5000"}, "the published endpoints"
     assert accepted(rules, "ip saddr @links ") == {"udp 5405"}, "Corosync"
     assert accepted(rules, "ip saddr 10.71.0.0/24 ip daddr 10.71.0.12 ") == {"tcp 22"}
@@ -99,7 +99,7 @@ def test_the_labs_rules(lab: Cloud) -> None:
 
 
 def test_a_compute_host_reaches_no_more_of_a_controller_than_its_broker(lab: Cloud) -> None:
-    """Its certificate would make it a member of the database."""
+    """Its certificate would otherwise let it join the Galera cluster."""
     rules = firewall.ruleset(lab, lab.host("c2"))
     assert accepted(rules, "ip saddr @cluster ip daddr 10.71.0.12 ") == {"tcp 5671"}
     controllers = re.search(r"set control {.*?elements = { (.*?) }", rules, re.S)
@@ -107,41 +107,42 @@ def test_a_compute_host_reaches_no_more_of_a_controller_than_its_broker(lab: Clo
     assert controllers[1].split(", ") == ["10.71.0.11", "10.71.0.12", "10.71.0.13"]
 
 
-def test_compute_hosts_move_guests_and_show_no_consoles_to_each_other(lab: Cloud) -> None:
+def test_compute_hosts_open_migration_but_not_consoles_to_each_other(lab: Cloud) -> None:
     rules = firewall.ruleset(lab, lab.host("g1"))
     assert accepted(rules, "ip saddr @cluster ip daddr 10.71.0.41 ") == {"tcp 16514", "tcp 49152-49215"}
     assert accepted(rules, "ip saddr @control ip daddr 10.71.0.41 ") == {"tcp 6100-6799", "tcp 9201"}
 
 
-def test_hosts_without_a_controller_have_rules_that_nft_takes(lab: Cloud) -> None:
-    """Ceph alone, such as while it is built before anything else."""
+def test_rules_without_controllers_have_no_empty_set(lab: Cloud) -> None:
+    """A Ceph-only cloud, as when storage is built first."""
     storage = replace(lab, hosts=lab.having("storage"), services={"ceph": lab.services["ceph"]})
     rules = firewall.ruleset(storage, lab.host("s1"))
     assert "set control {" in rules
     assert not re.search(r"{\s*}", rules)
 
 
-def test_the_operators_way_in_by_ssh_is_open_from_everywhere() -> None:
+def test_the_operators_ssh_port_is_open_from_everywhere() -> None:
     metal = load(CLOUDS / "metal-example.yaml", catalogue())
     assert accepted(firewall.ruleset(metal, metal.host("ctl1")), "") == {"tcp 22"}
     assert accepted(firewall.ruleset(metal, metal.host("cmp04")), "") == {"tcp 22", "tcp 2222"}
     assert "3306" not in firewall.ruleset(metal, metal.host("cmp04")), "no database on a compute host"
 
 
-def test_programs_of_the_operator_are_reached_as_before() -> None:
-    """A monitoring agent, most often, whose server is anywhere: else a new cloud begins with its alarm."""
+def test_the_operators_extra_ports_stay_open() -> None:
+    """Typically a monitoring agent, whose server may be anywhere. Blocking it would raise alerts on a new cloud."""
     metal = load(CLOUDS / "metal-example.yaml", catalogue())
     assert "tcp 9100" in accepted(firewall.ruleset(metal, metal.host("sto1")), "ip daddr 10.20.0.31 ")
-    firewall.refuse_clashes(metal)
-    with pytest.raises(NinesError, match=r"ctl1: provider.open and galera both listen on tcp 3306"):
-        firewall.refuse_clashes(replace(metal, open_ports=(Port(3306, reach="routed"),)))
+    firewall.refuse_port_conflicts(metal)
+    with pytest.raises(NinesError, match=r"ctl1: provider.open and galera .* tcp 3306") as caught:
+        firewall.refuse_port_conflicts(replace(metal, open_ports=(Port(3306, reach="routed"),)))
+    assert caught.value.code == "DEPLOY-PORT-CONFLICT"
 
 
 @pytest.mark.parametrize(
     ("address", "closed"), [("10.20.0.11", True), ("203.0.113.11", False), ("ctl1.example.net", False)]
 )
 def test_guests_and_the_internet_reach_no_sshd(address: str, closed: bool) -> None:
-    """Unless it may be there that the operator comes in."""
+    """Unless the operator may be connecting through the external network."""
     metal = load(CLOUDS / "metal-example.yaml", catalogue())
     host = metal.host("ctl1")
     assert host.ssh
@@ -151,15 +152,16 @@ def test_guests_and_the_internet_reach_no_sshd(address: str, closed: bool) -> No
     assert not closed or rules.index(refused) < rules.index("    tcp dport { 22 } accept\n")
     alone = replace(host, roles=frozenset({"control"}), ssh=replace(host.ssh, address=address))
     assert ("    ip daddr 203.0.113.11 tcp dport { 22 } counter drop\n" in firewall.ruleset(metal, alone)) is closed
-    assert "br-external" not in firewall.ruleset(metal, metal.host("cmp01")), "it has none"
+    assert "br-external" not in firewall.ruleset(metal, metal.host("cmp01")), "it has no external address"
 
 
 def test_one_port_for_two_services(lab: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
     cloud = having(lab, monkeypatch, named(Store, [Port(8776)]), named(Other, [Port(8776)]))
     with pytest.raises(NinesError) as caught:
-        firewall.refuse_clashes(cloud)
-    assert str(caught.value) == "c1: other and store both listen on tcp 8776 of its management address"
-    assert "another port" in caught.value.remedy
+        firewall.refuse_port_conflicts(cloud)
+    assert caught.value.code == "DEPLOY-PORT-CONFLICT"
+    assert re.fullmatch(r"c1: other and store .* tcp 8776 .* management address", caught.value.message)
+    assert caught.value.remedy
 
 
 @pytest.mark.parametrize(
@@ -179,10 +181,11 @@ def test_which_ports_clash(lab: Cloud, monkeypatch: pytest.MonkeyPatch, one: Por
     """8405 on 127.0.0.1 is haproxy-local's, 22 on the management address is sshd's."""
     cloud = having(lab, monkeypatch, named(Store, [one]), named(Other, [two]))
     if clash:
-        with pytest.raises(NinesError):
-            firewall.refuse_clashes(cloud)
+        with pytest.raises(NinesError) as caught:
+            firewall.refuse_port_conflicts(cloud)
+        assert caught.value.code == "DEPLOY-PORT-CONFLICT"
     else:
-        firewall.refuse_clashes(cloud)
+        firewall.refuse_port_conflicts(cloud)
 
 
 def test_a_proxied_service_listens_on_its_members_and_on_every_clients_loopback(
@@ -192,8 +195,8 @@ def test_a_proxied_service_listens_on_its_members_and_on_every_clients_loopback(
     found = {(each.port.number, each.port.reach) for each in firewall.listeners(cloud, lab.hosts[0])}
     assert {(77, "control"), (78, "control"), (77, "host")} <= found
     clashing = having(lab, monkeypatch, named(Store, (), Proxy(77, check_port=78)), named(Other, [Port(77)]))
-    with pytest.raises(NinesError, match="other and store both listen on tcp 77"):
-        firewall.refuse_clashes(clashing)
+    with pytest.raises(NinesError, match=r"other and store .* tcp 77"):
+        firewall.refuse_port_conflicts(clashing)
 
 
 ports = st.lists(
@@ -209,7 +212,7 @@ def test_every_declared_port_is_opened_and_no_other(one: list[Port], two: list[P
     with pytest.MonkeyPatch.context() as patch:
         cloud = having(lab, patch, named(Store, one), named(Other, two))
         rules = firewall.ruleset(cloud, lab.host("c1"))
-    whos = {
+    prefixes = {
         "everybody": "",
         "public": "ip daddr 10.71.0.10 ",
         "internal": "ip saddr @cluster ip daddr 10.71.0.10 ",
@@ -218,6 +221,6 @@ def test_every_declared_port_is_opened_and_no_other(one: list[Port], two: list[P
         "links": "ip saddr @links ",
         "management": "ip saddr 10.71.0.0/24 ip daddr 10.71.0.11 ",
     }
-    for reach, who in whos.items():
+    for reach, prefix in prefixes.items():
         wanted = {f"{port.protocol} {port.number}" for port in [*one, *two] if port.reach == reach}
-        assert accepted(rules, who) == wanted | ({"tcp 22"} if reach == "management" else set())
+        assert accepted(rules, prefix) == wanted | ({"tcp 22"} if reach == "management" else set())

@@ -14,12 +14,12 @@ EXAMPLE = Path(__file__).parents[3] / "clouds/metal-example.yaml"
 
 
 @dataclass
-class Answering:
+class FakeHost:
     name: str
-    says: str | None
+    output: str | None
 
     def argv(self, command):
-        return ["false"] if self.says is None else ["printf", "%s", self.says]
+        return ["false"] if self.output is None else ["printf", "%s", self.output]
 
 
 @pytest.fixture
@@ -33,17 +33,17 @@ def cloud():
     return load(EXAMPLE, catalogue())
 
 
-def gathered(cloud, state, says):
-    return hardware.gather(cloud, {host.name: Answering(host.name, says) for host in cloud.hosts}, state)
+def gathered(cloud, state, output):
+    return hardware.gather(cloud, {host.name: FakeHost(host.name, output) for host in cloud.hosts}, state)
 
 
-def of(host):
+def hardware_of(host):
     return host.cores, host.memory_gigabytes, host.container
 
 
 def test_services_see_what_was_gathered(cloud, state):
     found = gathered(cloud, state, "Welcome!\nnone\n64\n263921000 kB\n")
-    assert {of(host) for host in (*found.hosts, *found.services["galera"].hosts)} == {(64, 252, False)}
+    assert {hardware_of(host) for host in (*found.hosts, *found.services["galera"].hosts)} == {(64, 252, False)}
     assert found.fidelity == "metal"
 
 
@@ -54,18 +54,19 @@ def test_a_container_lowers_the_fidelity_for_every_later_verb(cloud, state):
 
 def test_the_cloud_file_wins(cloud, state):
     stated = cloud.with_hosts([replace(cloud.hosts[0], memory_gigabytes=16)])
-    assert of(gathered(stated, state, "none\n64\n263921000 kB\n").hosts[0]) == (64, 16, False)
+    assert hardware_of(gathered(stated, state, "none\n64\n263921000 kB\n").hosts[0]) == (64, 16, False)
 
 
 @pytest.mark.parametrize(
-    ("says", "gigabytes"), [(None, 31), ("garbage", 31), ("none\n8\n33100000 kB\n", 31), ("none\n8\n66000000 kB\n", 63)]
+    ("output", "gigabytes"),
+    [(None, 31), ("garbage", 31), ("none\n8\n33100000 kB\n", 31), ("none\n8\n66000000 kB\n", 63)],
 )
-def test_only_a_real_change_of_memory_resizes(cloud, state, says, gigabytes):
+def test_only_a_real_change_of_memory_resizes(cloud, state, output, gigabytes):
     gathered(cloud, state, "none\n8\n33000000 kB\n")
-    assert of(gathered(cloud, state, says).hosts[0]) == (8, gigabytes, False)
+    assert hardware_of(gathered(cloud, state, output).hosts[0]) == (8, gigabytes, False)
 
 
-def test_a_damaged_record_is_gathered_anew(cloud, state):
+def test_a_damaged_record_is_rewritten(cloud, state):
     (state.folder / "hardware.json").write_text("[")
     assert hardware.recall(cloud, state) == cloud
     assert gathered(cloud, state, "none\n8\n33000000 kB\n").hosts[0].cores == 8

@@ -1,4 +1,4 @@
-"""What ails a host though all its daemons answer: its disks, its links."""
+"""Host problems that health checks miss: disks, links and failed jobs."""
 
 from __future__ import annotations
 
@@ -28,10 +28,11 @@ Speed: Unknown
 """
 
 
-def test_a_bond_that_lost_a_link_is_told_while_the_other_one_carries_all() -> None:
-    assert host_facts.bond("bond0", BOND) == ["bond0 goes on without eno2, which has no link"]
+def test_a_degraded_bond_is_reported() -> None:
+    assert host_facts.bond("bond0", BOND) == ["bond0 is degraded: eno2 has no link"]
     assert host_facts.bond("bond0", BOND.replace("down", "up")) == []
-    assert host_facts.bond("bond0", BOND.replace("MII Status: up", "MII Status: down")) == [], "its address is told of"
+    dead = BOND.replace("MII Status: up", "MII Status: down")
+    assert host_facts.bond("bond0", dead) == [], "reported for its network instead"
 
 
 def test_each_network_has_an_address_on_an_interface_with_a_link() -> None:
@@ -43,32 +44,32 @@ def test_each_network_has_an_address_on_an_interface_with_a_link() -> None:
     assert host_facts.networks({"management": "10.0.0.11"}, links) == []
     assert host_facts.networks({"storage": "10.0.2.11", "tunnel": "10.0.1.11"}, links) == [
         "eno3 has no link: the host is cut off from the network storage",
-        "no interface has its address 10.0.1.11 on the network tunnel",
+        "no interface has the address 10.0.1.11 of the network tunnel",
     ]
 
 
-def test_a_job_that_failed_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """With old fernet keys a controller would refuse the tokens of the others."""
-    said = "keystone-fernet.service loaded failed failed Keystone's fernet keys of this hour"
-    (tmp_path / "systemctl").write_text(f'#!/bin/sh\n[ "$5" = keystone-fernet.service ] && echo "{said}"\n')
+def test_a_failed_job_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """With outdated Fernet keys, a controller would reject the others' tokens."""
+    text = "keystone-fernet.service loaded failed failed Keystone's fernet keys of this hour"
+    (tmp_path / "systemctl").write_text(f'#!/bin/sh\n[ "$5" = keystone-fernet.service ] && echo "{text}"\n')
     (tmp_path / "systemctl").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
-    assert host_facts.failed(["keystone-fernet.service"]) == ["keystone-fernet.service failed when it ran last"]
+    assert host_facts.failed(["keystone-fernet.service"]) == ["the last run of keystone-fernet.service failed"]
     assert host_facts.failed(["nova-purge.service"]) == []
     assert host_facts.failed([]) == []
 
 
-def test_a_disk_is_written_to_and_nothing_is_left_there(tmp_path: Path) -> None:
-    # It may be slow, or nearly full, as those are on which tests run.
-    assert "takes no writes" not in host_facts.disk(str(tmp_path))
+def test_the_write_test_leaves_no_file(tmp_path: Path) -> None:
+    # The test machine's disk may really be slow or nearly full.
+    assert "not writable" not in host_facts.disk(str(tmp_path))
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize(("seconds", "slow"), [([0.2], False), ([3.0, 0.2], False), ([3.0, 1.5], True)])
-def test_a_disk_that_is_slow_is_told(
+def test_a_slow_disk_is_reported(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seconds: list[float], slow: bool
 ) -> None:
-    """All that the cloud writes waits for it, and each daemon answers that it is well."""
+    """A slow disk delays every write while all health checks pass."""
     now = 0.0
 
     def fsync(file: int) -> None:
@@ -77,20 +78,20 @@ def test_a_disk_that_is_slow_is_told(
 
     monkeypatch.setattr(os, "fsync", fsync)
     monkeypatch.setattr(host_facts.time, "monotonic", lambda: now)
-    assert host_facts.disk(str(tmp_path)).startswith(f"{tmp_path} is slow: it took 1.5 s") is slow
+    assert host_facts.disk(str(tmp_path)).startswith(f"{tmp_path} is slow: fsync took 1.5 s") is slow
     assert seconds == []
 
 
-def test_a_disk_that_takes_no_writes_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_read_only_disk_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def refused(path: str, flags: int, mode: int) -> int:
         raise OSError(errno.EROFS, os.strerror(errno.EROFS))
 
     monkeypatch.setattr(os, "open", refused)
-    assert host_facts.disk("/var/lib/mysql") == "/var/lib/mysql takes no writes: Read-only file system"
+    assert host_facts.disk("/var/lib/mysql") == "/var/lib/mysql is not writable: Read-only file system"
 
 
 @pytest.mark.parametrize(
-    ("gigabytes", "free", "inodes", "said"),
+    ("gigabytes", "free", "inodes", "text"),
     [
         (40, 3.0, 0.5, ""),
         (40, 1.5, 0.5, "nearly full: 1.5 of 40.0 GiB are free"),
@@ -99,8 +100,8 @@ def test_a_disk_that_takes_no_writes_is_told(tmp_path: Path, monkeypatch: pytest
         (40, 3.0, 0.005, "nearly full: 5000 of 1000000 inodes are free"),
     ],
 )
-def test_a_disk_with_little_room_is_told(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, gigabytes: int, free: float, inodes: float, said: str
+def test_a_nearly_full_disk_is_reported(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, gigabytes: int, free: float, inodes: float, text: str
 ) -> None:
     state = SimpleNamespace(
         f_frsize=4096,
@@ -115,10 +116,10 @@ def test_a_disk_with_little_room_is_told(
 
     monkeypatch.setattr(os, "statvfs", statvfs)
     monkeypatch.setattr(host_facts, "_SLOW_S", 600)
-    assert host_facts.disk(str(tmp_path)) == (f"{tmp_path} is {said}" if said else "")
+    assert host_facts.disk(str(tmp_path)) == (f"{tmp_path} is {text}" if text else "")
 
 
-def test_only_disks_on_which_the_system_and_its_daemons_write_are_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_root_and_var_file_systems_are_checked(monkeypatch: pytest.MonkeyPatch) -> None:
     mounts = """\
 /dev/sda2 / ext4 rw,relatime 0 0
 proc /proc proc rw 0 0
@@ -129,8 +130,8 @@ tmpfs /var/lib/ceph/osd/ceph-0 tmpfs rw 0 0
 /dev/sr0 /media/cdrom iso9660 ro 0 0
 """
 
-    def asked(point: str) -> str:
+    def echo(point: str) -> str:
         return point
 
-    monkeypatch.setattr(host_facts, "disk", asked)
+    monkeypatch.setattr(host_facts, "disk", echo)
     assert host_facts.disks(mounts) == ["/", "/var/lib/mysql"]

@@ -7,7 +7,7 @@ import pytest
 from deploy_support import NOWHERE, call_here, execute_doubles
 
 from fournines.deploy import apply as apply_module
-from fournines.deploy import gather as look_module
+from fournines.deploy import gather as gather_module
 from fournines.deploy import rollout as rollout_module
 from fournines.deploy.agent import programs
 from fournines.deploy.apply import apply
@@ -28,7 +28,7 @@ UNSYNCHRONIZED = Obstacle(host="c2", found=Command(awaits="", argv=("echo", "no 
 @pytest.fixture
 def hosts(make_host, monkeypatch):
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply_module, look_module, rollout_module):
+    for module in (apply_module, gather_module, rollout_module):
         monkeypatch.setattr(module, "call", call_here)
     made = {name: make_host(name) for name in ("c1", "c2", "c3")}
     for name, host in made.items():
@@ -45,10 +45,10 @@ def stages(content="a", **more):
 
 
 def read_only():
-    raise HostError("c1", "its BMC account is read-only", "give it the role Operator")
+    raise HostError("c1", "its BMC account is read-only", "give it the role Operator", code="FROM-THE-BMC")
 
 
-def test_everything_is_told_at_once_and_nothing_is_installed(hosts, tmp_path):
+def test_all_problems_are_reported_together_and_nothing_is_installed(hosts, tmp_path):
     hosts["c1"].put("/proc/sys/kernel/hostname", "debian")
     hosts["c3"] = replace(hosts["c3"], doubles=NOWHERE)
     kvm = Obstacle(host="c2", found=Command(awaits="", argv=("echo", "c2 has no KVM")), remedy="enable VT-x")
@@ -58,19 +58,26 @@ def test_everything_is_told_at_once_and_nothing_is_installed(hosts, tmp_path):
     with pytest.raises(HostError) as applied:
         apply(wanted, hosts, silent, tmp_path / "log", {"c1": read_only})
     assert planned.value.message == applied.value.message
-    assert [each.message for each in planned.value.failures] == [
-        "c3: no answer",
-        "c1: its host name is debian",
-        "db: c2 has no KVM",
-        "c1: its BMC account is read-only",
-        "c2: no time",
+    assert [(each.code, each.message) for each in planned.value.failures] == [
+        ("HOST-UNREACHABLE", "c3: no response"),
+        ("PREFLIGHT-HOSTNAME", "c1: host name is debian, not c1"),
+        ("PREFLIGHT-BLOCKED", "db: c2 has no KVM"),
+        ("FROM-THE-BMC", "c1: its BMC account is read-only"),
+        ("PREFLIGHT-BLOCKED", "c2: no time"),
     ]
     for remedy in ("hostnamectl hostname c1", "enable VT-x", "role Operator", "to do: ntp"):
         assert remedy in planned.value.message
     assert not any(host.calls() or host.path("/etc/db").exists() for host in hosts.values())
 
 
-def test_a_deployed_host_is_only_warned_of(hosts, tmp_path):
+def test_an_obstacle_of_the_base_stage_is_an_unsynchronized_clock(hosts):
+    (stage,) = stages(obstacles=(UNSYNCHRONIZED,))
+    with pytest.raises(HostError) as caught:
+        plan((replace(stage, name="base"),), hosts)
+    assert (caught.value.code, caught.value.hosts) == ("CLOCK-UNSYNCHRONIZED", ("c2",))
+
+
+def test_advisory_problems_only_warn_on_a_deployed_host(hosts, tmp_path):
     apply(stages(), hosts, silent, tmp_path / "log")
     wanted, events = stages("b", obstacles=(UNSYNCHRONIZED,)), []
     warnings = plan(wanted, hosts, {"c1": read_only}).as_json()["warnings"]
@@ -85,15 +92,15 @@ def test_an_advisory_step_stops_only_the_first_deployment(hosts, tmp_path):
     for _ in range(2):
         with pytest.raises(WaitError) as caught:
             apply(stages(steps=(step,)), hosts, silent, tmp_path / "log")
-        assert caught.value.remedy == "ntp"
+        assert (caught.value.code, caught.value.remedy) == ("STEP-INCOMPLETE", "ntp")
     apply(stages(), hosts, silent, tmp_path / "log")
     events = []
     assert not apply(stages(steps=(step,)), hosts, events.append, tmp_path / "log").changed
     assert [each.host for each in events if each.text.startswith("warning: ")] == ["c1"]
 
 
-def test_whose_bmcs_are_checked(tmp_path, monkeypatch):
-    """None is asked here."""
+def test_skipped_hosts_and_hosts_without_a_bmc_get_no_bmc_check(tmp_path, monkeypatch):
+    """Contacts no BMC."""
     monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
     cloud = load(Path(__file__).parents[3] / "clouds/metal-example.yaml", catalogue())
     first, second, *others = cloud.hosts

@@ -1,4 +1,4 @@
-"""Packages on a host that has a base system alone."""
+"""Package installation on a bare host."""
 
 import pytest
 from deploy_support import execute_doubles
@@ -42,34 +42,45 @@ def test_progress_is_a_count(lines, count):
 
 
 @pytest.mark.parametrize(
-    ("output", "told", "remedy"),
+    ("output", "code", "details", "remedy"),
     [
-        (SCRIPT_FAILED, ["nova-common (nova)", "hostname: Temporary failure", "exit status 1"], "/the.log"),
-        (UNPACK_FAILED, ["package etcd-server:", "trying to overwrite"], "/the.log"),
-        (UNMET, ["ceph-base (= 18.2.7)"], "apt-mark showhold"),
-        ("E: You don't have enough free space in /var/cache/apt/archives/.\n", ["/var/cache/apt"], "make room"),
-        ("E: Failed to fetch http://mirror/a.deb  404  Not Found\n", ["404"], "sources.list.d"),
+        (
+            SCRIPT_FAILED,
+            "APT-INSTALL-FAILED",
+            ["nova-common (nova)", "hostname: Temporary failure", "exit status 1"],
+            "/the.log",
+        ),
+        (UNPACK_FAILED, "APT-INSTALL-FAILED", ["package etcd-server:", "trying to overwrite"], "/the.log"),
+        (UNMET, "APT-DEPENDENCIES", ["ceph-base (= 18.2.7)"], "apt-mark showhold"),
+        (
+            "E: You don't have enough free space in /var/cache/apt/archives/.\n",
+            "DEPLOY-DISK-FULL",
+            ["/var/cache/apt"],
+            "disk space",
+        ),
+        ("E: Failed to fetch http://mirror/a.deb  404  Not Found\n", "APT-SOURCES", ["404"], "sources.list.d"),
     ],
 )
-def test_a_failure_names_its_cause_and_a_remedy_that_fits(output, told, remedy):
+def test_a_failure_names_its_cause_and_remedy(output, code, details, remedy):
     found = apt_output.failure(output, {"nova-common": "nova"}, "/the.log")
-    assert [each for each in told if each not in str(found)] == []
+    assert found.code == code
+    assert [each for each in details if each not in str(found)] == []
     assert "nova-api" not in str(found), "it only depends on the package that failed"
     assert remedy in found.remedy
 
 
-def test_what_maintainer_scripts_need_is_there_before_them_and_nothing_else(inside, monkeypatch):
-    there = []
+def test_only_before_packages_files_precede_the_installation(inside, monkeypatch):
+    present = []
 
     def execute(argv, *words, **named):
         if "install" in argv:
-            there.extend(path for path in ("/etc/hosts", "/etc/nova.conf") if inside.path(path).exists())
+            present.extend(path for path in ("/etc/hosts", "/etc/nova.conf") if inside.path(path).exists())
         return execute_doubles(argv, *words, **named)
 
     monkeypatch.setattr(programs, "execute", execute)
     hosts = File(path="/etc/hosts", content="10.0.0.1 c1\n", before_packages=True)
     inside.write(Package(name="nova-common"), File(path="/etc/nova.conf", content=""), hosts)
-    assert there == ["/etc/hosts"]
+    assert present == ["/etc/hosts"]
 
 
 @pytest.mark.parametrize("archive", ["polkitd\n", ""])

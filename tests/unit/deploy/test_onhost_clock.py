@@ -1,4 +1,4 @@
-"""The clock step holds only for a synchronized clock, and configures whichever NTP client the host has."""
+"""The clock step passes only with a synchronized clock, and configures whichever NTP client the host has."""
 
 from pathlib import Path
 
@@ -15,27 +15,27 @@ SERVERS = ["ntp1.example.net", "10.0.0.1"]
 class Host:
     def __init__(self):
         self.packages = ["installed bash ", "config-files ntpsec time-daemon"]
-        self.synchronized, self.active, self.did = "no", "active", []
+        self.synchronized, self.active, self.commands = "no", "active", []
 
-    def ask(self, *argv):
+    def output_of(self, *argv):
         return {"dpkg-query": "\n".join(self.packages), "timedatectl": self.synchronized, "systemctl": self.active}[
             argv[0]
         ]
 
-    def do(self, *argv):
-        self.did.append(" ".join(argv))
+    def run(self, *argv):
+        self.commands.append(" ".join(argv))
         if argv[0] == "apt-get":
-            self.has(argv[-1])
+            self.install(argv[-1])
 
-    def has(self, name):
+    def install(self, name):
         self.packages.append(f"installed {name} time-daemon")
 
 
 @pytest.fixture
 def host(tmp_path, monkeypatch):
     made = Host()
-    monkeypatch.setattr(clock, "ask", made.ask)
-    monkeypatch.setattr(clock, "do", made.do)
+    monkeypatch.setattr(clock, "output_of", made.output_of)
+    monkeypatch.setattr(clock, "run", made.run)
     monkeypatch.setattr(clock, "FILES", {name: tmp_path / name / "file" for name in clock.FILES})
     monkeypatch.setattr(clock, "PENDING", tmp_path / "pending")
     return made
@@ -64,12 +64,12 @@ def test_an_installed_client_is_not_enough(host):
     ],
 )
 def test_servers_are_configured_and_removed(host, name, content, command):
-    host.has(name)
+    host.install(name)
     assert not clock.obstacle(SERVERS)[0], "the new servers may answer"
     host.synchronized = "yes"
     assert not clock.check(SERVERS)[0]
     clock.apply(SERVERS)
-    assert (clock.FILES[name].read_text(), host.did[0]) == (content, command)
+    assert (clock.FILES[name].read_text(), host.commands[0]) == (content, command)
     assert clock.check(SERVERS)[0]
     clock.PENDING.touch()
     assert not clock.check(SERVERS)[0], "killed before the client read it"
@@ -79,10 +79,10 @@ def test_servers_are_configured_and_removed(host, name, content, command):
 
 
 def test_another_client_is_left_alone(host):
-    host.has("ntpsec")
+    host.install("ntpsec")
     host.synchronized = "yes"
     assert clock.check([])[0]
-    assert (clock.obstacle(SERVERS)[0], clock.apply(SERVERS)[0], host.did) == (True, False, [])
+    assert (clock.obstacle(SERVERS)[0], clock.apply(SERVERS)[0], host.commands) == (True, False, [])
 
 
 @pytest.mark.parametrize("servers", ['["a b"]', '["a\\nb"]', "[-x]", "[a, a]", '["ntp://a"]'])

@@ -25,15 +25,15 @@ def stages() -> tuple[Stage, ...]:
     return Stage(name="base", after=(), parts=parts), Stage(name="db", after=("base",), parts=parts, steps=steps)
 
 
-def test_text_tells_what_hosts_have_alike_once_in_the_order_of_the_stages() -> None:
+def test_text_groups_identical_changes_in_stage_order() -> None:
     diff = "--- /etc/a\n+++ /etc/a\n-1\n+2\n"
-    looks = {
+    states = {
         "c1": HostLook(
             (change("c1", "/etc/a", diff), change("c1", "/etc/hosts", service="base")), {"db": NO}, {0: NO}, 0
         ),
         "c2": HostLook((change("c2", "/etc/a", diff), change("c2", "/etc/b")), {"db": YES}, {1: YES}, 0),
     }
-    found = plan_from(stages(), looks)
+    found = plan_from(stages(), states)
     assert str(found) == (
         "c1  base: update file /etc/hosts\n"
         "c1,c2  db: update file /etc/a\n"

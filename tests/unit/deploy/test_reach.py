@@ -1,4 +1,4 @@
-"""Networks of real hosts are tried once, before anything stands on them."""
+"""The one-time connectivity test between real hosts."""
 
 from __future__ import annotations
 
@@ -14,41 +14,41 @@ PEERS = {"b": ["10.0.0.2", 2379], "c": ["10.0.0.3", None], "d": ["10.0.0.4", 237
 
 
 class Network:
-    """By address: the largest packet that arrives, and ports that answer nothing."""
+    """For each address, the largest packet that arrives and the ports that are filtered."""
 
     def __init__(self) -> None:
         self.largest: dict[str, int] = {f"10.0.0.{number}": 9000 for number in (2, 3, 4)}
-        self.shut: set[tuple[str, int]] = set()
+        self.filtered: set[tuple[str, int]] = set()
 
-    def answers(self, address: str, size: int) -> bool:
+    def pings(self, address: str, size: int) -> bool:
         return size <= self.largest[address]
 
-    def let_in(self, address: str, port: int) -> bool:
-        return (address, port) not in self.shut
+    def port_reachable(self, address: str, port: int) -> bool:
+        return (address, port) not in self.filtered
 
 
 @pytest.fixture
 def network(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Network:
     made = Network()
     monkeypatch.setattr(reach, "REACHED", str(tmp_path / "reached"))
-    monkeypatch.setattr(reach, "answers", made.answers)
-    monkeypatch.setattr(reach, "let_in", made.let_in)
+    monkeypatch.setattr(reach, "pings", made.pings)
+    monkeypatch.setattr(reach, "port_reachable", made.port_reachable)
     return made
 
 
-def told(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> list[str]:
+def problems(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> list[str]:
     monkeypatch.setattr("sys.stdin", io.StringIO(json.dumps({"storage": {"mtu": 9000, "peers": PEERS}})))
-    ended = reach.main()
-    said = capsys.readouterr().err.splitlines()
-    assert (ended == 0) == (not said) == Path(reach.REACHED).exists()
-    return said
+    status = reach.main()
+    lines = capsys.readouterr().err.splitlines()
+    assert (status == 0) == (not lines) == Path(reach.REACHED).exists()
+    return lines
 
 
 def test_a_host_whose_switch_drops_large_packets(
     network: Network, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     network.largest = dict.fromkeys(network.largest, 1500)
-    assert [line.partition(" are lost")[0] for line in told(monkeypatch, capsys)] == [
+    assert [line.partition(" are lost")[0] for line in problems(monkeypatch, capsys)] == [
         f"storage: {host}: packets of 9000 bytes" for host in PEERS
     ]
 
@@ -57,24 +57,25 @@ def test_a_host_that_is_not_connected(
     network: Network, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     network.largest = dict.fromkeys(network.largest, 0)
-    # Who only answers no ping is there.
-    assert told(monkeypatch, capsys) == []
+    # A host that only ignores pings is reachable.
+    assert problems(monkeypatch, capsys) == []
     Path(reach.REACHED).unlink()
-    network.shut = {(address, 22) for address in network.largest}
-    assert told(monkeypatch, capsys) == [f"storage: {host}: no answer" for host in PEERS]
+    network.filtered = {(address, 22) for address in network.largest}
+    assert problems(monkeypatch, capsys) == [f"storage: {host}: unreachable" for host in PEERS]
 
 
-def test_one_dead_host_keeps_no_other_out(
+def test_one_dead_peer_does_not_fail_the_test(
     network: Network, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     network.largest["10.0.0.2"] = 0
-    network.shut = {("10.0.0.2", 22), ("10.0.0.2", 2379)}
-    assert told(monkeypatch, capsys) == []
+    network.filtered = {("10.0.0.2", 22), ("10.0.0.2", 2379)}
+    assert problems(monkeypatch, capsys) == []
 
 
-def test_a_firewall_that_was_there_before(
+def test_a_foreign_firewall(
     network: Network, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    network.shut = {("10.0.0.4", 2379)}
-    (line,) = told(monkeypatch, capsys)
-    assert line.startswith("storage: d: another firewall there drops")
+    network.filtered = {("10.0.0.4", 2379)}
+    (line,) = problems(monkeypatch, capsys)
+    assert line.startswith("storage: d: another firewall")
+    assert "2379" in line

@@ -8,7 +8,7 @@ import pytest
 from deploy_support import call_here, execute_doubles
 
 from fournines.deploy import apply as apply_module
-from fournines.deploy import gather as look_module
+from fournines.deploy import gather as gather_module
 from fournines.deploy import inspect as inspect_module
 from fournines.deploy import rollout as rollout_module
 from fournines.deploy.agent import programs, restarts
@@ -70,7 +70,7 @@ def killed(*lifetimes):
 
 
 @pytest.mark.parametrize(
-    ("runs", "uptime", "ill"),
+    ("runs", "uptime", "expected"),
     [
         (crashed(8), 7, True),
         (crashed(8, 12, 7), 13, True),
@@ -86,8 +86,8 @@ def killed(*lifetimes):
         pytest.param([*crashed(4, 4, 4), *killed(600)], 0.1, False, id="a drill long after a slow boot"),
     ],
 )
-def test_what_is_a_loop(runs, uptime, ill):
-    assert looping(runs, uptime) == ill
+def test_loop_detection(runs, uptime, expected):
+    assert looping(runs, uptime) == expected
 
 
 def test_runs_in_the_journal():
@@ -106,7 +106,7 @@ def test_the_cause_is_found_among_tracebacks():
 @pytest.fixture
 def hosts(make_host, monkeypatch):
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply_module, look_module, rollout_module):
+    for module in (apply_module, gather_module, rollout_module):
         monkeypatch.setattr(module, "call", call_here)
     return {name: make_host(name) for name in ("c1", "g1", "g2")}
 
@@ -124,7 +124,9 @@ def test_active_for_seconds_of_each_round_is_not_healthy(hosts, tmp_path):
     assert [health[name]["nova-compute"].ok for name in ("g1", "g2")] == [True, False]
     with pytest.raises(WaitError) as caught:
         apply((stage(),), hosts, silent, tmp_path / "log")
-    assert caught.value.message.startswith(f"g2: nova-compute: {UNIT} is in a restart loop (NRestarts=4, ")
+    assert caught.value.code == "UNIT-RESTART-LOOP"
+    assert caught.value.message.startswith(f"g2: nova-compute: {UNIT} ")
+    assert "NRestarts=4," in caught.value.message
     assert caught.value.message.splitlines()[1] == f"  {DENIED}"
     loop(hosts["g2"], uptime=20)
     assert plan((stage(),), hosts).healthy
@@ -138,7 +140,7 @@ def test_without_a_journal_the_counter_decides(hosts, tmp_path):
     assert not plan((stage(),), hosts).healthy
 
 
-def test_a_dead_disk_excuses_its_daemon(hosts, tmp_path):
+def test_a_loop_is_ignored_if_the_units_disk_is_dead(hosts, tmp_path):
     disk = tmp_path / "disk"
     stages = (stage(disks=(str(disk),)),)
     loop(hosts["g1"])
@@ -161,22 +163,24 @@ def test_a_step_that_times_out_names_the_host_that_loops(hosts, tmp_path):
     step = Step(name="map the hosts", host="c1", done=FALSE, run=Command(awaits="", argv=("sleep", "9"), timeout=0.1))
     with pytest.raises(HostError) as caught:
         apply((stage(steps=(step,)),), hosts, begins_to_loop(hosts["g2"], "nova-compute"), tmp_path / "log")
-    assert caught.value.hosts == ("g2",)
+    assert (caught.value.code, caught.value.hosts) == ("UNIT-RESTART-LOOP", ("g2",))
     assert DENIED in caught.value.message
     assert "c1: nova-compute: map the hosts: timed out after 0.1 s" in caught.value.message
     assert "nines logs g2 nova-compute" in caught.value.remedy
 
 
-def test_a_wait_for_health_names_what_it_needs(hosts, tmp_path):
+def test_a_health_timeout_names_the_failing_dependency(hosts, tmp_path):
     api = Stage(name="api", after=("db",), parts=(HostPart(host="c1", resources=(), health=FALSE),), bound=0.1)
-    with pytest.raises(WaitError, match=r"^g1: db: db\.service is in a restart loop") as caught:
+    with pytest.raises(WaitError, match=r"^g1: db: db\.service ") as caught:
         apply((stage("db"), api), hosts, begins_to_loop(hosts["g1"], "db"), tmp_path / "log")
+    assert caught.value.code == "UNIT-RESTART-LOOP"
     assert "nines logs g1 db" in caught.value.remedy
 
 
 def test_a_loop_that_begins_after_the_health_check_fails_the_apply(hosts, tmp_path):
-    with pytest.raises(WaitError, match=r"^g1: nova-compute: "):
+    with pytest.raises(WaitError, match=r"^g1: nova-compute: ") as caught:
         apply((stage(),), hosts, begins_to_loop(hosts["g1"], "nova-compute"), tmp_path / "log")
+    assert caught.value.code == "UNIT-RESTART-LOOP"
 
 
 @pytest.mark.parametrize(("name", "unit"), [("nova-compute", UNIT), ("ceph", "ceph-mon@c1.service")])

@@ -14,7 +14,7 @@ from fournines.deploy import apply, base
 from fournines.deploy import stages as deploy
 from fournines.deploy.apply import Outcome
 from fournines.deploy.skip_hosts import cloud_without, refuse_unless_left, stages_without
-from fournines.deploy.transport import united
+from fournines.deploy.transport import combine_errors
 from fournines.errors import HostError, NinesError
 from fournines.events import silent
 from fournines.model.steps import Stage
@@ -27,39 +27,47 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> State:
     return State("lab")
 
 
-def test_nothing_is_done_on_a_host_that_is_left(state: State) -> None:
+def test_a_skipped_host_has_no_parts_or_steps(state: State) -> None:
     cloud = load("lab")
     every = deploy.stages(cloud, state.vault())
     left = stages_without(every, ["g1"])
     assert {part.host for stage in left for part in stage.parts} == {host.name for host in cloud.hosts} - {"g1"}
     steps = {(stage.name, step.host) for stage in left for step in stage.steps}
     missing = {(stage.name, step.host) for stage in every for step in stage.steps} - steps
-    assert missing == {("base", "g1")}, "what it does for itself alone"
+    assert missing == {("base", "g1")}, "only its own base steps are dropped"
 
 
-def test_nor_is_it_asked_for_afterwards() -> None:
+def test_a_skipped_host_is_not_verified() -> None:
     rest = cloud_without(load("lab"), ["g1"])
     assert "g1" not in {host.name for host in rest.hosts}
     assert [host.name for host in rest.services["nova-compute"].hosts] == ["g2"]
 
 
-@pytest.mark.parametrize(("name", "why"), [("c2", "c2 is for control"), ("s1", "s1 is for storage"), ("g9", "no host")])
-def test_the_cloud_cannot_do_without_each(name: str, why: str) -> None:
-    with pytest.raises(NinesError, match=why):
+@pytest.mark.parametrize(
+    ("name", "code", "pattern"),
+    [
+        ("c2", "DEPLOY-HOST-REQUIRED", r"c2.* control"),
+        ("s1", "DEPLOY-HOST-REQUIRED", r"s1.* storage"),
+        ("g9", "HOST-UNKNOWN", "g9"),
+    ],
+)
+def test_required_and_unknown_hosts_cannot_be_skipped(name: str, code: str, pattern: str) -> None:
+    with pytest.raises(NinesError, match=pattern) as caught:
         refuse_unless_left(load("lab"), ["g1", name])
+    assert caught.value.code == code
 
 
 @pytest.mark.parametrize(
-    ("dead", "remedy"),
+    ("dead", "flags"),
     [
-        ("g2", "is it up?; or go on without: nines apply --without n1 --without g2"),
-        ("g1, g2", "is it up?; or go on without: nines apply --without n1 --without g1 --without g2"),
-        ("c1", "is it up?"),
-        ("c1, g2", "is it up?"),
+        ("g2", " --without n1 --without g2"),
+        ("g1, g2", " --without n1 --without g1 --without g2"),
+        ("c1", None),
+        ("c1, g2", None),
     ],
 )
-def test_who_does_not_answer_is_told_how_to_go_on(
-    dead: str, remedy: str, state: State, monkeypatch: pytest.MonkeyPatch
+def test_the_remedy_suggests_skipping_an_unreachable_host(
+    dead: str, flags: str | None, state: State, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fails(*_: Any) -> None:
         raise HostError(dead, "no answer", "is it up?")
@@ -67,38 +75,47 @@ def test_who_does_not_answer_is_told_how_to_go_on(
     monkeypatch.setattr(apply, "apply", fails)
     with pytest.raises(HostError) as caught:
         build.build(load("lab"), state, {}, silent, always_prove=False, without=["n1"])
-    assert caught.value.remedy == remedy
+    if flags:
+        assert caught.value.remedy.startswith("is it up?; ")
+        assert caught.value.remedy.endswith(f"nines apply{flags}")
+    else:
+        assert caught.value.remedy == "is it up?"
 
 
-@pytest.mark.parametrize(("other", "told"), [("g2", " --without g1 --without g2"), ("c1", None)])
-def test_so_are_several_of_which_ssh_says_an_address_each(
-    other: str, told: str | None, state: State, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(("other", "flags"), [("g2", " --without g1 --without g2"), ("c1", None)])
+def test_the_remedy_covers_hosts_with_different_errors(
+    other: str, flags: str | None, state: State, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fails(*_: Any) -> None:
-        raise united([united([HostError("g1", "no route to 10.0.0.1")]), HostError(other, "no route to 10.0.0.2")])
+        raise combine_errors(
+            [combine_errors([HostError("g1", "no route to 10.0.0.1")]), HostError(other, "no route to 10.0.0.2")]
+        )
 
     monkeypatch.setattr(apply, "apply", fails)
     with pytest.raises(HostError) as caught:
         build.build(load("lab"), state, {}, silent, always_prove=False)
-    assert caught.value.remedy == (f"or go on without: nines apply{told}" if told else "")
+    if flags:
+        assert caught.value.remedy.endswith(f"nines apply{flags}")
+    else:
+        assert caught.value.remedy == ""
 
 
-def test_nobody_waits_for_a_host_that_was_never_there(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of a first build too: Nova was to know all compute hosts before it ended."""
+def test_cell_mapping_ignores_a_skipped_host(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Even in a first build, Nova's cell mapping must not wait for a skipped compute host."""
     applied: list[Stage] = []
 
-    def takes(stages: tuple[Stage, ...], *_: Any) -> Outcome:
+    def record(stages: tuple[Stage, ...], *_: Any) -> Outcome:
         applied.extend(stages)
         return Outcome((), (), (), 0)
 
-    monkeypatch.setattr(apply, "apply", takes)
+    monkeypatch.setattr(apply, "apply", record)
     build.build(load("lab"), state, {}, silent, always_prove=False, without=["g1"])
     (step,) = [step for stage in applied for step in stage.steps if step.name == "map the compute hosts into the cell"]
     assert "'g2'" in str(step)
     assert "g1" not in str(step)
 
 
-def test_nor_do_new_hosts_try_to_reach_it(state: State) -> None:
+def test_the_connectivity_test_ignores_a_skipped_host(state: State) -> None:
     cloud = replace(load("lab"), provider="ssh", away=frozenset({"g1"}))
     tried = [step for step in base.stage(cloud, state.vault()).steps if step.name == "reach the other hosts"]
     assert tried

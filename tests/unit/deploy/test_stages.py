@@ -1,4 +1,4 @@
-"""The real catalogue and the lab's cloud as stages; and a look at three such hosts."""
+"""Stages from the real catalogue and the lab's cloud, and inspection of its hosts."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def test_the_labs_stages(lab: Cloud, vault: Vault) -> None:
     assert set(names[1:-1]) == set(lab.services)
     assert names[-1] == "leftovers"
     assert set(stages[-1].after) == set(names[:-1])
-    # Disks take days to be emptied: everything that stands on Ceph would wait.
+    # Draining a disk takes days, and must not hold up the services that depend on Ceph.
     assert "empty disks that left the spec" in {step.name for step in stages[-1].steps}
     for position, stage in enumerate(stages):
         assert set(stage.after) <= set(names[:position]), f"{stage.name} comes before what it needs"
@@ -106,12 +106,12 @@ def test_the_labs_stages(lab: Cloud, vault: Vault) -> None:
     assert set(deploy.masked(lab)) <= masks
 
 
-def test_certificates_are_renewed_on_the_hosts_that_are_there_and_nothing_else(lab: Cloud, vault: Vault) -> None:
+def test_renewal_touches_only_certificates_on_the_given_hosts(lab: Cloud, vault: Vault) -> None:
     first, *stages = deploy.renewal(lab, vault, {"c1", "c2", "n1", "g1"})
     assert [part.host for part in first.parts] == ["c1", "c2", "n1", "g1"]
     (authority,) = first.parts[0].resources
     assert isinstance(authority, File)
-    assert authority.content == vault.ca(), "hosts that have another one are refused"
+    assert authority.content == vault.ca(), "hosts with another CA are refused"
     assert all((stage.after, stage.steps) == ((), ()) for stage in stages)
     parts = [(stage.name, part) for stage in stages for part in stage.parts]
     assert {part.host for _, part in parts} == {"c1", "c2", "g1"}
@@ -126,8 +126,8 @@ def test_certificates_are_renewed_on_the_hosts_that_are_there_and_nothing_else(l
     units = {(name, each) for name, part in parts for each in part.resources if isinstance(each, Unit)}
     reloaded = {name for name, _ in units}
     assert reloaded >= {"galera", "haproxy", "haproxy-local"}
-    assert "rabbitmq" in {name for name, _ in parts} - reloaded, "a broker reads its own at each handshake"
-    assert all((each.running, each.enabled) == (None, None) for _, each in units), "they are reloaded, no more"
+    assert "rabbitmq" in {name for name, _ in parts} - reloaded, "a broker rereads its certificate at each handshake"
+    assert all((each.running, each.enabled) == (None, None) for _, each in units), "units are only reloaded"
 
 
 def test_a_part_has_packages_masks_own_resources_and_health(
@@ -150,26 +150,24 @@ def test_a_part_has_packages_masks_own_resources_and_health(
     )
 
 
-def test_two_services_that_want_different_things_of_one_path(
-    lab: Cloud, vault: Vault, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_conflicting_declarations_of_one_path(lab: Cloud, vault: Vault, monkeypatch: pytest.MonkeyPatch) -> None:
     cloud = small(lab, monkeypatch, Store(), Other())
     first = lab.hosts[-1].name
     with pytest.raises(NinesError) as caught:
         deploy.stages(cloud, vault)
-    assert str(caught.value) == (
-        f"{first}: store and other declare the path /etc/shared.conf twice, with different content"
-    )
+    assert caught.value.code == "DEPLOY-RESOURCE-CONFLICT"
+    assert re.fullmatch(rf"{first}: store and other .* path /etc/shared\.conf .* content", caught.value.message)
     monkeypatch.setattr(Other, "content", "one\n")
     assert len(deploy.stages(cloud, vault)) == 4
 
 
-def test_a_service_that_nobody_offers(lab: Cloud, vault: Vault, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unknown_service(lab: Cloud, vault: Vault, monkeypatch: pytest.MonkeyPatch) -> None:
     cloud = small(lab, monkeypatch, Store())
     cloud = replace(cloud, services={"stroe": replace(cloud.services["store"], name="stroe")})
-    with pytest.raises(NinesError, match="there is no service stroe") as caught:
+    with pytest.raises(NinesError, match="stroe") as caught:
         deploy.stages(cloud, vault)
-    assert caught.value.remedy == "there are: store"
+    assert caught.value.code == "DEPLOY-SERVICE-UNKNOWN"
+    assert caught.value.remedy.endswith(": store")
 
 
 def test_the_base_stage(lab: Cloud, vault: Vault, host: LocalHost, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -179,7 +177,7 @@ def test_the_base_stage(lab: Cloud, vault: Vault, host: LocalHost, monkeypatch: 
     assert len(stage.steps) == 2 * len(lab.hosts)
     rules = [r.content for p in stage.parts for r in p.resources if isinstance(r, File) and r.path.endswith(".nft")]
     assert len(set(rules)) == len(lab.hosts), "each host has rules of its own"
-    # Its check compares with what the bundle holds, whatever else is in it.
+    # The check looks for the CA in the bundle, whatever else the bundle holds.
     bundle = host.path("/bundle")
     done = stage.steps[0].done
     assert isinstance(done, Command)
@@ -197,11 +195,11 @@ def as_provider(lab: Cloud, provider: str) -> Cloud:
     return replace(lab, provider=provider, hosts=tuple(hosts.values()), services=services)
 
 
-def test_real_hosts_have_room_for_many_guests_and_disks(lab: Cloud, vault: Vault) -> None:
-    """The kernel counts the neighbours of all routers together, and by default runs out with some hundred; and what all
-    OSDs ask of their disks at a time."""
+def test_real_hosts_raise_kernel_limits_for_many_guests_and_disks(lab: Cloud, vault: Vault) -> None:
+    """All routers share the kernel's neighbour table, which by default overflows at a few hundred entries. All OSDs
+    share one limit on asynchronous I/O."""
 
-    def room(cloud: Cloud, host: str) -> set[str]:
+    def raised_limits(cloud: Cloud, host: str) -> set[str]:
         stages = (base.stage(cloud, vault), *deploy.stages(cloud, vault))
         found = [each for stage in stages for part in stage.parts if part.host == host for each in part.resources]
         counts = [each for each in found if isinstance(each, Sysctl) and not each.key.endswith("_us")]
@@ -209,16 +207,16 @@ def test_real_hosts_have_room_for_many_guests_and_disks(lab: Cloud, vault: Vault
 
     metal = as_provider(lab, "ssh")
     neighbours = {f"net.{version}.neigh.default.gc_thresh{step}" for version in ("ipv4", "ipv6") for step in (2, 3)}
-    assert room(metal, "n1") == neighbours
-    assert room(metal, "s1") == {"fs.aio-max-nr"}
-    assert room(metal, "g1") == set()
-    assert room(lab, "n1") == room(lab, "s1") == set(), "these are its machine's"
+    assert raised_limits(metal, "n1") == neighbours
+    assert raised_limits(metal, "s1") == {"fs.aio-max-nr"}
+    assert raised_limits(metal, "g1") == set()
+    assert raised_limits(lab, "n1") == raised_limits(lab, "s1") == set(), "a lab shares these limits with its machine"
 
 
-def test_no_host_upgrades_what_the_cloud_runs_on_by_itself(lab: Cloud, vault: Vault) -> None:
-    """Debian's unattended upgrades begin between six and seven on each host."""
+def test_unattended_upgrades_skip_the_clouds_packages(lab: Cloud, vault: Vault) -> None:
+    """Debian's unattended upgrades start between 06:00 and 07:00 on every host."""
     metal = as_provider(lab, "ssh")
-    kept = {
+    blocked = {
         part.host: re.findall(r'^    "(.*)";$', each.content, re.MULTILINE)
         for part in base.stage(metal, vault).parts
         for each in part.resources
@@ -226,8 +224,8 @@ def test_no_host_upgrades_what_the_cloud_runs_on_by_itself(lab: Cloud, vault: Va
     }
 
     def upgraded(host: str, *packages: str) -> set[str]:
-        """As unattended-upgrade itself decides."""
-        return {package for package in packages if not any(re.match(name, package) for name in kept[host])}
+        """Matches as unattended-upgrade does."""
+        return {package for package in packages if not any(re.match(name, package) for name in blocked[host])}
 
     common = ("mariadb-server", "erlang-base", "ceph-osd", "openvswitch-switch", "libssl3t64", "nova-compute-kvm")
     assert upgraded("c1", *common) == {"ceph-osd", "openvswitch-switch", "libssl3t64", "nova-compute-kvm"}
@@ -245,45 +243,45 @@ def test_only_hosts_with_their_own_kernel_synchronize_their_clock(lab: Cloud, va
     assert Sysctl(key="kernel.panic", value="30") not in stage.parts[0].resources
 
 
-def test_a_real_host_whose_kernel_gave_up_starts_again(lab: Cloud, vault: Vault) -> None:
+def test_a_real_host_reboots_after_a_kernel_panic(lab: Cloud, vault: Vault) -> None:
     for provider, hosts in (("ssh", len(lab.hosts)), ("lab", 0)):
         parts = base.stage(as_provider(lab, provider), vault).parts
         assert sum(Sysctl(key="kernel.panic", value="30") in part.resources for part in parts) == hosts
 
 
-def test_cloud_init_leaves_the_names_of_the_hosts_alone(lab: Cloud, vault: Vault) -> None:
+def test_cloud_init_leaves_etc_hosts_alone(lab: Cloud, vault: Vault) -> None:
     for part in base.stage(replace(lab, provider="ssh"), vault).parts:
-        # Of Debian's own files there the last one is 05_logging.cfg: ours is read after it.
+        # The last of Debian's own files there is 05_logging.cfg, so ours is read after it.
         files = {each.path: each.content for each in part.resources if isinstance(each, File)}
         assert files["/etc/cloud/cloud.cfg.d/99-fournines.cfg"] == "manage_etc_hosts: false\n"
 
 
-def test_inspect_tells_health_facts_and_who_does_not_answer(
+def test_inspect_reports_health_facts_and_unreachable_hosts(
     lab: Cloud, monkeypatch: pytest.MonkeyPatch, make_host: Callable[[str], LocalHost]
 ) -> None:
     cloud = small(lab, monkeypatch, Store(), Other())
     fleet = {host.name: make_host(host.name) for host in lab.hosts}
-    there = lab.hosts[1].name
+    reachable_host = lab.hosts[1].name
     del fleet[lab.hosts[2].name]
     views = inspect(cloud, fleet)
     assert set(views) == {host.name for host in lab.hosts}
     assert not views[lab.hosts[2].name].reachable
     assert views[lab.hosts[2].name].why == "no such host in this cloud"
-    view = views[there]
+    view = views[reachable_host]
     assert view.reachable
     assert not view.healthy
     store, other = view.services["store"], view.services["other"]
     assert store.health is not None
     assert "refused" in store.health.seen
-    assert store.facts == {"host": there, "size": 3}
+    assert store.facts == {"host": reachable_host, "size": 3}
     assert other.health is None
     assert other.facts is None
     assert other.problem == "no facts: Traceback"
-    cut_off = [f"no interface has its address {at} on the network {net}" for net, at in lab.hosts[1].addresses.items()]
-    assert list(view.ails)[: len(cut_off)] == cut_off, "this machine is none of the lab's hosts"
+    cut_off = [f"no interface has the address {at} of the network {net}" for net, at in lab.hosts[1].addresses.items()]
+    assert list(view.ails)[: len(cut_off)] == cut_off, "this machine has none of the lab's addresses"
 
 
-def test_inspect_is_bounded_for_a_host_that_hangs(
+def test_inspect_times_out_on_a_hung_host(
     lab: Cloud, monkeypatch: pytest.MonkeyPatch, make_host: Callable[[str], LocalHost]
 ) -> None:
     class Hung(LocalHost):
@@ -294,11 +292,11 @@ def test_inspect_is_bounded_for_a_host_that_hangs(
     cloud = small(lab, monkeypatch, Store())
     fleet = {host.name: Hung(host.name, NOWHERE, NOWHERE) for host in lab.hosts}
     for view in inspect(cloud, fleet).values():
-        assert (view.reachable, view.why) == (False, "no answer within 0.5 s")
+        assert (view.reachable, view.why) == (False, "no response within 0.5 s")
 
 
 @pytest.mark.parametrize(("starved_after", "reached"), [(0, True), (600, False)])
-def test_a_glance_takes_a_host_s_own_share_only_when_what_was_left_was_too_little(
+def test_a_health_check_retries_at_normal_priority_only_if_starved(
     lab: Cloud,
     monkeypatch: pytest.MonkeyPatch,
     make_host: Callable[[str], LocalHost],
@@ -311,45 +309,45 @@ def test_a_glance_takes_a_host_s_own_share_only_when_what_was_left_was_too_littl
 
     class Shared(LocalHost):
         def give_way_while(self, path: str, after: float) -> None:
-            raise AssertionError("a look changes no host's weight")
+            raise AssertionError("a health check must not change a host's CPU weight")
 
         def sparing(self) -> LocalHost:
             return Starved(self.name, NOWHERE, NOWHERE)
 
-    monkeypatch.setattr(inspect_module, "_STARVED", starved_after)
+    monkeypatch.setattr(inspect_module, "_STARVED_S", starved_after)
     cloud, plain = small(lab, monkeypatch, Store()), make_host(lab.hosts[0].name)
     views = glance(cloud, {plain.name: Shared(plain.name, plain.root, plain.doubles)}, [plain.name])
     assert {name: view.reachable for name, view in views.items()} == {plain.name: reached}
 
 
 @pytest.mark.parametrize(("late", "named"), [(("c2", "s1"), "c2, s1"), (("c", "n", "s", "g"), "c1 and 9 more")])
-def test_a_long_look_says_whom_it_waits_for(
+def test_a_slow_inspection_names_the_pending_hosts(
     lab: Cloud, monkeypatch: pytest.MonkeyPatch, late: tuple[str, ...], named: str
 ) -> None:
     events: list[Event] = []
-    heard = threading.Event()
+    reported = threading.Event()
 
     def view(cloud: Cloud, host: Host, *words: object, **more: object) -> HostView:
-        assert not host.name.startswith(late) or heard.wait(60)
+        assert not host.name.startswith(late) or reported.wait(60)
         return HostView(True, "", {})
 
-    def hear(event: Event) -> None:
+    def observe(event: Event) -> None:
         events.append(event)
         if (event.kind, event.stage, event.text) == ("wait", "look", named):
-            heard.set()
+            reported.set()
 
     monkeypatch.setattr(inspect_module, "_view", view)
-    monkeypatch.setattr("fournines.deploy.transport.TELL_EVERY_S", 0.01)
-    assert len(inspect(lab, {}, observer=hear)) == len(lab.hosts)
+    monkeypatch.setattr("fournines.deploy.transport.PROGRESS_EVERY_S", 0.01)
+    assert len(inspect(lab, {}, observer=observe)) == len(lab.hosts)
     assert (events[-1].kind, events[-1].stage) == ("done", "look")
     events.clear()
-    monkeypatch.setattr("fournines.deploy.transport.TELL_EVERY_S", 600)
-    inspect(lab, {}, observer=hear)
-    assert events == [], "a short one says nothing"
+    monkeypatch.setattr("fournines.deploy.transport.PROGRESS_EVERY_S", 600)
+    inspect(lab, {}, observer=observe)
+    assert events == [], "a fast inspection emits no events"
 
 
 def test_a_host_may_have_all_roles(tmp_path: Path) -> None:
-    """Three such hosts are what many begin with."""
+    """Many deployments start with three such hosts."""
     (tmp_path / "cloud.yaml").write_text(
         "name: three\n"
         "networks:\n"
