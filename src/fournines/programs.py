@@ -10,14 +10,18 @@ resume, so rewording must not change it.
 
 from __future__ import annotations
 
-import ast
-import io
-import tokenize
+import re
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
 _PACKAGE = Path(__file__).parent
 _FUTURE = "from __future__ import annotations\n"
+_STRING = re.compile(
+    "|".join((r'"""(?:\\.|[^\\])*?"""', r"'{3}(?:\\.|[^\\])*?'{3}", r'"(?:\\.|[^"\\])*"', r"'(?:\\.|[^'\\])*'")), re.S
+)
+_TOKEN = re.compile(rf"{_STRING.pattern}|#[^\n]*|[][(){{}}\n]|[^][(){{}}\n#'\"]+", re.S)
+_FROM_IMPORT = re.compile(r"^ *from ([\w.]+) import (\([^)]*\)|.*)", re.M)
 _LOADER = """\
 def _bundle(name, source):
     import sys
@@ -87,10 +91,11 @@ def bundle(path: Path, package: Path = _PACKAGE) -> str:
 def _imports(source: str, package: Path) -> list[Path]:
     """The files of `package` that the source imports."""
     found: list[Path] = []
-    for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.ImportFrom) and (parts := (node.module or "").split("."))[0] == package.name:
+    for module, names in _FROM_IMPORT.findall(source):
+        if (parts := module.split("."))[0] == package.name:
             base = package.parent.joinpath(*parts)
-            found += [base / f"{each.name}.py" for each in node.names] if base.is_dir() else [base.with_suffix(".py")]
+            leaves = [each.split()[0] for each in names.strip("()").split(",") if each.strip()]
+            found += [base / f"{leaf}.py" for leaf in leaves] if base.is_dir() else [base.with_suffix(".py")]
     return found
 
 
@@ -100,49 +105,43 @@ def _literal(source: str) -> str:
 
 
 def strip_python(source: str) -> str:
-    """The source without comments, docstrings and blank lines.
+    """The source without comments, docstrings and blank lines. A test checks every program's result against `ast`.
 
-    Not `ast.unparse`: its output differs between Python versions, so upgrading the operator's Python would restart
-    daemons.
+    `ast` itself does not fit: it would add a second to every command, it is not thread-safe in Python 3.11, and the
+    output of `ast.unparse` differs between Python versions, so upgrading the operator's Python would restart daemons.
     """
-    lines = source.split("\n")
-    for token in tokenize.generate_tokens(io.StringIO(source).readline):
-        if token.type == tokenize.COMMENT:
-            row, column = token.start
-            lines[row - 1] = lines[row - 1][:column].rstrip()
-    in_strings: set[int] = set()
-    dropped: set[int] = set()
-    for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.Constant | ast.JoinedStr) and node.end_lineno != node.lineno:
-            in_strings.update(_rows_inside(node, lines))
-        body: list[ast.stmt] = node.body if isinstance(node, _DOCUMENTED) else []
-        docstrings = [each for each in body if _is_docstring(each, lines)]
-        for each in docstrings:
-            dropped.update(range(each.lineno - 1, each.end_lineno or each.lineno))
-        if docstrings and docstrings == body:
-            row = body[0].lineno - 1
-            lines[row] = " " * body[0].col_offset + "pass"
-            dropped.remove(row)
-    return "".join(f"{line}\n" for row, line in enumerate(lines) if row not in dropped and (line or row in in_strings))
+    code: list[str] = []
+    pending = ""  # Becomes the body of a block that has had only docstrings so far.
+    for line in _logical_lines(source):
+        indent = line[: len(line) - len(line.lstrip())]
+        if (
+            line.endswith(('"\n', "'\n"))
+            and (string := _STRING.match(line, len(indent)))
+            and string.end() == len(line) - 1
+        ):
+            if code and code[-1].endswith(":\n"):
+                pending = pending or f"{indent}pass\n"
+            continue
+        if pending and not indent.startswith(pending.removesuffix("pass\n")):
+            code.append(pending)
+        pending = ""
+        code.append(line)
+    return "".join(code) + pending
 
 
-_DOCUMENTED = ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef
-
-
-def _is_docstring(statement: ast.stmt, lines: list[str]) -> bool:
-    """A string that is a statement on lines of its own: it documents a definition or the assignment above it."""
-    return (
-        isinstance(statement, ast.Expr)
-        and isinstance(statement.value, ast.Constant)
-        and isinstance(statement.value.value, str)
-        and not lines[statement.lineno - 1][: statement.col_offset].strip()
-    )
-
-
-def _rows_inside(node: ast.Constant | ast.JoinedStr, lines: list[str]) -> range:
-    """The rows of a triple-quoted literal, where a blank line is content. Adjacent one-line literals have none."""
-    rows = range(node.lineno - 1, node.end_lineno or 0)
-    return rows if any('"""' in lines[row] or "'''" in lines[row] for row in rows) else range(0)
+def _logical_lines(source: str) -> Iterator[str]:
+    """Each statement with its continuation lines, without comments and blank lines."""
+    line, depth = "", 0
+    for token in _TOKEN.findall(source + "\n"):
+        if token == "\n":  # noqa: S105 - not a password
+            line = line.rstrip() + "\n"
+            if depth == 0:
+                if line != "\n":
+                    yield line
+                line = ""
+        elif token[0] != "#":
+            depth += (token in ("(", "[", "{")) - (token in (")", "]", "}"))
+            line += token
 
 
 def strip_shell(source: str) -> str:

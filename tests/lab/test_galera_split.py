@@ -122,6 +122,8 @@ def test_one_that_lost_packets_and_left_with_more_than_the_others_brings_it_back
     awaited(mended, TWO, SYNCED)
     assert "too few others serve: back to service" in said(mended, "c3")[before:]
     heal(mended, ["c3"], LOSS)
+    # Until the loss ended, c3 could eject itself again. It reports Synced while it drains.
+    mended.well(600)
     nothing_is_lost(mended)
 
 
