@@ -1,4 +1,4 @@
-"""Spec -> Cloud: every host, daemon, endpoint and failure domain, and what needs what. Frozen plain data."""
+"""Resolves a cloud file into a `Cloud`: hosts, daemons, endpoints, failure domains and dependencies, as frozen data."""
 
 from __future__ import annotations
 

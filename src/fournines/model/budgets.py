@@ -1,8 +1,7 @@
-"""What a class of fault may cost at most: seconds that a client sees, charged again at fail-back.
+"""Outage budgets: the longest outage, in seconds, that a client may see for each fault class and kind of request.
 
-Data, from the project's field notes ("Budgets"); None where the class has no number because that may stop.
-N, O, Q and S are ours: the notes have no class for what must go unnoticed, one OSD or one switch, and X would let a
-token stop where only disks may.
+Failback has the same budget again. None means that the requests may stop for as long as the fault lasts.
+Class Q exists beside X because losing Ceph's quorum may stop disks but must not stop, say, token requests.
 """
 
 from __future__ import annotations
@@ -16,22 +15,23 @@ from fournines.model.columns import Column, Letter
 
 CLASSES: Mapping[Letter, str] = MappingProxyType(
     {
-        "A": "one stateless replica",
-        "B": "VIP or load balancer, or an API that hangs",
-        "C": "database writer",
+        "A": "loss of one stateless replica",
+        "B": "VIP or load balancer failure, or a hung API",
+        "C": "loss of the database writer",
         "D": "controller power loss",
-        "E": "message-queue member",
+        "E": "loss of a message queue member",
         "F": "storage host power loss",
-        "G": "network node power loss",
-        "H": "compute power loss (its own guests)",
-        "N": "nobody may notice",
-        "O": "one OSD",
-        "Q": "quorum of block storage lost: it may stop, must not lose a block, resumes unattended; the rest goes on",
-        "S": "the switch of a host of routers or guests",
-        "X": "quorum lost: may stop, must not corrupt, recovers unattended within 10 min of the cause clearing",
-        "-": "nothing injured: the measurement's own noise",
+        "G": "network host power loss",
+        "H": "compute host power loss (its own guests)",
+        "N": "fault that must be invisible to clients",
+        "O": "loss of one OSD",
+        "Q": "Ceph quorum loss: storage may stop, must lose no data and resumes unattended; the rest is unaffected",
+        "S": "Open vSwitch failure on a network or compute host",
+        "X": "quorum loss: service may stop, must not corrupt data, and recovers unattended within 10 min of repair",
+        "-": "null drill: no fault, only measurement noise",
     }
 )
+"""Fault class -> description. The text before a colon is the short title."""
 
 COLUMNS: tuple[Column, ...] = get_args(Column)
 
@@ -53,12 +53,11 @@ _TABLE: Mapping[Letter, tuple[float | None, ...]] = {
 
 
 ROLES: Mapping[Role, Letter] = MappingProxyType({"control": "D", "storage": "F", "network": "G", "compute": "H"})
-"""Class of the power loss of a host with that role."""
+"""The fault class of a power loss, by host role."""
 
 
 def budget(letters: Collection[Letter], columns: Collection[Column]) -> float | None:
-    """Seconds, of a fault that is of all these classes at once, for what clients want of all these columns; None when
-    one of them sets no number."""
+    """The largest budget, in seconds, among these fault classes and columns; None if any of them is unlimited."""
     found = [
         None if letter == "X" else _TABLE[letter][COLUMNS.index(column)] for letter in letters for column in columns
     ]

@@ -1,7 +1,7 @@
-"""The resolved cloud: every host, service, daemon and endpoint, and what needs what. Plain frozen data.
+"""The resolved cloud: every host, service, daemon, endpoint and dependency, as frozen data.
 
-Made by `fournines.model.resolve` from a Spec and the service catalogue; nothing here reads a file,
-starts a process or knows a particular service.
+`fournines.model.resolve` builds it from a Spec and the service catalogue. Nothing here reads a file, starts a process
+or knows a particular service.
 """
 
 from __future__ import annotations
@@ -22,49 +22,49 @@ ProviderKind = Literal["lab", "ssh"]
 
 @dataclass(frozen=True, slots=True)
 class Failover:
-    """What it costs those who stand on a service that a member of it is lost, while enough of it live."""
+    """The outage that a service's clients see when one member is lost and enough members survive."""
 
     timer: str
-    """The method of `Timers` that gives its upper bound in seconds."""
+    """Name of the `Timers` method that gives the upper bound in seconds."""
     of: Literal["active", "each"] = "active"
-    """Whose loss costs that: the one that is active, or each member's."""
+    """Whether only the loss of the active member causes the outage, or the loss of any member."""
     killed: str | None = None
-    """The same where only the member's daemons end, on a host that lives; empty: that costs nothing. None: as much."""
+    """The method to use when the daemons die but the host stays up. Empty: no outage. None: the same as `timer`."""
     fenced: bool = False
-    """Nobody takes over before the power of the lost host is off."""
+    """Takeover waits until the lost host is fenced."""
 
 
 @dataclass(frozen=True, slots=True)
 class Strategy:
-    """How a service is kept available. A value that others read, never a branch on its name."""
+    """How a service is made highly available. Code reads the fields and never branches on the name."""
 
     name: Literal["active-active", "active-backup", "quorum", "external"]
     supervisor: Literal["systemd", "pacemaker", "elsewhere"]
     reach: Literal["vip", "proxy", "members", "local", "address"]
-    """Where clients connect: the VIP, a node-local proxy, the member list, their own host's member, somebody else's."""
+    """Where clients connect: the VIP, a host-local proxy, the member list, the local member, or an external address."""
     alive: Literal["any", "majority", "all-but-one", "elsewhere"]
-    """How many members must live for the service to be served."""
+    """How many members must be up for the service to be available."""
     failover: Failover | None = None
-    """What the loss of a member costs under it, whatever the service."""
+    """The outage after losing a member. Overrides the service's own `failover`."""
     disk: bool = False
-    """Its data lies on one disk that moves with it."""
+    """The data is on one disk that fails over with the service."""
 
 
 @dataclass(frozen=True, slots=True)
 class Needs:
-    """One edge of the needs graph: a service stands on `target`."""
+    """One edge of the dependency graph: a service depends on `target`."""
 
     target: str
     alive: Literal["any", "majority", "all-but-one", "all", "local", "one"] = "any"
-    """How many of the target's members must live; `local` is the member on the same host, `one` a given member."""
+    """How many of the target's members must be up. `local`: the member on the same host; `one`: a specific member."""
     soft: bool = False
-    """Without it the service is slower, not down; a soft need does not order the deployment unless `first`."""
+    """Without the target the service is slower, not down. A soft dependency orders the deployment only with `first`."""
     first: bool = False
-    """Of a soft one: deployed before, for who starts without it loses time."""
+    """Deploy a soft dependency first anyway, because starting without it is slow."""
     optional: bool = False
-    """Counts only in a cloud that has the target."""
+    """Applies only if the cloud has the target."""
     changes: bool = False
-    """Only who changes something stands on it: what is there is read, and runs on, without."""
+    """Only changes need the target: reads and existing resources work without it."""
 
     @property
     def orders(self) -> bool:
@@ -74,23 +74,23 @@ class Needs:
 
 @dataclass(frozen=True, slots=True)
 class Spread:
-    """What the members of a service may lose at a time."""
+    """How many failure domains a service can lose at once."""
 
     domain: Literal["host", "rack"]
-    """What counts as one loss, however many members it has."""
+    """The failure domain: it counts as one loss, however many members it holds."""
     spare: int
-    """So many domains may be lost, and it is still served."""
+    """Number of domains that can be lost with the service still available."""
     copies: int | None = None
-    """So many members have a copy of any piece of data, or lead what a request passes, and only who wants those waits
-    when one of them is lost; None: whoever is lost, everybody waits."""
+    """Number of members that hold a given piece of data or lead a given request's path. Losing a member delays only the
+    requests that involve it. None: losing any member delays all requests."""
 
     def domain_of(self, host: Host) -> str:
-        """Name of the one that the host is in: by itself where it has no rack."""
+        """Name of the host's failure domain. A host without a rack is its own domain."""
         return host.rack or host.name if self.domain == "rack" else host.name
 
 
 ALIVE = "/alive"
-"""At which uWSGI says that it takes requests (`services/openstack/common/uwsgi.py`)."""
+"""Path of uWSGI's health check (`services/openstack/common/uwsgi.py`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,43 +98,42 @@ class Endpoint:
     """Where clients of a service connect through the VIP."""
 
     name: str
-    """Unique in the cloud; a service's first has the service's own name."""
+    """Unique in the cloud. A service's first endpoint has the service's name."""
     port: int
     path: str = ""
     kind: str = ""
-    """The catalogue's service type, such as `identity`; empty for what is not in the catalogue."""
+    """Service type in Keystone's catalog, such as `identity`; empty for an endpoint that is not in the catalog."""
     also: tuple[tuple[str, str], ...] = ()
-    """(type, path) of what else the catalogue says of the same port, where it speaks several languages."""
+    """(type, path) of further catalog entries on the same port, for a daemon with several APIs."""
     check: str = f"GET {ALIVE}"
-    """What the load balancer asks, which needs no database: a slow database must not empty the rotation."""
+    """The load balancer's health check. It must not use the database, or a slow database would eject every server."""
     check_every_s: float | None = None
-    """Where a check costs more than a request to an API, or next to nothing; None: as the timers have it."""
+    """Check interval, for a check much costlier or cheaper than an API request. None: `timers.api_check_interval`."""
     public: bool = True
-    """Clients of the cloud use it; else only its own hosts do."""
+    """Open to the cloud's clients; otherwise only to its own hosts."""
     published: int | None = None
-    """Port on the VIP, where it is another than the daemons' own."""
+    """Port on the VIP, if it differs from the daemons' port."""
     plain: int | None = None
-    """Port on the VIP that sends clients of plain HTTP to TLS on 443, for what people open in a browser."""
+    """Port on the VIP that redirects plain HTTP to HTTPS on 443, for browsers."""
     balance: str = "leastconn"
-    """How the load balancer spreads requests, in HAProxy's words. By default to who has the fewest: one that hangs is
-    given no second one while the first waits."""
+    """HAProxy's `balance` algorithm. With `leastconn` a hung server gets no second request while the first is open."""
     idle_s: float = 60
-    """Seconds for which a request, or an open console, may be silent."""
+    """Idle timeout of a request or an open console, in seconds."""
     lasting: str = ""
-    """How paths end whose requests last as long as their client is slow, such as uploads. They are given two thirds of
-    the servers' threads at most: without the rest nobody else would be answered."""
+    """Path suffix of long-running requests, such as uploads from a slow client. They get at most two thirds of the
+    servers' threads, so that other requests are still served."""
     whole: bool = False
-    """It reads a request before it knows who sends it, and nine clients that sent theirs byte by byte would hold all of
-    its threads. It is given whole ones alone, and none of more than 14 kB with its headers."""
+    """HAProxy buffers each request completely and limits it to 14 kB with headers. For a server that reads a request
+    before authenticating it, where nine slow clients would otherwise occupy every thread (slowloris)."""
     http2: bool = True
-    """Offered to clients."""
+    """Offer HTTP/2 to clients."""
     keep_alive: bool = False
-    """Whether a client's connection outlives an answer. A request on one that was kept is lost with the VIP's holder; a
-    new connection waits for the next one."""
+    """Keep client connections open between requests. A request on a reused connection fails when the VIP's holder dies,
+    whereas a new connection waits for the failover."""
 
     @property
     def hashed(self) -> bool:
-        """Whether the request decides who serves it, not the servers' load or turn."""
+        """Whether the server is chosen by a hash of the request, not by load or round robin."""
         return self.balance not in ("leastconn", "roundrobin")
 
     @property
@@ -143,7 +142,7 @@ class Endpoint:
 
     @property
     def vip_ports(self) -> tuple[int, ...]:
-        """All that it listens on there."""
+        """All of this endpoint's ports on the VIP."""
         return (self.vip_port,) if self.plain is None else (self.vip_port, self.plain)
 
 
@@ -155,19 +154,19 @@ class Network:
     gateway: IPv4Address | None
     mtu: int
     trunk: bool = False
-    """Hosts are on it by links to two switches at least."""
+    """Hosts have bonded links to at least two switches."""
     floating: tuple[IPv4Address, IPv4Address] | None = None
-    """First and last address that routers and floating IPs may take; None: any that no host has."""
+    """First and last address of the pool for routers and floating IPs; None: addresses that no host uses."""
 
 
 @dataclass(frozen=True, slots=True)
 class Public:
-    """How clients outside call the cloud."""
+    """The cloud's public name and certificate."""
 
     name: str
-    """A DNS name that leads to the VIP."""
+    """A DNS name that resolves to the VIP."""
     certificate: str | None
-    """Where the operator keeps one for that name, with its key; None: the cloud's own authority signs it."""
+    """Path of the operator's certificate and key for that name; None: the cloud's own CA issues one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,13 +179,13 @@ class Bmc:
     """Path of the system resource, such as `/redfish/v1/Systems/c1`."""
     username: str
     password_file: str | None
-    """Where the operator keeps its password; None: the lab's own, in the state's secrets as `bmc`."""
+    """Path of the operator's password file; None in a lab, which uses the vault's secret `bmc`."""
     feeds: tuple[str, ...] | None = None
-    """Power feeds that it hangs on itself; None: its host's."""
+    """The BMC's own power feeds; None: the same as the host's."""
     switches: tuple[str, ...] | None = None
-    """Switches through which it is reached; None: its host's."""
+    """Switches on the path to the BMC; None: the same as the host's."""
     verify: bool = True
-    """Whether its certificate must be trusted."""
+    """Whether to verify the BMC's TLS certificate."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,23 +204,23 @@ class Disk:
     """One disk of a storage host."""
 
     name: str
-    """Unique on its host, and stays with the disk."""
+    """Unique on the host; identifies the OSD for the life of the disk."""
     path: str
-    """On the host: a block device; in a lab a file."""
+    """Block device on the host; in a lab, a file."""
     serial: str | None
-    """Of the drive; in a lab HOST-NAME."""
+    """The drive's serial number; in a lab, HOST-NAME."""
     db: str | None
     """A faster device on the host, for metadata and journal."""
     bytes: int | None = None
-    """In a lab: what `path` is made with."""
+    """In a lab: size of the file at `path`."""
     db_bytes: int | None = None
-    """The same of `db`."""
+    """In a lab: size of the file at `db`."""
     wipe: bool = False
-    """The operator has said, by its serial number, that whatever it holds may be lost."""
+    """The operator has allowed, by serial number, that existing data on the disk is destroyed."""
     wipe_db: bool = False
-    """The same of `db`, by its host and path: other disks' journals may lie beside it, or in it."""
+    """Likewise for `db`, but allowed by host and path, because the drive may hold other OSDs' journals too."""
     size: int | None = None
-    """Bytes, as far as the spec says."""
+    """Size in bytes, if the cloud file gives one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -241,9 +240,9 @@ class Host:
     disks: tuple[Disk, ...] = ()
     cores: int | None = None
     memory_gigabytes: int | None = None
-    """As the cloud file states them, else as gathered from the host; None where no host was asked."""
+    """From the cloud file, else gathered from the host; None if neither is available."""
     container: bool = False
-    """It shares its kernel, so it cannot set kernel-wide sysctls, raise limits or make cgroups for guests."""
+    """The host shares a kernel, so it cannot set kernel-wide sysctls, raise limits or create cgroups for guests."""
 
     @property
     def management(self) -> str:
@@ -252,7 +251,7 @@ class Host:
 
     @property
     def for_guests(self) -> bool:
-        """And for nothing else: no other host needs it."""
+        """Whether the host only runs guests, so that no other host depends on it."""
         return self.roles.isdisjoint(("control", "network", "storage"))
 
 
@@ -270,7 +269,7 @@ class Daemon:
 
 @dataclass(frozen=True, slots=True)
 class Placement:
-    """One service as this cloud has it: where it runs, how it is kept available, what it stands on."""
+    """One service in this cloud: its hosts, HA strategy and dependencies."""
 
     name: str
     strategy: Strategy
@@ -280,11 +279,11 @@ class Placement:
     options: Mapping[str, object] = field(default_factory=dict[str, object])
     """The service's own keys of the spec, already validated by the service's `Options` model."""
     failover: Failover | None = None
-    """What the loss of a member costs while enough live; None: nothing that a client sees."""
+    """The outage after losing one member; None: clients see none."""
     built: bool = True
-    """Otherwise nothing here can build it so: it can be checked and predicted."""
+    """False for a design that can be checked and predicted but not deployed."""
     tie_breaker: Host | None = None
-    """Votes with its members, and serves nothing."""
+    """An arbiter: it votes with the members but serves no requests."""
 
     @property
     def daemons(self) -> tuple[Daemon, ...]:
@@ -293,14 +292,14 @@ class Placement:
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """What the cloud is to carry; None: the spec does not say."""
+    """The expected workload. A field is None if the cloud file omits it."""
 
     guest_vcpus: int | None = None
     guest_memory_gigabytes: int | None = None
     stored_gigabytes: int | None = None
-    """Before copies."""
+    """Before replication."""
     requests_at_once: int | None = None
-    """That the busiest API serves at the same time at its worst."""
+    """Peak concurrent requests on the busiest API."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -309,31 +308,31 @@ class Cloud:
     region: str
     cell: str
     sla: float
-    """Availability promised, as a fraction: 0.9999."""
+    """The availability SLO as a fraction, such as 0.9999."""
     provider: ProviderKind
     networks: Mapping[str, Network]
     hosts: tuple[Host, ...]
     services: Mapping[str, Placement]
-    """In deployment order: what is needed comes before what needs it."""
+    """In deployment order: dependencies first."""
     load: Load = Load()
     rates: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, "Mapping[str, Any]"])
-    """Kind of part -> what the operator knows better of its failures; see `fournines.design.predict.rates`."""
+    """Component kind -> the operator's overrides of its failure rates; see `fournines.design.predict.rates`."""
     accept: Mapping[str, str] = field(default_factory=dict[str, str])
-    """Code of a finding that the operator accepts -> why."""
+    """Code of an accepted finding -> the operator's reason."""
     own_timers: Timers | None = None
-    """With what the operator sets otherwise; None: nothing."""
+    """The profile's timers with the operator's overrides; None without overrides."""
     open_ports: tuple[Port, ...] = ()
-    """Of programs that are the operator's, on every host."""
+    """Ports that the firewall opens on every host for the operator's own programs."""
     public: Public | None = None
-    """None: clients outside call it by the VIP."""
+    """None: external clients use the VIP's address."""
     ntp: tuple[str, ...] = ()
-    """NTP servers; none: each host's NTP client keeps its own."""
+    """NTP servers; if empty, each host keeps its NTP configuration."""
     away: frozenset[str] = frozenset()
-    """Names of hosts that are dead and left as they are: they belong to it, and nobody waits for them."""
+    """Names of dead hosts that this run skips. They remain part of the cloud, but no step waits for them."""
 
     @property
     def vip(self) -> str:
-        """The virtual address of the API, as text: on the management network today."""
+        """The API's virtual IP address, on the management network."""
         vip = self.networks["management"].vip
         if vip is None:
             raise LookupError("the management network has no vip; the loader refuses such a spec")
@@ -360,7 +359,7 @@ class Cloud:
         raise KeyError(name)
 
     def with_hosts(self, changed: Iterable[Host]) -> Cloud:
-        """The same cloud with these in place of its hosts of the same names, in its services too."""
+        """A copy in which these hosts replace those with the same names, also in every placement."""
         hosts = {host.name: host for host in (*self.hosts, *changed)}
         services = {
             name: replace(
@@ -388,11 +387,11 @@ class Cloud:
         return {each.name: each for placement in self.services.values() for each in placement.endpoints}
 
     def url(self, endpoint: str) -> str:
-        """Of an endpoint, as the cloud's own daemons and `nines` call it. Raises KeyError."""
+        """An endpoint's internal URL, used by the cloud's daemons and by `nines`. Raises KeyError."""
         return self._url(self.vip, endpoint)
 
     def public_url(self, endpoint: str) -> str:
-        """Of an endpoint, as clients outside call it. Raises KeyError."""
+        """An endpoint's URL for external clients. Raises KeyError."""
         return self._url(self.public.name if self.public else self.vip, endpoint)
 
     def _url(self, name: str, endpoint: str) -> str:

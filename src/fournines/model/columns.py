@@ -1,12 +1,29 @@
-"""The axes of the budget table (`fournines.model.budgets`): what clients want of a cloud, and what it may suffer."""
+"""The axes of the budget table (`fournines.model.budgets`): kinds of client request, and fault classes."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from types import MappingProxyType
 from typing import Literal
 
 Column = Literal["token", "read", "write", "create", "attach", "volume-io", "fip", "dhcp", "image", "s3", "ui"]
-"""What a client wants: a column."""
+"""A kind of client request: a column of the table."""
+COLUMN_DESCRIPTIONS: Mapping[Column, str] = MappingProxyType(
+    {
+        "token": "Keystone token requests",
+        "read": "API reads",
+        "write": "API writes",
+        "create": "guest creation, up to the guest's first response, and other requests that need the message queue",
+        "attach": "volume creation and attachment to a guest",
+        "volume-io": "reads and writes on Ceph block devices, including guests' disks",
+        "fip": "traffic to a guest's floating IP",
+        "dhcp": "DHCP lease renewals",
+        "image": "Glance image listings",
+        "s3": "S3 object reads and writes",
+        "ui": "Horizon dashboard requests",
+    }
+)
 Letter = Literal["A", "B", "C", "D", "E", "F", "G", "H", "N", "O", "Q", "S", "X", "-"]
-"""Class of a fault: a row. `-` is no fault: the null drill."""
+"""A fault class: a row of the table. `-` is the null drill, which injects no fault."""
 SEVERITY: tuple[Letter, ...] = ("-", "N", "O", "A", "S", "B", "E", "C", "G", "F", "D", "H", "Q", "X")
-"""By what they may cost over all columns, the least first; last those that may stop something."""
+"""Fault classes by total budget, smallest first. The classes with unlimited budgets come last."""

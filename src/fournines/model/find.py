@@ -1,4 +1,4 @@
-"""Which cloud file is meant."""
+"""Finds a cloud file by name or path."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ _CHECKOUT = Path(__file__).resolve().parents[3]
 
 
 def find_cloud(name_or_path: str | None = None) -> Path:
-    """The file of a cloud: a path (with a slash or .yaml) as given, a bare name from `clouds/` here or beside nines.
+    """Use a path (with a slash or .yaml) as given; look up a bare name in `./clouds/`, then in the checkout's.
 
-    None means $NINES_CLOUD, else `lab`. Raises SpecError, with the near names, when there is no such file.
+    None means $NINES_CLOUD, else `lab`. Raises SpecError, suggesting a similar name, if the file does not exist.
     """
     wanted = name_or_path or os.environ.get("NINES_CLOUD") or "lab"
     if "/" in wanted or wanted.endswith((".yaml", ".yml")):
@@ -27,15 +27,15 @@ def find_cloud(name_or_path: str | None = None) -> Path:
     for candidate in candidates:
         if _exists(candidate):
             return candidate
-    there = sorted({file.stem for folder in folders for file in _files(folder)})
+    available = sorted({file.stem for folder in folders for file in _files(folder)})
     stem = Path(wanted).stem
-    begun = [name for name in there if stem and name.startswith(stem)]
-    near = begun or difflib.get_close_matches(stem, there, n=1, cutoff=0.5)
-    hint = f"did you mean {near[0]}?" if near else f"there is {', '.join(there[:12])}" if there else ""
+    prefixed = [name for name in available if stem and name.startswith(stem)]
+    near = prefixed or difflib.get_close_matches(stem, available, n=1, cutoff=0.5)
+    hint = f"did you mean {near[0]}?" if near else f"choose from {', '.join(available[:12])}" if available else ""
     source = "" if name_or_path else " (from NINES_CLOUD)" if os.environ.get("NINES_CLOUD") else " (the default)"
-    looked = " and ".join(str(folder) for folder in folders)
-    message = f"there is no cloud file {wanted!r}{source} in {looked}" + (f"; {hint}" if hint else "")
-    raise SpecError(message, "give a path, or the name of a file in clouds/")
+    searched = " and ".join(str(folder) for folder in folders)
+    message = f"no cloud file {wanted!r}{source} in {searched}" + (f"; {hint}" if hint else "")
+    raise SpecError(message, "give a path, or the name of a file in clouds/", code="FILE-NOT-FOUND")
 
 
 def _exists(path: Path) -> bool:

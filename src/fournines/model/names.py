@@ -1,15 +1,14 @@
-"""Names of what nines itself makes inside a cloud, in the project of its administrator: by these alone it is found
-again, and removed, whoever made it."""
+"""Names of the OpenStack resources that nines creates in the admin project. Cleanup finds them by name alone."""
 
 from __future__ import annotations
 
 from typing import Final
 
 DEMO: Final = "nines-demo"
-"""Of everything that the demo makes."""
+"""Name of the demo's resources."""
 EXTERNAL: Final = "external"
-"""Of the network outside, which other projects use too."""
+"""Name of the external network, which other projects use too."""
 MARK: Final = "fournines-probe"
-"""How the names begin of all that probes write and make in a drill."""
+"""Name prefix of the resources that probes create in a drill."""
 WATCHES: Final = "fournines-watch"
-"""And in a watch: each removes its own."""
+"""The same for `nines watch`. The prefixes differ so that drills and watches each remove only their own."""

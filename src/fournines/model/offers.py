@@ -1,4 +1,4 @@
-"""What the spec says about services, held against what is on offer."""
+"""Validates the `services` and `timers` sections of a cloud file against the service catalogue."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from fournines.model.spec import json_schema
 from fournines.model.spec.document import Mapping as Document
 from fournines.model.spec.document import at, entries, place, plain, text, words
 from fournines.model.spec.explain import explain
-from fournines.model.spec.model import StrategyName
+from fournines.model.spec.fields import StrategyName
 from fournines.model.spec.problems import Problem, show
 from fournines.model.timers import Timers
 
 
 class Complaint(NamedTuple):
-    """What a service finds wrong with a cloud, and where in the spec that is."""
+    """A service's objection to a resolved cloud, with the key path in the cloud file that it concerns."""
 
     loc: tuple[str, ...]
     text: str
 
 
 class Offer(Protocol):
-    """What the model must know of a service; `fournines.services.Service` is one."""
+    """The part of a service that the model uses; `fournines.services.Service` implements it."""
 
     name: ClassVar[str]
     roles: ClassVar[tuple[Role, ...]]
@@ -42,7 +42,7 @@ class Offer(Protocol):
     at_most: ClassVar[int | None]
 
     options: ClassVar[type[Any]]
-    """A pydantic model. Any, because a class variable could not be of a narrower type than the protocol's."""
+    """A pydantic model. Typed Any because a protocol's class variables are invariant."""
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]: ...
 
@@ -53,29 +53,29 @@ Offers = Mapping[str, Offer]
 
 
 def choose_strategy(offer: Offer, name: str | None) -> Strategy:
-    """The strategy of that name, by default the first. Raises SpecError when it does not suit the service."""
+    """The named strategy, by default the service's first. Raises SpecError if the service does not support it."""
     if name is None:
         return offer.strategies[0]
     for strategy in (*offer.strategies, *offer.designs):
         if strategy.name == name:
             return strategy
-    suiting = ", ".join(dict.fromkeys(strategy.name for strategy in (*offer.strategies, *offer.designs)))
-    raise SpecError(f"{name} does not suit {offer.name}; there is {suiting}")
+    supported = ", ".join(dict.fromkeys(strategy.name for strategy in (*offer.strategies, *offer.designs)))
+    raise SpecError(f"{offer.name} does not support {name}; choose from {supported}", code="FILE-BAD-STRATEGY")
 
 
 def read_options(offer: Offer, data: Mapping[str, object]) -> BaseModel:
-    """A service's own options from its entry. Raises pydantic's ValidationError."""
+    """Validate a service's options from its entry in the cloud file. Raises pydantic's ValidationError."""
     known = offer.options.model_fields
     return offer.options.model_validate(
         {key: value for key, value in data.items() if key != "strategy" and (value is not None or key not in known)}
     )
 
 
-def lacking_roles(offers: Offers, roles: set[str], chosen: Mapping[str, str | None]) -> dict[str, list[str]]:
-    """Role that no host has -> the services that must run there.
+def missing_roles(offers: Offers, roles: set[str], chosen: Mapping[str, str | None]) -> dict[str, list[str]]:
+    """Role that no host has -> the required services that need it.
 
-    Those are the control plane's, those that the spec names (`chosen`: with their strategy), and what these and the
-    services that have a host need. A service of another role for which there is no host is left out of the cloud.
+    Required are the control plane, the services in the cloud file (`chosen`: name -> strategy), the services that have
+    a host, and the dependencies of all these. Any other service without a host is left out of the cloud.
     """
     wanted = [
         name
@@ -83,7 +83,7 @@ def lacking_roles(offers: Offers, roles: set[str], chosen: Mapping[str, str | No
         if name in chosen or (offer.by_default and ("control" in offer.roles or roles & {*offer.roles}))
     ]
     seen: set[str] = set()
-    lacking: dict[str, list[str]] = {}
+    missing: dict[str, list[str]] = {}
     while wanted:
         name = wanted.pop(0)
         if name in seen or name not in offers or chosen.get(name) == "external":
@@ -92,34 +92,36 @@ def lacking_roles(offers: Offers, roles: set[str], chosen: Mapping[str, str | No
         offer = offers[name]
         wanted += [need.target for need in offer.needs if not need.soft and not need.optional]
         if not roles & {*offer.roles}:
-            lacking.setdefault(" or ".join(offer.roles), []).append(name)
-    return lacking
+            missing.setdefault(" or ".join(offer.roles), []).append(name)
+    return missing
 
 
 def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
-    """Every problem with services in a document whose ranges are expanded, each with its place."""
+    """Every problem with services and timers in a document whose ranges are expanded."""
     services = entries(at(root, "services"))
     hosts = entries(at(root, "hosts"))
     if hosts:
-        # A misspelt role is told by the spec itself; which one is lacking is then not known.
+        # The spec's own validation reports a misspelt role; the missing role cannot be determined then.
         roles = {word for host in hosts.values() for word, _ in words(at(host.value, "roles"))}
         chosen = {name: text(at(node, "strategy")) for name, (_, node) in services.items()}
-        lacking = lacking_roles(offers, roles, chosen) if roles <= set(get_args(Role)) else {}
-        for role, names in lacking.items():
-            yield Problem(place(root, ("hosts",), key=True), no_host(role, names))
+        missing = missing_roles(offers, roles, chosen) if roles <= set(get_args(Role)) else {}
+        for role, names in missing.items():
+            yield Problem(
+                place(root, ("hosts",), key=True), missing_role_message(role, names), code="FILE-MISSING-ROLE"
+            )
     schema = cache(lambda: json_schema_of(offers))
     yield from _check_timers(root, schema)
     for name, (key, node) in services.items():
         offer = offers.get(name)
         if offer is None:
-            yield Problem(key, f"services: unknown service {show(name)}", name, tuple(offers))
+            yield Problem(key, f"services: unknown service {show(name)}", name, tuple(offers), code="FILE-UNKNOWN-NAME")
             continue
         for word, mark in words(at(node, "strategy")):
             try:
-                # One that nobody has is told by the spec's own check.
+                # The spec's own validation reports an unknown strategy name.
                 choose_strategy(offer, word if word in get_args(StrategyName) else None)
             except SpecError as error:
-                yield Problem(mark, f"services.{name}.strategy: {error.message}")
+                yield Problem(mark, f"services.{name}.strategy: {error.message}", code=error.code)
         data = plain(node)
         if isinstance(data, dict):
             try:
@@ -130,20 +132,20 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
 
 def _check_timers(root: Document, schema: Callable[[], dict[str, Any]]) -> Iterator[Problem]:
     node = at(root, "timers")
-    said = plain(node) if node else None
-    if isinstance(said, dict):
+    overrides = plain(node) if node else None
+    if isinstance(overrides, dict):
         try:
-            profile_of(text(at(root, "provider", "kind")) or "lab").timers.but(cast("dict[str, object]", said))
+            profile_of(text(at(root, "provider", "kind")) or "lab").timers.but(cast("dict[str, object]", overrides))
         except ValidationError as error:
             yield from explain(error, root, schema(), ("timers",))
 
 
 def check_cloud(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Problem]:
-    """What services find wrong with the cloud as it was resolved, each with its place."""
+    """Every problem that the services find in the resolved cloud."""
     yield from _check_tie_breakers(root, cloud)
     for name in cloud.services:
-        for loc, told in offers[name].complaints(cloud):
-            yield Problem(place(root, loc, key=True), told)
+        for loc, message in offers[name].complaints(cloud):
+            yield Problem(place(root, loc, key=True), message, code="FILE-SERVICE-CONFIG")
 
 
 def _check_tie_breakers(root: Document, cloud: Cloud) -> Iterator[Problem]:
@@ -154,15 +156,17 @@ def _check_tie_breakers(root: Document, cloud: Cloud) -> Iterator[Problem]:
         where = f"services.{name}.tie_breaker"
         mark = place(root, ("services", name, "tie_breaker"))
         if chosen not in hosts:
-            yield Problem(mark, f"{where}: unknown host {show(str(chosen))}", str(chosen), hosts)
+            message = f"{where}: unknown host {show(str(chosen))}"
+            yield Problem(mark, message, str(chosen), hosts, code="FILE-UNKNOWN-NAME")
         elif chosen in {host.name for host in placement.hosts}:
-            yield Problem(mark, f"{where}: {chosen} is a member of {name} and votes already; name another host")
+            message = f"{where}: {chosen} is already a voting member of {name}; name another host"
+            yield Problem(mark, message, code="FILE-BAD-TIE-BREAKER")
         elif placement.strategy.alive != "majority":
-            yield Problem(mark, f"{where}: only where a majority decides (strategy quorum)")
+            yield Problem(mark, f"{where}: requires `strategy: quorum`", code="FILE-BAD-TIE-BREAKER")
 
 
-def no_host(role: str, names: list[str]) -> str:
-    return f"no host has the role {role}, which {', '.join(names[:6])}{' ...' if len(names) > 6 else ''} must run on"
+def missing_role_message(role: str, names: list[str]) -> str:
+    return f"no host has the role {role}, required by {', '.join(names[:6])}{' ...' if len(names) > 6 else ''}"
 
 
 def json_schema_of(offers: Offers) -> dict[str, Any]:

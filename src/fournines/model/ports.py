@@ -1,4 +1,4 @@
-"""Where a service listens and who may connect. Plain data: proxies, firewalls and checks for clashes read it."""
+"""Listening ports and who may connect to them, as data for proxies, firewalls and the port conflict check."""
 
 from __future__ import annotations
 
@@ -9,70 +9,70 @@ from typing import Literal, TypeVar
 Member = TypeVar("Member")
 
 Reach = Literal["host", "control", "cluster", "links", "management", "routed", "everybody", "internal", "public"]
-"""Who may open a connection, and on which of the listening host's addresses:
+"""The allowed sources of a connection, and the address that they connect to:
 
     host         the host itself, on 127.0.0.1
-    control      controllers of this cloud, on its management address
-    cluster      hosts of this cloud, on its management address
-    links        hosts of this cloud, on any network they share
-    management   whoever is on the management network, on its management address
-    routed       whoever can reach it, on its management address
-    everybody    whoever can reach it, on any of its addresses
-    internal     hosts of this cloud, on the VIP
-    public       whoever can reach it, on the VIP
+    control      this cloud's controllers, on the management address
+    cluster      this cloud's hosts, on the management address
+    links        this cloud's hosts, on any shared network
+    management   the whole management network, on the management address
+    routed       any source, on the management address
+    everybody    any source, on any address
+    internal     this cloud's hosts, on the VIP
+    public       any source, on the VIP
 
-What controllers tell each other asks for no more than a certificate of the cloud, and every compute host has one.
+`control` matters because traffic between controllers accepts any certificate of the cloud's CA, and every compute host
+has one.
 """
 
 
 @dataclass(frozen=True, slots=True)
 class Port:
-    """One port, or a range of them, that a service listens on, on each of its hosts."""
+    """A port or port range that a service listens on, on each of its hosts."""
 
     number: int
     protocol: Literal["tcp", "udp"] = "tcp"
     reach: Reach = "control"
     last: int | None = None
-    """It listens on some of all ports from `number` to this one."""
+    """End of the range that starts at `number`, inclusive."""
 
 
 @dataclass(frozen=True, slots=True)
 class Proxy:
-    """How each host's own proxy (`services/haproxy/local.py`) leads to the members of a service."""
+    """How the host-local proxy (`services/haproxy/local.py`) forwards to the members of a service."""
 
     port: int
-    """Of 127.0.0.1 on the client's host, and of the members on their management addresses; bytes pass as they are."""
+    """Port on the client's 127.0.0.1 and on the members' management addresses. The proxy forwards plain TCP."""
     check_port: int
-    """Where a member answers plain HTTP with 200 while it serves."""
+    """Port of the members' HTTP health check, which returns 200 while the member serves."""
     check: str = "/"
-    """Path asked there."""
+    """Path of the health check."""
     one_writer: bool = False
-    """All hosts keep to one member, the first healthy one in the service's order; else the load is spread."""
+    """Send all traffic to the first healthy member in the service's order, instead of balancing it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Mesh:
-    """How members of a service that encrypts nothing reach each other: through their hosts' own proxies, which speak
-    TLS and let in only who shows a certificate of this service."""
+    """TLS tunnels between the members of a service that has no encryption of its own. The host-local proxies terminate
+    them and accept only this service's client certificate."""
 
     port: int
-    """Of the members' management addresses."""
+    """TLS port on the members' management addresses."""
     hears: int
-    """Of 127.0.0.1, where a member hears the others."""
+    """Port on 127.0.0.1 where a member receives its peers' traffic."""
     leads: int
-    """Of 127.0.0.1: leads to the first member in the service's order, the next port to the second one, and so on."""
+    """Port on 127.0.0.1 that tunnels to the first member; the next port tunnels to the second member, and so on."""
 
     def ways(self, members: Sequence[Member], here: Member) -> tuple[tuple[Member, int], ...]:
-        """The other members, each with the port that leads to it from this one. Empty: it is alone."""
+        """The peers of `here`, each with the local port of its tunnel. Empty for a single member."""
         return tuple((member, self.leads + at) for at, member in enumerate(members) if member != here)
 
 
 @dataclass(frozen=True, slots=True)
 class Pulse:
-    """How a host asks a daemon of its own whether it hangs (`services/supervision/liveness.py`). Any answer will do."""
+    """A liveness probe that detects a hung local daemon (`services/supervision/liveness.py`). Any response passes."""
 
     address: str
-    """ADDRESS:PORT, or the path of a socket. `{management}` stands for the host's address on that network, `{pid}`
-    for the daemon's process."""
+    """ADDRESS:PORT or a socket path. `{management}` is the host's management address, `{pid}` the daemon's pid."""
     question: str
-    """One that it answers by itself, whoever else is away or slow."""
+    """A request that the daemon answers without depending on any other daemon."""

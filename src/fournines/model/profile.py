@@ -1,7 +1,7 @@
 """Every way in which a lab's cloud differs from one on real hosts: timers, sizes, tuning, patches, checks.
 
 Drills run on `LAB`, operators run `METAL`. Code reads a field of `cloud.profile` and never compares the provider.
-What a container cannot do (kernel-wide sysctls, libvirt's cgroups) is not here: that follows `Host.container`.
+Container limits (kernel-wide sysctls, libvirt's cgroups) are not here: they follow `Host.container`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from fournines.model import timers
 from fournines.model.timers import Timers
 
 ASSUMED_CORES, ASSUMED_GIGABYTES = 8, 32
-"""Of a real controller whose cores or memory are neither stated nor gathered."""
+"""Defaults for a real controller whose cores or memory are neither configured nor gathered."""
 MOST_WORKERS = 8
 
 
@@ -29,7 +29,7 @@ class Sizes:
     metadata_processes: int
     masakari_processes: int
     state_report_workers: int
-    """Neutron processes that only take agents' heartbeats."""
+    """Neutron processes that handle only agent heartbeats."""
     keystone_threads: int
     haproxy_threads: int
     memcached_megabytes: int
@@ -42,32 +42,32 @@ class Sizes:
     rabbitmq_schedulers: int
 
 
-def sizes_for(cores: float, megabytes: float, most_workers: int = MOST_WORKERS) -> Sizes:
-    """For a real controller with so many cores and MiB for its control plane. Memory is rounded to the nearest power
-    of two, so that the little which a kernel or firmware update takes of it restarts nothing."""
+def sizes_for(cores: float, megabytes: float, max_workers: int = MOST_WORKERS) -> Sizes:
+    """Sizes for a real controller with these cores and MiB for its control plane. Memory is rounded to the nearest
+    power of two, so that a small change after a kernel or firmware update restarts nothing."""
     memory = 2 ** round(math.log2(max(megabytes, 2048)))
-    workers = _within(1, min(cores / 4, memory / 8192, most_workers), MOST_WORKERS)
+    workers = _clamp(1, min(cores / 4, memory / 8192, max_workers), MOST_WORKERS)
     return Sizes(
         workers=workers,
         nova_api_processes=2 * workers,
         metadata_processes=1 if workers == 1 else 2 * workers,
         masakari_processes=min(workers, 2),
-        state_report_workers=_within(1, workers / 4, 2),
-        keystone_threads=_within(8, 2 * cores, 16),
-        haproxy_threads=_within(min(2, math.ceil(cores)), cores / 4, 16),
-        memcached_megabytes=_within(64, memory / 64, 4096),
-        memcached_threads=_within(2, cores / 4, 4),
-        buffer_pool_megabytes=_within(256, memory / 8, 32768),
-        redo_log_megabytes=_within(128, memory / 64, 512),
-        gcache_megabytes=_within(512, memory / 16, 2048),
-        applier_threads=_within(4, cores / 4, 16),
-        rabbitmq_megabytes=_within(1024, memory / 8, 8192),
-        rabbitmq_schedulers=_within(1, cores / 2, 16),
+        state_report_workers=_clamp(1, workers / 4, 2),
+        keystone_threads=_clamp(8, 2 * cores, 16),
+        haproxy_threads=_clamp(min(2, math.ceil(cores)), cores / 4, 16),
+        memcached_megabytes=_clamp(64, memory / 64, 4096),
+        memcached_threads=_clamp(2, cores / 4, 4),
+        buffer_pool_megabytes=_clamp(256, memory / 8, 32768),
+        redo_log_megabytes=_clamp(128, memory / 64, 512),
+        gcache_megabytes=_clamp(512, memory / 16, 2048),
+        applier_threads=_clamp(4, cores / 4, 16),
+        rabbitmq_megabytes=_clamp(1024, memory / 8, 8192),
+        rabbitmq_schedulers=_clamp(1, cores / 2, 16),
     )
 
 
-def _within(least: int, value: float, most: int) -> int:
-    return max(least, min(int(value), most))
+def _clamp(low: int, value: float, high: int) -> int:
+    return max(low, min(int(value), high))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,7 +88,7 @@ class Profile:
     dc_deadtime_seconds: int
     """How long a starting Pacemaker node listens for a DC before it calls an election."""
     reserved_memory_megabytes: int | None
-    """Memory of a compute host that no guest gets; None: computed from its memory and its other daemons."""
+    """Compute host memory withheld from guests; None: computed from the host's memory and its other daemons."""
     allow_emulation: bool
     """A compute host without working KVM runs guests by emulation."""
 
@@ -96,9 +96,9 @@ class Profile:
     sizes: Sizes | None
     """None: `sizes_for` the smallest controller."""
     resource_patches: bool
-    """Patches of upstream's code that only save CPU or memory are loaded (docs/upstream-patches.md)."""
+    """Load the upstream patches that only save CPU or memory (docs/internals/upstream-patches.md)."""
     rabbitmq_disk_free_megabytes: int | None
-    """RabbitMQ's `disk_free_limit`; None: the same as its memory limit, as its production checklist asks."""
+    """RabbitMQ's `disk_free_limit`; None: equal to the memory limit, as RabbitMQ's production checklist recommends."""
     keystone_cache_seconds: int
     keystone_hash_rounds: int
     """bcrypt's cost."""
@@ -114,7 +114,7 @@ class Profile:
     pg_autoscaler: bool
     """Otherwise pools keep a few placement groups each, and the limit per OSD is raised."""
     osd_restart_seconds: int
-    """Pause before systemd restarts an OSD: in a lab it would load on the cores on which the others peer."""
+    """Delay before systemd restarts an OSD. In a lab its start-up would compete for CPU with the others' peering."""
     mon_hunt_seconds: int
     """`mon_client_hunt_interval`."""
     mgr_stats_seconds: int | None

@@ -1,4 +1,4 @@
-"""Spec + services on offer -> Cloud."""
+"""Builds a Cloud from a Spec and the service catalogue."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from fournines.model.offers import (
     check_cloud,
     check_services,
     choose_strategy,
-    lacking_roles,
-    no_host,
+    missing_role_message,
+    missing_roles,
     read_options,
 )
 from fournines.model.ports import Port
@@ -36,19 +36,19 @@ FIRST_BMC_PORT = 7000
 """A lab host's BMC listens on this plus the host's index."""
 LAB_DISK_GIGABYTES = 8
 LAB_DISKS = "/srv/disks"
-"""Where a lab's host has its disks: files, for this kernel is not to have loop devices."""
+"""Folder of a lab host's disks. They are files, because a lab must work without loop devices."""
 
 
 def load(path: Path, offers: Offers) -> Cloud:
     """Read a cloud file and resolve it.
 
-    Raises SpecError with one `file:line:column: text` line for each problem, those with services among them.
+    Raises SpecError with one `file:line:column: text` line for each problem, including problems with services.
     """
     return load_with_places(path, offers)[0]
 
 
 def load_with_places(path: Path, offers: Offers, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
-    """The same, with the document, which knows where everything stands; `changes` as in `fournines.model.spec.edits`."""
+    """Like `load`, but also returns the document with its positions. `changes` are `--set` overrides (`spec.edits`)."""
     read: list[Document] = []
 
     def further(root: Document) -> Iterator[Problem]:
@@ -62,9 +62,9 @@ def load_with_places(path: Path, offers: Offers, changes: Sequence[str] = ()) ->
 
 
 def resolve(spec: Spec, offers: Offers) -> Cloud:
-    """The cloud that a valid spec means.
+    """The cloud that a valid spec describes.
 
-    Raises SpecError when services are unknown, cannot run or need each other in a circle; `load` gives the places.
+    Raises SpecError for unknown or unplaceable services and dependency cycles. Only `load` reports file positions.
     """
     networks = {
         str(name): Network(
@@ -113,12 +113,12 @@ def _open_ports(spec: Spec) -> tuple[Port, ...]:
 
 
 def _timers(spec: Spec) -> Timers | None:
-    those = profile_of(spec.provider.kind).timers
+    defaults = profile_of(spec.provider.kind).timers
     try:
-        return own if (own := those.but(spec.timers)) is not those else None
+        return own if (own := defaults.but(spec.timers)) is not defaults else None
     except ValidationError as error:
-        wrong = (f"timers.{'.'.join(map(str, each['loc']))}: {each['msg']}" for each in error.errors())
-        raise SpecError("\n".join(wrong)) from None
+        lines = (f"timers.{'.'.join(map(str, each['loc']))}: {each['msg']}" for each in error.errors())
+        raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None
 
 
 def _host(spec: Spec, name: str, index: int, gateway: IPv4Address | None) -> Host:
@@ -155,7 +155,7 @@ def _lab_disk(host: str, name: str, disk: DiskSpec) -> Disk:
 
 
 def _real_disk(name: str, disk: DiskSpec) -> Disk:
-    assert disk.device is not None  # noqa: S101 - the spec's checks have seen to it
+    assert disk.device is not None  # noqa: S101 - guaranteed by spec/checks.py
     return Disk(name, disk.device, disk.serial, disk.db, size=disk.gigabytes * 10**9 if disk.gigabytes else None)
 
 
@@ -184,17 +184,19 @@ def _home(path: str) -> str:
     try:
         return str(Path(path).expanduser())
     except RuntimeError:
-        raise SpecError(f"{path}: this machine does not know your home folder; write the path in full") from None
+        message = f"{path}: cannot determine the home directory; use an absolute path"
+        raise SpecError(message, code="FILE-BAD-VALUE") from None
 
 
 def _services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[str, Placement]:
     for name in spec.services:
         if name not in offers:
-            raise SpecError(f"services: unknown service {name}; there is {', '.join(offers)}")
+            message = f"services: unknown service {name}; choose from {', '.join(offers)}"
+            raise SpecError(message, code="FILE-UNKNOWN-NAME")
     roles = {str(role) for host in hosts for role in host.roles}
     chosen = {name: choice.strategy for name, choice in spec.services.items()}
-    for role, names in lacking_roles(offers, roles, chosen).items():
-        raise SpecError(no_host(role, names))
+    for role, names in missing_roles(offers, roles, chosen).items():
+        raise SpecError(missing_role_message(role, names), code="FILE-MISSING-ROLE")
     placed = {
         name: placement
         for name, offer in sorted(offers.items())
@@ -211,7 +213,8 @@ def _services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[str, 
     for name, placement in placed.items():
         for need in placement.needs:
             if need.target not in placed and not need.soft:
-                raise SpecError(f"{name} needs {need.target}, which this cloud does not have")
+                message = f"{name} needs {need.target}, which this cloud does not have"
+                raise SpecError(message, code="FILE-SERVICE-DEPENDENCY")
     order = {
         name: [need.target for need in placement.needs if need.orders and need.target in placed]
         for name, placement in placed.items()
@@ -219,37 +222,37 @@ def _services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[str, 
     try:
         return {name: placed[name] for name in TopologicalSorter(order).static_order()}
     except CycleError as error:
-        circle: list[str] = error.args[1]
-        raise SpecError(f"services need each other in a circle: {' <- '.join(circle)}") from None
+        cycle: list[str] = error.args[1]
+        raise SpecError(f"service dependency cycle: {' <- '.join(cycle)}", code="FILE-SERVICE-DEPENDENCY") from None
 
 
 def _place(offer: Offer, choice: ServiceChoice, hosts: tuple[Host, ...]) -> Placement | None:
-    """The service on the hosts of its roles; None when there are none."""
+    """Place the service on the hosts with its roles; None if there are none."""
     strategy = choose_strategy(offer, choice.strategy)
     try:
         options = read_options(offer, choice.options).model_dump()
     except ValidationError as error:
-        wrong = (f"services.{'.'.join(map(str, (offer.name, *each['loc'])))}: {each['msg']}" for each in error.errors())
-        raise SpecError("\n".join(wrong)) from None
+        lines = (f"services.{'.'.join(map(str, (offer.name, *each['loc'])))}: {each['msg']}" for each in error.errors())
+        raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None
     if strategy.supervisor == "elsewhere":
         return Placement(offer.name, strategy, hosts=(), needs=(), endpoints=(), options=options, built=False)
-    having = offer.placed(hosts)
-    if not having:
+    members = offer.placed(hosts)
+    if not members:
         return None
-    having = _some(having, offer.at_most, odd=strategy.alive == "majority")
+    members = _spread_over_racks(members, offer.at_most, odd=strategy.alive == "majority")
     failover = strategy.failover or offer.failover
     named = options.get("tie_breaker")
     tie_breaker = next((host for host in hosts if host.name == named), None)
     built = strategy in offer.strategies and named is None
-    return Placement(offer.name, strategy, having, offer.needs, offer.endpoints, options, failover, built, tie_breaker)
+    return Placement(offer.name, strategy, members, offer.needs, offer.endpoints, options, failover, built, tie_breaker)
 
 
-def _some(hosts: tuple[Host, ...], most: int | None, *, odd: bool) -> tuple[Host, ...]:
-    """At most so many of them, in as many racks as can be; an odd number where a majority decides, for one more than
-    that gives no more. In their own order."""
-    if most is None:
+def _spread_over_racks(hosts: tuple[Host, ...], limit: int | None, *, odd: bool) -> tuple[Host, ...]:
+    """At most `limit` hosts, spread over as many racks as possible, in their original order. `odd` rounds down to
+    an odd number: an even quorum tolerates no more failures."""
+    if limit is None:
         return hosts
-    number = min(most, len(hosts))
+    number = min(limit, len(hosts))
     if odd and number % 2 == 0:
         number -= 1
     taken: dict[str | None, int] = {}

@@ -1,8 +1,8 @@
 """The desired state of a host as plain data.
 
-Services yield these; the planner sends them as JSON to the agent on each host, which reads the actual
-state in one pass and answers with differences. A kind added here needs its handler in `agent/kinds.py` and a
-fixture in `tests/unit/converge/fixtures/`.
+Services yield these resources. The planner sends them as JSON to the agent on each host, which reads the actual state
+in one pass and returns the differences. A new kind needs a handler in `deploy/agent/kinds.py` and a fixture in
+`tests/unit/deploy/fixtures/`.
 
 Modes are integers (0o644). Text content is UTF-8. A value marked secret is masked in every diff, log and journal.
 """
@@ -15,7 +15,7 @@ from typing import Any, ClassVar
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Resource:
-    """One thing that must be so on a host."""
+    """One item of a host's desired state."""
 
     kind: ClassVar[str] = ""
 
@@ -54,7 +54,7 @@ class Directory(Resource):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class File(Resource):
-    """A file with exactly this content. Written to a temporary name and renamed: never half there."""
+    """A file with exactly this content, written atomically."""
 
     kind = "file"
     path: str
@@ -64,15 +64,15 @@ class File(Resource):
     mode: int = 0o644
     secret: bool = False
     once: bool = False
-    """Write it only where there is none; what is there later is the daemon's own business."""
+    """Write the file only if it is missing; afterwards the daemon owns its content."""
     before_packages: bool = False
-    """Debian's maintainer scripts need it: written before any package is installed. Root's, in a folder that exists."""
+    """Write the file before installing packages, for Debian's maintainer scripts. Root-owned; its folder must exist."""
     oslo: tuple[str, ...] = ()
-    """Of an OpenStack INI file: the namespaces (as oslo-config-generator takes them, the service's own first) that
-    together have every option in it. An option that none of them has is refused before anything is written."""
+    """For an OpenStack INI file: the oslo-config-generator namespaces that define its options, the service's own first.
+    An unknown option is rejected before anything is written."""
     oslo_groups: tuple[tuple[str, str], ...] = ()
-    """(section, group): a section that the file itself names, such as a storage backend's, takes the options of that
-    group. Sections with an `auth_type` take those of that keystoneauth plugin without being told."""
+    """(section, group): a dynamically named section, such as a storage backend's, accepts the options of that group.
+    A section with an `auth_type` always accepts the options of that keystoneauth plugin."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -92,13 +92,13 @@ class Absent(Resource):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Sysctl(Resource):
-    """A kernel setting now and at boot (one file a key under /etc/sysctl.d)."""
+    """A kernel setting, applied now and at boot (one file per key in /etc/sysctl.d)."""
 
     kind = "sysctl"
     key: str
     value: str
     optional: bool = False
-    """A kernel that has no such setting does without; else it is refused."""
+    """Skip the setting if the kernel lacks it, instead of failing."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -114,9 +114,9 @@ class Mount(Resource):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Disk(Resource):
-    """A disk that a daemon is given whole is there, large enough, the right one, and free or the daemon's own.
+    """A whole disk for a daemon: present, large enough, the expected drive, and either blank or already the daemon's.
 
-    One that is not so is refused before anything is touched.
+    Any other disk is rejected before anything is changed.
     """
 
     kind = "disk"
@@ -124,61 +124,62 @@ class Disk(Resource):
     minimum: int
     """Bytes."""
     serial: str | None
-    """The drive's; None: any."""
+    """The drive's serial number; None: any."""
     ours: str
-    """How a disk begins that the daemon has already made its own."""
+    """The signature at the start of a disk that the daemon has already initialised."""
     called: str
-    """What an operator names it by who allows that."""
+    """The name by which the operator allows wiping the disk (`--wipe`)."""
     had: str
-    """A file that names `path`, in double quotes, since the daemon was given the disk. One that dies later is not
-    refused."""
+    """A file that contains `path` in double quotes once the daemon has been given the disk. A disk that fails after
+    that is not rejected."""
     wipe: bool = False
-    """Whatever else is on it may be lost, unless it is in use."""
+    """Foreign data on the disk may be destroyed, unless the disk is in use."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Identity(Resource):
-    """The host is the one that is meant, and its interfaces are as was said. That is for whoever installs it to see to;
-    another one is refused before anything is touched."""
+    """The host has the expected hostname and interfaces. The operator configures these; a mismatch is rejected before
+    anything is changed."""
 
     kind = "identity"
     name: str
-    """As it calls itself."""
+    """The hostname."""
     addresses: tuple[tuple[str, int], ...]
-    """Each with the least MTU of its interface."""
+    """Each address with the minimum MTU of its interface."""
     bridged: tuple[str, str] | None = None
     """The address whose interface becomes a port of the external bridge, and that bridge's name."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Unit(Resource):
-    """A systemd unit: enabled, running, and restarted or reloaded exactly when a file that it reads has changed.
+    """A systemd unit: enabled, running, and restarted or reloaded exactly when one of its input files has changed.
 
-    The agent keeps, on the host, the digests of what `reads` and `reload_reads` held when it last started (or
-    reloaded) the unit; a unit whose digest differs is stale. So a run killed between writing a file and restarting
-    the unit loses nothing.
+    The agent stores, on the host, the digests of `reads` and `reload_reads` from the last start or reload. A unit whose
+    digest differs is stale, so a run killed between writing a file and restarting the unit loses no restart.
     """
 
     kind = "unit"
     name: str
     """With its suffix: `mariadb.service`."""
     enabled: bool | None = True
-    """None: leave as it is (Pacemaker's business)."""
+    """None: leave unchanged (Pacemaker manages the unit)."""
     running: bool | None = True
     """None: never started, stopped or restarted by the agent; reloaded while it runs."""
     masked: bool = False
     reads: tuple[str, ...] = ()
     """Paths of `File` resources whose change makes the running unit stale: it is restarted."""
     reload_reads: tuple[str, ...] = ()
-    """Those for which a reload is enough: certificates, most often."""
+    """Paths for which a reload is enough, mostly certificates."""
     disks: tuple[str, ...] = ()
-    """Those that it cannot run without: while one of them is dead, it is neither started nor restarted."""
+    """Disks that the unit requires. While one has failed, the unit is neither started nor restarted."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Leftovers(Resource):
-    """No unit runs that nines has started on the host and that nothing declares any more: its service left the host, or
-    the cloud. While the host has others of its kind, an instance (`ceph-osd@3.service`) is left to its service, which
-    ends it when it can be spared."""
+    """No orphaned unit runs: one that nines started and that no service on the host declares any more.
+
+    A template instance (`ceph-osd@3.service`) is exempt while the host has other instances: its service stops it once
+    that is safe.
+    """
 
     kind = "leftovers"

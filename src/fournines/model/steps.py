@@ -1,8 +1,8 @@
-"""What cannot be said as the state of one host: plain data too, so that `plan` can show it.
+"""Deployment actions that are not the state of one host. They are plain data too, so that `plan` can show them.
 
-A `Check` is evaluated by the agent on a host: is it so, and what was seen? A `Step` is run on one host when
-its check says no, and then awaited. An `Obstacle` is what a running cloud could not take. A `Stage` is one service's
-part of a deployment.
+The agent evaluates a `Check` on a host and returns pass or fail with the observed output. A `Step` runs on one host if
+its check fails, and the check is then awaited. An `Obstacle` is a precondition that blocks the deployment. A `Stage` is
+one service's part of a deployment.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from fournines.model.resources import Resource, Unit
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Check:
-    """A question to a host. `awaits` completes the sentence "waiting for ..."."""
+    """A condition that is evaluated on a host. `awaits` completes the sentence "waiting for ..."."""
 
     kind: ClassVar[str] = ""
     awaits: str
     units: tuple[str, ...] = ()
-    """Units of the host that must have started besides: what they do is not asked."""
+    """Units on the host that must also have started; their behaviour is not checked."""
     watched: tuple[tuple[str, ...], ...] = ()
-    """Units that must not be in a restart loop: each a name or glob, then the disks whose death excuses it."""
+    """Units that must not be in a restart loop: each a name or glob, then the disks whose failure exempts it."""
 
     def as_data(self) -> dict[str, Any]:
         return {"kind": self.kind, **asdict(self)}
@@ -30,15 +30,15 @@ class Check:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Http(Check):
-    """A GET from the host itself answers with one of these statuses, and says that."""
+    """A GET from the host returns one of these statuses, and the body contains `says`."""
 
     kind = "http"
     url: str
     status: tuple[int, ...] = (200,)
     says: str = ""
-    """In the first 2048 bytes of the answer."""
+    """Searched for in the first 2048 bytes of the body."""
     timeout: float = 3
-    """Seconds for one try."""
+    """Seconds for one attempt."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,25 +53,25 @@ class Tcp(Check):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Tls(Check):
-    """A TLS server shows a certificate that the host trusts and that names `address`.
+    """A TLS server presents a certificate that the host trusts and that is valid for `address`.
 
-    What was seen is JSON: {not_after: seconds since the epoch, serial: upper-case hexadecimal digits}.
+    The output is JSON: {not_after: seconds since the epoch, serial: upper-case hexadecimal digits}.
     """
 
     kind = "tls"
     address: str
     port: int
     own: str = ""
-    """PEM file on the host, chain and key, to show to a server that asks for one."""
+    """Client certificate: a PEM file on the host with chain and key."""
     timeout: float = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Command(Check):
-    """A program on the host exits 0. What it prints is what was seen.
+    """A program on the host exits 0. Its output is the check's output.
 
-    Secrets go in by `stdin`, never by `argv`; with `secret` the output is shown only when the program fails.
-    Secrets are masked in all output (`redact.py`).
+    Pass secrets in `stdin`, never in `argv`. With `secret` the output is shown only when the program fails.
+    Secrets are masked in all output (`deploy/redact.py`).
     """
 
     kind = "command"
@@ -80,74 +80,73 @@ class Command(Check):
     timeout: float = 10
     secret: bool = False
     batch: bool = False
-    """As a check: one run answers all that a host is asked with the same `argv`. It reads a JSON array of what they
-    have in `stdin`, JSON each, and prints one of [it is so, what was seen]; its exit says nothing."""
+    """One run evaluates all of a host's checks with the same `argv`. The program reads a JSON array of their `stdin`
+    values (each JSON) and prints an array of [passed, output]; its exit status is ignored."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Keep:
-    """A step's result, kept on this machine and given to the next cloud in place of running the step.
+    """Caches a step's result on this machine, so that the next cloud can load it instead of running the step.
 
-    Nothing secret: every cloud of this state folder may be given it.
+    The result must hold no secrets: every cloud of this state folder may receive it.
     """
 
     name: str
     key: Command
-    """Prints all that the result depends on."""
+    """Prints the cache key: everything that the result depends on."""
     save: Command
-    """Prints the result after the step has run; nothing when there is nothing to keep."""
+    """Prints the result after the step has run; empty output is not cached."""
     load: Command
-    """Takes the result by standard input. When it fails, the step is run."""
+    """Reads the result from standard input. If this fails, the step runs."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Step:
-    """Done once for the whole cloud, on one host."""
+    """An action that runs once for the whole cloud, on one host."""
 
     name: str
     """In the imperative, such as `create the keystone database`."""
     host: str
     done: Check
     run: Command
-    """Its own `timeout` bounds the run."""
+    """Limited by the command's own `timeout`."""
     bound: float = 60
-    """Seconds until `done` must hold after the run."""
+    """Timeout in seconds for `done` to pass after the run."""
     when: Literal["before", "started", "after"] = "after"
-    """Before the stage's units are started; once they are, and before any that runs is restarted; or after all that."""
+    """`before` the stage's units start; once they have `started`, but before any rolling restart; or `after` both."""
     keep: Keep | None = None
     again: tuple[float, ...] = (2, 10)
-    """Seconds before each further try of a run that failed: the database or broker it works on may just change hands.
-    A run that was ended by its timeout is not tried again."""
+    """Seconds before each retry of a failed run: the database or broker may be failing over. A timeout is final."""
     remedy: str = ""
-    """What to do when it fails, where that is not to read the service's log."""
+    """What to do after a failure, if not to read the service's log."""
     advisory: bool = False
-    """On a host that was deployed before, a failure is a warning: the cause is outside the cloud, and must not keep an
-    operator from changing it."""
+    """On an already deployed host a failure is only a warning: the cause is outside the cloud and must not block
+    changes to it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Obstacle:
-    """What is asked before anything is touched, and where it is found, nothing is."""
+    """A precondition, checked before any change. If the obstacle is found, nothing is changed."""
 
     host: str
     found: Check
-    """Holds where something is in the way. Each line that it sees tells of one such thing, in words."""
+    """Passes if something blocks the deployment. Each line of its output describes one blocker."""
     remedy: str
     advisory: bool = False
-    """It is about `host` itself, and only a warning once that host has been deployed."""
+    """The obstacle concerns `host` itself, and is only a warning once that host has been deployed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Spared:
-    """Whether the others can do without a member that is to be restarted, where that they serve does not say it."""
+    """An ok-to-stop check before a member restarts, for services where the other members' health is not enough."""
 
     host: str
-    """Who is asked."""
+    """The host that runs the check."""
     check: Check
-    """Holds when they can."""
+    """Passes when the member is safe to stop."""
     must: bool = False
-    """After a while it is left as it is, for a later apply, and so are those after it. Else it is restarted all the
-    same: what they miss may need its new files."""
+    """If the check times out, leave this member and the following ones for a later apply. Otherwise restart it anyway:
+    the cluster may need its new files to recover."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -157,22 +156,22 @@ class HostPart:
     host: str
     resources: tuple[Resource, ...]
     health: Check | None
-    """Holds when this member serves. Awaited after each start and before the next member is touched."""
+    """Passes when this member serves. Awaited after each start, before the next member is changed."""
     spared: Spared | None = None
-    """Awaited before it is restarted."""
+    """Awaited before the member is restarted."""
     alone: bool = False
-    """No other host and no guest misses it while it is restarted: when the first such member is back, a tenth of the
-    stage is restarted at a time."""
+    """A restart affects no other host and no guest. Once the first such member is back, the rest restart in batches of
+    a tenth of the stage."""
 
     @property
     def watched(self) -> tuple[tuple[str, ...], ...]:
-        """Its units that may run, as `Check.watched`."""
+        """The units that may run, in the format of `Check.watched`."""
         units = (each for each in self.resources if isinstance(each, Unit))
         return tuple((unit.name, *unit.disks) for unit in units if unit.running is not False and not unit.masked)
 
     @property
     def health_check(self) -> Check | None:
-        """`health`, and that none of its units is in a restart loop."""
+        """`health`, extended to fail while any of the units is in a restart loop."""
         return self.health and replace(self.health, watched=(*self.health.watched, *self.watched))
 
 
@@ -190,6 +189,6 @@ class Stage:
     steps: tuple[Step, ...] = ()
     obstacles: tuple[Obstacle, ...] = ()
     bound: float = 120
-    """Seconds for a member's health after its start."""
+    """Timeout in seconds for a member to become healthy after its start."""
     start: Literal["parallel", "serial"] = "parallel"
     """How members that are not running are started; running ones are always restarted one at a time."""

@@ -1,11 +1,11 @@
-"""The strategies there are. A service names those that suit it, its default first."""
+"""The high-availability strategies. A service lists those that it supports, its default first."""
 
 from __future__ import annotations
 
 from fournines.model.cloud import Failover, Strategy
 
 ACTIVE_ACTIVE = Strategy("active-active", supervisor="systemd", reach="vip", alive="any")
-"""Every member serves; clients come through the VIP's HAProxy."""
+"""Every member serves; clients connect through HAProxy on the VIP."""
 
 ACTIVE_BACKUP = Strategy(
     "active-backup",
@@ -14,7 +14,7 @@ ACTIVE_BACKUP = Strategy(
     alive="any",
     failover=Failover("fenced_failover", killed="monitored_failover", fenced=True),
 )
-"""Pacemaker runs one member and moves it."""
+"""Pacemaker runs one member and fails it over."""
 
 ADDRESS = Strategy(
     "active-backup",
@@ -23,7 +23,7 @@ ADDRESS = Strategy(
     alive="any",
     failover=Failover("vip_failover", killed="monitored_failover"),
 )
-"""Every member serves, and Pacemaker moves the address that leads to one of them."""
+"""Every member runs, and Pacemaker moves the VIP between them."""
 
 SHARED_DISK = Strategy(
     "active-backup",
@@ -33,13 +33,13 @@ SHARED_DISK = Strategy(
     failover=Failover("disk_failover", fenced=True),
     disk=True,
 )
-"""The same, with its data on a disk that moves with it: how databases and brokers were kept in 2013."""
+"""Active-backup with the data on a disk that fails over too, as databases and brokers were run in 2013."""
 
 QUORUM = Strategy("quorum", supervisor="systemd", reach="members", alive="majority")
-"""A replicated cluster that serves while a majority of its members live; clients are given every member."""
+"""A replicated cluster that serves while a majority of members is up; clients are configured with every member."""
 
 QUORUM_PROXIED = Strategy("quorum", supervisor="systemd", reach="proxy", alive="majority")
-"""The same, behind a proxy on each client's own host that keeps to one writer."""
+"""A quorum cluster behind a proxy on each client's host, which sends all traffic to one writer."""
 
 REPLICATED = Strategy(
     "quorum",
@@ -48,18 +48,18 @@ REPLICATED = Strategy(
     alive="all-but-one",
     failover=Failover("block_failover", of="each", killed="osd_failover"),
 )
-"""Each piece of data has copies on several members: served, and nothing lost, without any one of them."""
+"""Data is replicated across members: losing any one member loses neither availability nor data."""
 
 LOCAL = Strategy("active-active", supervisor="systemd", reach="local", alive="any")
 """A member on every host, used by that host alone."""
 
 SPREAD = Strategy("active-active", supervisor="systemd", reach="members", alive="any")
-"""Each thing that it serves is on several members, which serve it at the same time; whoever schedules them knows."""
+"""A scheduler assigns each resource to several members, which all serve it at once."""
 
 ROUTED = Strategy(
     "active-backup", supervisor="systemd", reach="members", alive="any", failover=Failover("router_failover", killed="")
 )
-"""Each thing that it serves is ready on several members, which agree by VRRP on the one that serves it."""
+"""Each resource is on standby on several members, which elect the active one by VRRP."""
 
 EXTERNAL = Strategy("external", supervisor="elsewhere", reach="address", alive="elsewhere")
-"""Somebody else runs it; nothing here builds what connects to it."""
+"""The service is operated outside this cloud. nines cannot deploy a cloud that connects to it."""

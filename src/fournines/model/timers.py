@@ -1,7 +1,7 @@
 """Every timer that decides how long a failover takes, in one place.
 
 Rendered configuration and computed bounds both read these values, so that they cannot drift apart.
-Values: field notes "Timing knobs"; all in seconds unless the name says otherwise.
+The field docstrings are the operator's reference for the `timers` section of a cloud file.
 """
 
 from __future__ import annotations
@@ -12,135 +12,135 @@ from typing import Annotated, Any
 from pydantic import BaseModel, ConfigDict, Field
 
 Seconds = Annotated[float, Field(ge=0.01, le=86_400, allow_inf_nan=False)]
-Whole = Annotated[int, Field(ge=1, le=86_400)]
-"""Seconds, where who is configured with them knows no fractions."""
-Times = Annotated[int, Field(ge=1, le=100)]
+WholeSeconds = Annotated[int, Field(ge=1, le=86_400)]
+"""Whole seconds, for daemons that accept no fractions."""
+Count = Annotated[int, Field(ge=1, le=100)]
 Estimate = Annotated[float, Field(ge=0.01, le=86_400, allow_inf_nan=False, json_schema_extra={"estimate": True})]
-"""Seconds that something takes; they configure nothing."""
+"""An estimated duration in seconds. It enters the computed bounds and configures nothing."""
 
 
 class Timers(BaseModel):
-    """Detection and recovery timers of one kind of host."""
+    """Failure detection and recovery timers. Estimates configure nothing and only enter the computed bounds."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, use_attribute_docstrings=True)
 
     corosync_token: Seconds
-    """Silence of a controller after which Corosync takes it for lost."""
+    """Seconds without the token before Corosync declares a controller lost (`token`)."""
     corosync_consensus: Seconds
-    """How long the others then wait to agree on who is left."""
+    """Seconds that the remaining controllers wait to agree on the new membership (`consensus`)."""
     election: Estimate
-    """Measured: Pacemaker elects a DC and computes a transition after a membership change."""
+    """Measured estimate: seconds for Pacemaker to elect a DC and compute a transition after a membership change."""
     fence: Estimate
-    """Measured: one Redfish power-off, confirmed."""
+    """Measured estimate: seconds for one confirmed Redfish power-off."""
     fence_timeout: Seconds
-    """How long Pacemaker waits for that."""
+    """Seconds before a fencing operation times out (`stonith-timeout`)."""
     address_takeover: Estimate
-    """Measured: the address is there, and gratuitous ARP sent."""
+    """Measured estimate: seconds to bring up the VIP and send gratuitous ARP."""
     monitor_interval: Seconds
-    """How long after its last answer Pacemaker asks again what it runs: the VIP with its HAProxy, units that move."""
-    monitor_patience: Whole
-    """How long the HAProxy beside the VIP is given to answer."""
+    """Seconds between Pacemaker's monitor operations on the VIP with its HAProxy, and on active-backup units."""
+    monitor_patience: WholeSeconds
+    """Seconds that the VIP's monitor waits for a response from the local HAProxy."""
     check_interval: Seconds
-    """How often a host's own proxy asks a database member how it is."""
+    """Seconds between the host-local proxy's health checks of a database member (HAProxy `inter`)."""
     check_fast_interval: Seconds
-    """The same of one that is in doubt, APIs too."""
+    """Seconds between health checks of a database member or API that is changing state (HAProxy `fastinter`)."""
     check_timeout: Seconds
-    """How long it may take to answer."""
-    check_fall: Times
-    """So many failures on end, and it is down."""
-    check_rise: Times
-    """So many answers on end, and it is up."""
+    """Seconds before a health check of a database member times out (HAProxy `timeout check`)."""
+    check_fall: Count
+    """Consecutive failed health checks before a database member is marked down (HAProxy `fall`)."""
+    check_rise: Count
+    """Consecutive passed health checks before a database member is marked up (HAProxy `rise`)."""
     connect: Seconds
-    """HAProxy `timeout connect`: one try at a dead server before redispatch."""
+    """Seconds for one connection attempt before HAProxy redispatches to another server (`timeout connect`)."""
     api_check_interval: Seconds
-    """How often the load balancer asks an API how it is."""
+    """Seconds between the load balancer's health checks of an API server."""
     api_check_timeout: Seconds
-    """How long an API may take to answer: under load it is slower than a database member."""
-    api_check_fall: Times
-    """So many failures on end, and the API is down."""
+    """Seconds before a health check of an API server times out. Under load APIs are slower than the database."""
+    api_check_fall: Count
+    """Consecutive failed health checks before an API server is marked down."""
     api_prompt_timeout: Seconds
-    """An API that takes longer to answer a check, while all others are prompt, is passed over until it is too."""
+    """Outlier threshold in seconds: an API server with slower health checks is skipped while all others are fast."""
     evs_suspect: Seconds
-    """Silence of a Galera member after which the others suspect it."""
+    """Seconds of silence before Galera suspects a member (`evs.suspect_timeout`)."""
     evs_inactive: Seconds
-    """Silence after which it is out, whoever doubts it."""
+    """Seconds of silence before Galera evicts a member, even if not all peers suspect it (`evs.inactive_timeout`)."""
     evs_install: Estimate
-    """The others agree on a new component."""
-    database_connect: Whole
-    """How long a daemon waits for a connection to the database."""
-    database_read: Whole
-    """How long it waits for an answer to a query."""
-    rpc_response: Whole
-    """How long an API waits for another daemon's answer: `rpc_response_timeout`."""
-    rabbit_ticktime: Whole
-    """Erlang's `net_ticktime`: silence of a broker after which its peers give it up, a quarter more or less."""
+    """Estimate: seconds for the remaining Galera members to form a new primary component."""
+    database_connect: WholeSeconds
+    """Seconds before a daemon's database connection attempt times out (`connect_timeout`)."""
+    database_read: WholeSeconds
+    """Seconds before a daemon's database query times out (`read_timeout` and `write_timeout`)."""
+    rpc_response: WholeSeconds
+    """Seconds before an RPC call between OpenStack daemons times out (`rpc_response_timeout`)."""
+    rabbit_ticktime: WholeSeconds
+    """Seconds of silence, plus or minus 25 %, before RabbitMQ declares a peer down (Erlang's `net_ticktime`)."""
     etcd_heartbeat: Seconds
-    """How often the leader says that it lives."""
+    """Seconds between the etcd leader's heartbeats (`heartbeat-interval`)."""
     etcd_election: Seconds
-    """Silence of the leader after which a member stands for election; each waits one to two of these."""
-    osd_heartbeat_interval: Whole
-    """How often an OSD asks its neighbours."""
-    osd_heartbeat_grace: Whole
-    """Silence of an OSD after which its peers report it."""
-    osd_mon_report_interval: Whole
-    """How long reports are gathered before they go to the mons: by default 5 s, most of a failover."""
+    """Seconds without a heartbeat before an etcd election (`election-timeout`). Each member waits 1 to 2 times this."""
+    osd_heartbeat_interval: WholeSeconds
+    """Seconds between an OSD's heartbeats to its peers."""
+    osd_heartbeat_grace: WholeSeconds
+    """Seconds without a heartbeat before peers report an OSD down."""
+    osd_mon_report_interval: WholeSeconds
+    """Seconds for which an OSD batches reports to the monitors. Ceph's default of 5 would dominate a failover."""
     mon_lease: Seconds
-    """For how long a monitor believes the leader's last word."""
+    """Length in seconds of the lease that the leading Ceph monitor grants to the others."""
     mon_election_timeout: Seconds
-    """How long monitors wait for each other's votes."""
+    """Seconds that Ceph monitors wait for votes in an election."""
     paxos_propose_interval: Seconds
-    """How long changes of a map are gathered before they are agreed on."""
+    """Seconds for which Ceph monitors batch map updates before proposing them."""
     disk_takeover: Estimate
-    """Promote, mount and recover a database on the other host. Assumed: nothing here builds that."""
+    """Assumed estimate: seconds to promote, mount and recover a database's disk on the standby host. Used only for
+    DRBD and shared-disk designs, which nines does not deploy."""
     vrrp_advert: Annotated[int, Field(ge=1, le=255)]
-    """Between what the active one of a router's hosts says; three without it and another takes over."""
+    """Seconds between a router's VRRP advertisements (`ha_vrrp_advert_int`). A backup takes over after three misses."""
     guest_check_interval: Seconds
-    """How often a compute host is asked whether it lives."""
+    """Seconds between instance HA's health checks of a compute host."""
     guest_check_timeout: Seconds
-    """How long it may take to answer."""
-    guest_check_fall: Times
-    """A compute host that gives no answer so often on end is fenced, and its guests are started elsewhere."""
+    """Seconds before a health check of a compute host times out."""
+    guest_check_fall: Count
+    """Consecutive failed health checks before a compute host is fenced and its guests are evacuated."""
     guest_start: Estimate
-    """From there to the guest's first answer on another host: scheduled, plugged in, booted. Assumed: a lab full of
-    probes took some 49 s once."""
+    """Assumed estimate: seconds from fencing until an evacuated guest responds, including scheduling, port binding and
+    boot. One run in a lab under full probe load took 49 s."""
     switch_back: Estimate
-    """An Open vSwitch that died or hangs runs again, and has the flows of its guests. Measured: up to 5.6 s in three
-    drills of a lab; assumed for real hosts."""
-    agent_report: Whole
-    """Between what a Neutron agent tells the servers of itself."""
-    agent_down: Whole
-    """Without such a word for so long nothing new is given to the agent."""
-    service_report: Whole
-    """The same of what Nova's and Cinder's daemons tell: `report_interval`."""
-    service_down: Whole
-    """Without such a word for so long nothing new is given to the daemon: `service_down_time`."""
-    member_start: Whole
-    """How long a deployment waits for a member that was started, and then for each API's first round trip. A Galera
-    member may copy the whole database first."""
+    """Estimate: seconds until a crashed or hung Open vSwitch runs again with its guests' flows restored. Measured at up
+    to 5.6 s in three lab drills; assumed for real hosts."""
+    agent_report: WholeSeconds
+    """Seconds between a Neutron agent's heartbeats (`report_interval`)."""
+    agent_down: WholeSeconds
+    """Seconds without a heartbeat before Neutron stops scheduling to an agent (`agent_down_time`)."""
+    service_report: WholeSeconds
+    """Seconds between the heartbeats of Nova and Cinder services (`report_interval`)."""
+    service_down: WholeSeconds
+    """Seconds without a heartbeat before Nova and Cinder stop scheduling to a service (`service_down_time`)."""
+    member_start: WholeSeconds
+    """Seconds that a deployment waits for a started member to become healthy, and then for each API's first round trip.
+    A Galera member may need a full state transfer (SST) first."""
 
     def but(self, changes: Mapping[str, Any]) -> Timers:
-        """These with some set otherwise; one without a value is as if it was not written. Raises pydantic's
-        ValidationError."""
+        """A copy with these overrides; a None value is ignored. Raises pydantic's ValidationError."""
         known = Timers.model_fields
-        said = {name: value for name, value in changes.items() if value is not None or name not in known}
-        return Timers.model_validate(self.model_dump() | said) if said else self
+        overrides = {name: value for name, value in changes.items() if value is not None or name not in known}
+        return Timers.model_validate(self.model_dump() | overrides) if overrides else self
 
     @staticmethod
     def configures(name: str) -> bool:
-        """Whether a daemon is told that one. Raises KeyError."""
+        """Whether the timer configures a daemon, as opposed to being an estimate. Raises KeyError."""
         return not Timers.model_fields[name].json_schema_extra
 
     def vip_failover(self) -> float:
-        """Upper bound for the VIP to move after its holder lost power. It waits for no fence (`services/pacemaker/cib.py`)."""
+        """Upper bound for the VIP to move after a power loss. It needs no fencing (`services/pacemaker/cib.py`)."""
         return self.corosync_token + self.corosync_consensus + self.election + self.address_takeover
 
     def fenced_failover(self) -> float:
-        """The same of what must never run twice: nobody takes it over before the lost host's power is off."""
+        """Upper bound for the failover of a resource that must never run twice, and so waits for fencing."""
         return self.vip_failover() + self.fence
 
     def monitored_failover(self) -> float:
-        """Upper bound for Pacemaker to move what it runs from a host that lives, where a process has died or hangs:
-        the HAProxy beside the VIP. That systemd starts a dead one again at once is not counted on."""
+        """Upper bound for Pacemaker to move a resource off a live host after a process died or hung, such as the VIP's
+        HAProxy. Ignores that systemd may restart a dead process sooner."""
         return self.monitor_interval + self.monitor_patience + self.election + self.address_takeover
 
     def server_down(self) -> float:
@@ -158,76 +158,76 @@ class Timers(BaseModel):
         return max(self.evs_suspect + self.evs_install, self.server_down()) + self.connect
 
     def api_hung(self) -> float:
-        """Upper bound for HAProxy to give no more requests to one API server that accepts connections and says
-        nothing: it is passed over, as long as all others are prompt."""
+        """Upper bound for HAProxy to stop sending requests to an API server that accepts connections but never
+        responds. Outlier ejection applies only while all other servers are fast."""
         return self.api_check_interval + self.api_prompt_timeout
 
     def database_hung(self) -> float:
-        """As `database_failover`, of a writer that hangs: the program beside it that answers for it notices when it
-        has had no news for a while; meanwhile the survivors give the silent member up."""
+        """Like `database_failover`, for a hung writer: its health agent fails the check once its last status is stale,
+        while the other members evict it."""
         return max(self.evs_inactive + self.evs_install, HEALTH_FRESH + self.server_down()) + self.connect
 
     def block_failover(self) -> float:
-        """Upper bound for block storage to serve every object again after a host of it lost power: a neighbour
-        misses a heartbeat that it was about to send, and reports. A monitor may have been lost as well, and with
-        it the report: the others miss its lease, elect, and hear the report again. Then two changes of the map
-        are agreed on: it is down, and who serves instead is up."""
-        noticed = self.osd_heartbeat_interval + self.osd_heartbeat_grace + self.osd_mon_report_interval
-        return noticed + self.mon_lease + self.mon_election_timeout + 2 * self.paxos_propose_interval
+        """Upper bound for Ceph to serve every object again after a storage host lost power.
+
+        A peer misses the next heartbeat and reports the OSD. If a monitor was lost with that report, its lease expires,
+        the others hold an election and the report is repeated. Two map updates follow: OSD down, and new primary up.
+        """
+        detection = self.osd_heartbeat_interval + self.osd_heartbeat_grace + self.osd_mon_report_interval
+        return detection + self.mon_lease + self.mon_election_timeout + 2 * self.paxos_propose_interval
 
     def router_failover(self) -> float:
-        """Upper bound for a router to be active on another host after its host lost power (RFC 5798): three adverts
-        missed, and the skew of the priority that Neutron gives to all of them, 50."""
+        """Upper bound for a router to fail over after its host lost power (RFC 5798): three missed advertisements plus
+        the skew time for priority 50, which Neutron gives to every router."""
         return (3 + (256 - 50) / 256) * self.vrrp_advert
 
     def guest_failover(self) -> float:
-        """Upper bound for a guest to answer on another host after its own lost power. The last good answer may have
-        been just before; then each question may take its whole time."""
+        """Upper bound for an evacuated guest to respond after its host lost power. Assumes that a health check passed
+        just before the fault and that every later check runs into its timeout."""
         return self._guest_host_fenced() + self.guest_start
 
     def guest_restarted(self) -> float:
-        """The same after its process ended on a host that lives: the agent there asks libvirt once a second, and is
-        asked itself. That nobody has to schedule it is not counted on."""
+        """Upper bound for a guest to respond after its QEMU process died on a live host. The host's agent polls libvirt
+        once a second and is polled in turn. Ignores that a local restart needs no scheduling."""
         return 1 + self.guest_check_interval + self.guest_start
 
     def compute_left_out(self) -> float:
-        """Upper bound for Nova to give a compute host that lost power no new guests: it has not told of itself for
-        long enough, or has been fenced and is said to be down."""
+        """Upper bound for Nova to stop scheduling to a compute host that lost power: its heartbeat expires, or it is
+        fenced and forced down."""
         return min(self.service_down, self._guest_host_fenced())
 
     def _guest_host_fenced(self) -> float:
-        silent = self.guest_check_interval + self.guest_check_fall * max(
+        detection = self.guest_check_interval + self.guest_check_fall * max(
             self.guest_check_interval, self.guest_check_timeout
         )
-        return silent + self.fence
+        return detection + self.fence
 
     def network_reassigned(self) -> float:
-        """Upper bound for a network's only DHCP agent, gone silent, to be replaced by another one, which must then
-        still start its server. Neutron's servers give its networks away after twice `agent_down`, and look every half
-        of that time."""
+        """Upper bound for a network to be rescheduled from its only DHCP agent, not counting the new server's start.
+        Neutron reschedules after twice `agent_down`, and checks every half `agent_down`."""
         return 2 * self.agent_down + max(self.agent_down // 2, 1)
 
     def disk_failover(self) -> float:
-        """Upper bound for a database or broker whose disk moves with it to serve on the other host: Pacemaker moves
-        the group, then the disk is promoted and mounted, and what was not yet written back is replayed."""
+        """Upper bound for a database or broker to fail over with its disk: Pacemaker moves the group, then the disk is
+        promoted and mounted and the journal is replayed."""
         return self.fenced_failover() + self.disk_takeover
 
     def bus_failover(self) -> float:
-        """Upper bound for the queues of a broker that went silent to have leaders elsewhere: Erlang gives a peer up
-        after between 0.75 and 1.25 of the tick time; a new leader takes a moment beside that."""
+        """Upper bound for queues to get new leaders after a broker goes silent. Erlang declares a peer down after 0.75
+        to 1.25 tick times; the election is negligible beside that."""
         return 1.25 * self.rabbit_ticktime
 
     def osd_failover(self) -> float:
-        """The same after one OSD was killed on a host that lives: its address refuses connections, which its
-        neighbours notice at the next heartbeat at the latest and report at once."""
+        """Like `block_failover`, after one OSD was killed on a live host: peers get "connection refused" by the next
+        heartbeat and report it immediately."""
         return self.osd_heartbeat_interval + 2 * self.paxos_propose_interval
 
 
 HEALTH_FRESH = 2.0
-"""Seconds for which what a database member last said of itself counts (`onhost/galera_member.py`)."""
+"""Maximum age in seconds of a database member's last status (`services/galera/onhost/galera_member.py`)."""
 
 LAB = Timers(
-    # A second is too short on a shared machine: stalls of 850 ms were seen, and a healthy host was fenced.
+    # One second is too short on a shared machine: stalls of 850 ms got a healthy host fenced.
     corosync_token=1.5,
     corosync_consensus=1.8,
     election=1.0,
@@ -253,7 +253,7 @@ LAB = Timers(
     database_read=10,
     rpc_response=30,
     rabbit_ticktime=8,
-    # Its defaults, 0.1 and 1 s, are shorter than this machine's stalls: leaders would change for nothing.
+    # etcd's defaults, 0.1 and 1 s, are shorter than a shared machine's stalls and would cause needless elections.
     etcd_heartbeat=0.2,
     etcd_election=2,
     osd_heartbeat_interval=1,
@@ -264,7 +264,7 @@ LAB = Timers(
     paxos_propose_interval=0.25,
     disk_takeover=30,
     vrrp_advert=1,
-    # Six in a row: a host that stands still for a second or two on a shared machine is not lost.
+    # Six consecutive failures, so that a stall of a second or two on a shared machine fences no host.
     guest_check_interval=1,
     guest_check_timeout=1,
     guest_check_fall=6,
@@ -274,8 +274,7 @@ LAB = Timers(
     agent_down=15,
     service_report=5,
     service_down=20,
-    # Minutes of waiting are better than giving up: many hosts on few cores start three to four times slower when
-    # something beside the lab uses the machine's memory too.
+    # Generous: many hosts on few cores start three to four times slower when the machine is short of memory.
     member_start=600,
 )
 
@@ -321,7 +320,7 @@ METAL = Timers(
     guest_start=60,
     switch_back=6,
     agent_report=5,
-    # What agents and daemons tell of themselves passes a broker, and is late by `bus_failover` when one is lost.
+    # Heartbeats pass through RabbitMQ, so losing a broker delays them by `bus_failover`.
     agent_down=25,
     service_report=5,
     service_down=25,

@@ -1,4 +1,4 @@
-"""Which cloud file is meant."""
+"""Finding a cloud file by name or path."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def test_default_is_the_lab_of_the_checkout() -> None:
     assert find_cloud() == find_cloud("lab") == CHECKOUT / "clouds/lab.yaml"
 
 
-def test_clouds_here_come_first(elsewhere: Path) -> None:
+def test_the_working_directory_comes_first(elsewhere: Path) -> None:
     (elsewhere / "clouds").mkdir()
     (elsewhere / "clouds/lab.yaml").touch()
     (elsewhere / "clouds/mine.yaml").touch()
@@ -52,19 +52,21 @@ def test_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize(
-    ("wanted", "end"),
-    [("lba", "did you mean lab?"), ("metal", "did you mean metal-example?"), ("zzz", "; there is lab, ")],
+    ("wanted", "hint"),
+    [("lba", "did you mean lab?"), ("metal", "did you mean metal-example?"), ("zzz", " lab, metal-example, ")],
 )
-def test_near_names(wanted: str, end: str) -> None:
+def test_similar_names_are_suggested(wanted: str, hint: str) -> None:
     with pytest.raises(SpecError) as caught:
         find_cloud(wanted)
     assert caught.value.exit_code == 2
-    assert f"no cloud file {wanted!r}" in caught.value.message
-    assert end in caught.value.message
+    assert caught.value.code == "FILE-NOT-FOUND"
+    assert repr(wanted) in caught.value.message
+    assert hint in caught.value.message
 
 
 @pytest.mark.parametrize("wanted", ["a\0b", "x" * 5000, "no/such/folder.yaml", "~", "lab.yml", "\udcff"])
 def test_odd_names(wanted: str) -> None:
-    with pytest.raises(SpecError, match="there is no cloud file") as caught:
+    with pytest.raises(SpecError) as caught:
         find_cloud(wanted)
+    assert caught.value.code == "FILE-NOT-FOUND"
     caught.value.message.encode()

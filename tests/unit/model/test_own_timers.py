@@ -1,4 +1,4 @@
-"""Timers that the operator sets in the cloud file."""
+"""Timer overrides in the cloud file."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def with_timers(tmp_path: Path) -> Load:
     return read
 
 
-def test_what_is_set_is_rendered_and_bounds_all_that_is_computed(with_timers: Load, tmp_path: Path) -> None:
+def test_overrides_reach_rendered_files_and_computed_bounds(with_timers: Load, tmp_path: Path) -> None:
     cloud = with_timers("{corosync_token: 4, corosync_consensus: 5, fence: ~}")
     assert cloud.timers == LAB.but({"corosync_token": 4, "corosync_consensus": 5})
     assert cloud.timers.vip_failover() == pytest.approx(LAB.vip_failover() + 2.5 + 3.2)
@@ -42,37 +42,39 @@ def test_what_is_set_is_rendered_and_bounds_all_that_is_computed(with_timers: Lo
 
 
 @pytest.mark.parametrize("nothing", ["{}", "", "~"])
-def test_nothing_set_is_the_providers(with_timers: Load, nothing: str) -> None:
+def test_no_overrides_means_the_profiles_timers(with_timers: Load, nothing: str) -> None:
     assert with_timers(nothing).timers is LAB
 
 
-def test_what_is_wrong_is_told_with_its_place_all_at_once(with_timers: Load) -> None:
+def test_all_invalid_timers_are_reported_with_positions(with_timers: Load) -> None:
     with pytest.raises(SpecError) as caught:
         with_timers("{corosync_tokn: 3, fence: -1, check_fall: 1.5, vrrp_advert: 256, connect: .inf, election: [1]}")
-    told = caught.value.message.splitlines()
-    assert [line.split(": ", 1)[1].split(",")[0] for line in told] == [
-        "unknown key 'timers.corosync_tokn'; did you mean corosync_token?",
-        "timers.fence: must be greater than or equal to 0.01",
-        "timers.check_fall: must be a whole number",
-        "timers.vrrp_advert: must be less than or equal to 255",
-        "timers.connect: must be a number",
-        "timers.election: must be a number",
+    expected = [
+        ("FILE-UNKNOWN-KEY", "'timers.corosync_tokn'", "corosync_token?"),
+        ("FILE-BAD-VALUE", "timers.fence:", "0.01"),
+        ("FILE-BAD-VALUE", "timers.check_fall:", "integer"),
+        ("FILE-BAD-VALUE", "timers.vrrp_advert:", "255"),
+        ("FILE-BAD-VALUE", "timers.connect:", "a number"),
+        ("FILE-BAD-VALUE", "timers.election:", "a number"),
     ]
-    assert all(":1:" in line for line in told)
+    for failure, (code, *values) in zip(caught.value.failures, expected, strict=True):
+        assert failure.code == code
+        assert all(value in failure.message for value in ("cloud.yaml:1:", *values)), failure.message
 
 
 def test_timers_are_a_mapping(with_timers: Load) -> None:
-    with pytest.raises(SpecError, match=r"cloud\.yaml:1:9: timers: must be a mapping"):
+    with pytest.raises(SpecError, match=r"cloud\.yaml:1:9: timers: .*mapping") as caught:
         with_timers("fast")
+    assert caught.value.codes == ("FILE-BAD-VALUE",)
 
 
-def test_editors_know_each_with_its_meaning() -> None:
+def test_the_schema_describes_every_timer() -> None:
     known = json_schema_of(catalogue())["properties"]["timers"]
     assert {*known["properties"]} == {*Timers.model_fields}
     assert all(each["description"] for each in known["properties"].values())
     assert known["additionalProperties"] is False
 
 
-@pytest.mark.parametrize("usual", [LAB, METAL])
-def test_the_usual_ones_are_within_what_may_be_set(usual: Timers) -> None:
-    assert usual.but(usual.model_dump()) == usual
+@pytest.mark.parametrize("defaults", [LAB, METAL])
+def test_the_defaults_are_valid_overrides(defaults: Timers) -> None:
+    assert defaults.but(defaults.model_dump()) == defaults

@@ -10,7 +10,7 @@ import fournines
 from fournines.model.profile import LAB, METAL
 
 SOURCE = Path(fournines.__file__).parent
-MAY_COMPARE = ("spec/", "model/resolve.py", "model/profile.py", "hosts/fleet.py")
+MAY_COMPARE = ("model/spec/", "model/resolve.py", "model/profile.py", "hosts/fleet.py")
 MAY_COMPARE += ("cli/bring_up.py", "cli/clouds.py", "cli/verbs/up.py")
 """Validation of the cloud file, and the choice of the host driver."""
 
@@ -33,5 +33,5 @@ def test_only_the_choice_of_a_host_driver_compares_the_provider():
     assert [path for path in found if not path.startswith(MAY_COMPARE)] == []
 
 
-def test_every_field_is_a_difference():
+def test_every_field_differs_between_lab_and_metal():
     assert [each.name for each in fields(LAB) if getattr(LAB, each.name) == getattr(METAL, each.name)] == []

@@ -1,4 +1,4 @@
-"""Spec + services on offer -> Cloud."""
+"""Resolving a Spec and a service catalogue into a Cloud."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class Api(Store):
 
 
 class Cache(Store):
-    """Needs the API hard and is needed softly by it: no circle."""
+    """Has a hard dependency on the API, which has a soft one on the cache: not a cycle."""
 
     name: ClassVar[str] = "cache"
     needs: ClassVar[tuple[Needs, ...]] = (Needs("api"),)
@@ -106,11 +106,18 @@ def file(tmp_path: Path) -> Path:
     return path
 
 
-def complaints(file: Path, text: str, found: Mapping[str, Offer] = FOUR) -> list[str]:
+def load_error(file: Path, text: str, found: Mapping[str, Offer] = FOUR) -> SpecError:
     file.write_text(text)
     with pytest.raises(SpecError) as caught:
         load(file, found)
-    return caught.value.message.replace(f"{file}:", "").splitlines()
+    return caught.value
+
+
+def assert_problems(error: SpecError, *expected: tuple[str, ...]) -> None:
+    """Each expected problem is a code, then the values that its line must contain."""
+    for failure, (code, *values) in zip(error.failures or (error,), expected, strict=True):
+        assert failure.code == code, failure.message
+        assert [value for value in values if value not in failure.message] == [], failure.message
 
 
 def test_order_follows_hard_needs_only(file: Path) -> None:
@@ -143,7 +150,7 @@ def test_choices(file: Path) -> None:
     assert store.options == {"megabytes": 7, "mode": "off"}
 
 
-def test_external_runs_nowhere_here(file: Path) -> None:
+def test_an_external_service_has_no_hosts(file: Path) -> None:
     file.write_text(LAB + "services: {store: {strategy: external}}\n")
     cloud = load(file, FOUR)
     assert cloud.services["store"].hosts == ()
@@ -155,86 +162,87 @@ def test_service_without_hosts_is_left_out(file: Path) -> None:
     assert "worker" not in load(file, FOUR).services
 
 
-ROLE = "8:1: no host has the role"
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("services: {stor: {}}", [("FILE-UNKNOWN-NAME", ":12:12: services:", "'stor'", "store?")]),
+        ("services: {x: {}}", [("FILE-UNKNOWN-NAME", ":12:12: services:", "'x'", "worker, cache, api, store")]),
+        (
+            "services: {store: {strategy: quorom}}",
+            [("FILE-UNKNOWN-NAME", ":12:30: services.store.strategy:", "'quorom'", "quorum?")],
+        ),
+        (
+            "services: {api: {strategy: quorum}}",
+            [("FILE-BAD-STRATEGY", ":12:28: services.api.strategy:", "quorum", "active-active")],
+        ),
+        (
+            "services: {store: {megabyte: 1}}",
+            [("FILE-UNKNOWN-KEY", ":12:20: ", "'services.store.megabyte'", "megabytes?")],
+        ),
+        (
+            "services: {store: {megabytes: lots}}",
+            [("FILE-BAD-VALUE", ":12:31: services.store.megabytes:", "integer", "'lots'")],
+        ),
+        (
+            "services: {store: {megabytes: [1], strategy: [quorum]}, api: x}",
+            [
+                ("FILE-BAD-VALUE", ":12:31: services.store.megabytes:", "integer"),
+                ("FILE-BAD-VALUE", ":12:46: services.store.strategy:", "'active-active', 'active-backup', 'quorum'"),
+                ("FILE-BAD-VALUE", ":12:62: services.api:", "mapping", "'x'"),
+            ],
+        ),
+    ],
+)
+def test_invalid_choices_have_positions(file: Path, text: str, expected: list[tuple[str, ...]]) -> None:
+    assert_problems(load_error(file, LAB + text + "\n"), *expected)
+
+
+def test_service_errors_are_reported_with_all_others(file: Path) -> None:
+    text = LAB.replace("rack: r1, networks", "rack: rx, networks") + "sla: x\nservices: {stor: {}}\n"
+    expected = ("FILE-UNKNOWN-NAME", ":9:36: "), ("FILE-BAD-VALUE", ":12:6: "), ("FILE-UNKNOWN-NAME", ":13:12: ")
+    assert_problems(load_error(file, text), *expected)
+
+
+def test_missing_roles(file: Path) -> None:
+    no_controllers = load_error(file, LAB.replace("[control]", "[network]"))
+    assert_problems(no_controllers, ("FILE-MISSING-ROLE", ":8:1: ", "role control", "cache, api, store"))
+    no_workers = LAB.replace("[compute]", "[network]")
+    for error in (
+        load_error(file, no_workers, {**FOUR, **offers(Boss)}),
+        load_error(file, no_workers + "services: {worker: {}}\n"),
+    ):
+        assert_problems(error, ("FILE-MISSING-ROLE", ":8:1: ", "role compute"))
+        assert error.message.endswith(" by worker")
+
+
+def test_a_dependency_cycle_is_reported(file: Path) -> None:
+    class Cyclic(Store):
+        needs: ClassVar[tuple[Needs, ...]] = (Needs("api"),)
+
+    error = load_error(file, LAB, {**FOUR, **offers(Cyclic)})
+    assert error.codes == ("FILE-SERVICE-DEPENDENCY",)
+    assert error.message.endswith((": store <- api <- store", ": api <- store <- api"))
+
+
+def test_an_unmet_dependency_is_reported(file: Path) -> None:
+    assert_problems(load_error(file, LAB, offers(Api)), ("FILE-SERVICE-DEPENDENCY", "api needs store"))
 
 
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        ("services: {stor: {}}", ["12:12: services: unknown service 'stor'; did you mean store?"]),
-        ("services: {x: {}}", ["12:12: services: unknown service 'x'; there is worker, cache, api, store"]),
-        (
-            "services: {store: {strategy: quorom}}",
-            ["12:30: services.store.strategy: unknown strategy 'quorom'; did you mean quorum?"],
-        ),
-        (
-            "services: {api: {strategy: quorum}}",
-            ["12:28: services.api.strategy: quorum does not suit api; there is active-active"],
-        ),
-        (
-            "services: {store: {megabyte: 1}}",
-            ["12:20: unknown key 'services.store.megabyte'; did you mean megabytes?"],
-        ),
-        (
-            "services: {store: {megabytes: lots}}",
-            ["12:31: services.store.megabytes: must be a whole number, not 'lots'"],
-        ),
-        (
-            "services: {store: {megabytes: [1], strategy: [quorum]}, api: x}",
-            [
-                "12:31: services.store.megabytes: must be a whole number",
-                "12:46: services.store.strategy: must be 'active-active', 'active-backup', 'quorum' or 'external'",
-                "12:62: services.api: must be a mapping (`key: value` lines), not 'x'",
-            ],
-        ),
+        ("services: {stor: {}}", ("FILE-UNKNOWN-NAME", "stor;", "worker, cache, api, store")),
+        ("services: {api: {strategy: quorum}}", ("FILE-BAD-STRATEGY", "api", "quorum", "active-active")),
+        ("services: {store: {megabyte: 1}}", ("FILE-BAD-VALUE", "services.store.megabyte: Extra inputs")),
     ],
 )
-def test_wrong_choices_have_places(file: Path, text: str, expected: list[str]) -> None:
-    assert complaints(file, LAB + text + "\n") == expected
-
-
-def test_service_errors_come_with_all_others(file: Path) -> None:
-    text = LAB.replace("rack: r1, networks", "rack: rx, networks") + "sla: x\nservices: {stor: {}}\n"
-    assert [line.split(": ")[0] for line in complaints(file, text)] == ["9:36", "12:6", "13:12"]
-
-
-def test_roles_that_are_lacking(file: Path) -> None:
-    only_workers = LAB.replace("[control]", "[network]")
-    assert complaints(file, only_workers) == [f"{ROLE} control, which cache, api, store must run on"]
-    no_workers = LAB.replace("[compute]", "[network]")
-    assert complaints(file, no_workers, {**FOUR, **offers(Boss)}) == [f"{ROLE} compute, which worker must run on"]
-    assert complaints(file, no_workers + "services: {worker: {}}\n") == [f"{ROLE} compute, which worker must run on"]
-
-
-def test_a_circle_is_told(file: Path) -> None:
-    class Circle(Store):
-        needs: ClassVar[tuple[Needs, ...]] = (Needs("api"),)
-
-    (line,) = complaints(file, LAB, {**FOUR, **offers(Circle)})
-    assert line in (
-        "services need each other in a circle: store <- api <- store",
-        "services need each other in a circle: api <- store <- api",
-    )
-
-
-def test_a_need_that_nobody_meets_is_told(file: Path) -> None:
-    assert complaints(file, LAB, offers(Api)) == ["api needs store, which this cloud does not have"]
-
-
-@pytest.mark.parametrize(
-    ("text", "message"),
-    [
-        ("services: {stor: {}}", "services: unknown service stor; there is worker, cache, api, store"),
-        ("services: {api: {strategy: quorum}}", "quorum does not suit api; there is active-active"),
-        ("services: {store: {megabyte: 1}}", "services.store.megabyte: Extra inputs are not permitted"),
-    ],
-)
-def test_resolve_refuses_without_places(file: Path, text: str, message: str) -> None:
+def test_resolve_refuses_without_positions(file: Path, text: str, expected: tuple[str, ...]) -> None:
     file.write_text(LAB + text + "\n")
     spec = load_spec(file)
     with pytest.raises(SpecError) as caught:
         resolve(spec, FOUR)
-    assert caught.value.message == message
+    assert_problems(caught.value, expected)
+    assert file.name not in caught.value.message
 
 
 def test_metal(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -252,12 +260,12 @@ def test_metal(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def plain(value: object) -> object:
-    """Of what JSON does not have: a set of roles, an address."""
+    """Encodes the types that JSON lacks: role sets and addresses."""
     return sorted(cast("frozenset[str]", value)) if isinstance(value, frozenset) else str(value)
 
 
 def test_lab_is_golden() -> None:
-    """After a change that is meant: NINES_UPDATE_GOLDEN=1, and read its diff."""
+    """After an intended change, run with NINES_UPDATE_GOLDEN=1 and review the diff."""
     found = json.dumps(asdict(load(ROOT / "clouds/lab.yaml", FOUR)), indent=1, default=plain) + "\n"
     if os.environ.get("NINES_UPDATE_GOLDEN"):
         GOLDEN.write_text(found)
@@ -270,21 +278,20 @@ def test_lab_with_the_real_services() -> None:
     roles = {role for host in cloud.hosts for role in host.roles}
     assert set(order) == {name for name, each in catalogue().items() if roles & {*each.roles} and each.by_default}
     for name, placement in cloud.services.items():
-        having = [host.name for host in cloud.hosts if host.roles & {*catalogue()[name].roles}]
-        assert [host.name for host in placement.hosts] == having[: catalogue()[name].at_most]
+        with_role = [host.name for host in cloud.hosts if host.roles & {*catalogue()[name].roles}]
+        assert [host.name for host in placement.hosts] == with_role[: catalogue()[name].at_most]
         for need in placement.needs:
             assert need.soft or order.index(need.target) < order.index(name)
 
 
-def test_guests_need_a_network_for_tunnels_and_routers_one_outside(file: Path) -> None:
-    assert complaints(file, LAB, catalogue()) == [
-        "10:3: hosts.w1: the role compute needs an address on the network tunnel",
-        "11:3: hosts.w2: the role compute needs an address on the network tunnel",
-    ]
+def test_compute_hosts_need_the_tunnel_network_and_network_hosts_the_external(file: Path) -> None:
+    w1 = ("FILE-SERVICE-CONFIG", ":10:3: hosts.w1:", "compute", "tunnel")
+    w2 = ("FILE-SERVICE-CONFIG", ":11:3: hosts.w2:", "compute", "tunnel")
+    error = load_error(file, LAB, catalogue())
+    assert_problems(error, w1, w2)
+    assert not any("external" in failure.message.removeprefix(str(file)) for failure in error.failures)
     both = LAB.replace("w2: {roles: [compute]", "w2: {roles: [network, compute]")
-    assert complaints(file, both, catalogue())[1] == (
-        "11:3: hosts.w2: the role network and compute needs an address on the network tunnel and external"
-    )
+    assert_problems(load_error(file, both, catalogue()), w1, (*w2, "network and compute", "external"))
 
 
 STORAGE = """
@@ -316,7 +323,7 @@ def test_mons_are_an_odd_number(file: Path) -> None:
     assert [host.name for host in cloud.services["ceph-osd"].hosts] == ["s1", "s2", "s3", "s4"]
 
 
-def test_few_members_stand_in_many_racks(file: Path) -> None:
+def test_members_are_spread_over_racks(file: Path) -> None:
     file.write_text(
         with_storage(
             STORAGE.replace("r[1-4]", "r[1-1]").replace("s[1-4]", "s[1-1]").replace("[31-34]", "[31-31]")
@@ -328,26 +335,22 @@ def test_few_members_stand_in_many_racks(file: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("services", "message"),
+    ("services", "expected"),
     [
-        (
-            "{size: 5, min_size: 3}",
-            "services.ceph.size: 5 copies in 5 different hosts, and 4 hosts have the role storage",
-        ),
-        ("{size: 3, min_size: 4}", "min_size 4 is above size 3: no write could ever be taken"),
+        ("{size: 5, min_size: 3}", ("FILE-SERVICE-CONFIG", "services.ceph.size:", " 5 ", " 4 ", "storage")),
+        ("{size: 3, min_size: 4}", ("FILE-BAD-VALUE", "min_size 4", "size 3")),
     ],
 )
-def test_copies_that_cannot_be(file: Path, services: str, message: str) -> None:
-    (line,) = complaints(file, with_storage(services=f"services: {{ceph: {services}}}\n"), catalogue())
-    assert message in line
+def test_impossible_replica_counts(file: Path, services: str, expected: tuple[str, ...]) -> None:
+    assert_problems(load_error(file, with_storage(services=f"services: {{ceph: {services}}}\n"), catalogue()), expected)
 
 
-def test_a_router_on_one_host_alone_is_refused(file: Path) -> None:
+def test_one_l3_agent_per_router_is_refused(file: Path) -> None:
     def text(hosts: int) -> str:
         return with_storage(services=f"services: {{neutron: {{max_l3_agents_per_router: {hosts}}}}}\n")
 
-    (line,) = complaints(file, text(1), catalogue())
-    assert "services.neutron.max_l3_agents_per_router: with 1 each router is lost with its host" in line
+    expected = ("FILE-BAD-VALUE", "services.neutron.max_l3_agents_per_router:", "'1'")
+    assert_problems(load_error(file, text(1), catalogue()), expected)
     for hosts in (0, 2):
         file.write_text(text(hosts))
         assert load(file, catalogue()).services["neutron"].options["max_l3_agents_per_router"] == hosts
@@ -355,22 +358,24 @@ def test_a_router_on_one_host_alone_is_refused(file: Path) -> None:
 
 def test_racks_as_failure_domain_need_racks(file: Path) -> None:
     text = with_storage(STORAGE.replace("    rack: r[1-4]\n", ""), "services: {ceph: {failure_domain: rack}}\n")
-    told = complaints(file, text, catalogue())
-    assert "hosts.s1: needs a rack: copies are spread over racks (services.ceph.failure_domain)" in told[0]
+    first = load_error(file, text, catalogue()).failures[0]
+    assert first.code == "FILE-SERVICE-CONFIG"
+    assert "hosts.s1:" in first.message
+    assert "services.ceph.failure_domain" in first.message
 
 
 @pytest.mark.parametrize(
-    ("disks", "message"),
+    ("disks", "expected"),
     [
-        ("", "hosts.s1: the role storage needs disks, such as `disks: {a: {}, b: {}}`"),
-        ("disks: {a: {gigabytes: 3}}", "greater than or equal to 4"),
-        ("disks: {a: {device: /dev/sdb}}", "hosts.s1.disks.a.device: only on real hosts (`provider: {kind: ssh}`)"),
-        ("disks: {A: {}}", "a disk's name has lower-case letters, digits and inner hyphens, at most 20"),
+        ("", ("FILE-MISSING-KEY", "hosts.s1:", "`disks: {a: {}, b: {}}`")),
+        ("disks: {a: {gigabytes: 3}}", ("FILE-BAD-VALUE", "hosts.s1.disks.a.gigabytes:", "equal to 4")),
+        ("disks: {a: {device: /dev/sdb}}", ("FILE-MISPLACED-KEY", "hosts.s1.disks.a.device:", "kind: ssh")),
+        ("disks: {A: {}}", ("FILE-BAD-VALUE", "hosts.s1.disks.A:", "lower-case")),
     ],
 )
-def test_disks_that_cannot_be(file: Path, disks: str, message: str) -> None:
+def test_invalid_disks(file: Path, disks: str, expected: tuple[str, ...]) -> None:
     text = with_storage(STORAGE.replace("disks: {a: {}, b: {gigabytes: 16, db_gigabytes: 2}}", disks))
-    assert any(message in line for line in complaints(file, text, catalogue()))
+    assert_problems(load_error(file, text, catalogue()), expected)
 
 
 def test_schema_has_the_services() -> None:

@@ -1,4 +1,4 @@
-"""A host that votes with a service and serves nothing of it."""
+"""Tie breakers: hosts that vote in a service's quorum but serve no requests."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def read(tmp_path: Path, services: str) -> Cloud:
     return load(file, catalogue())
 
 
-def test_it_is_one_of_the_clouds_hosts_and_no_member(tmp_path: Path) -> None:
+def test_a_tie_breaker_is_a_host_but_not_a_member(tmp_path: Path) -> None:
     galera = read(tmp_path, "{galera: {tie_breaker: n1}}").services["galera"]
     assert galera.tie_breaker
     assert galera.tie_breaker.name == "n1"
@@ -28,27 +28,35 @@ def test_it_is_one_of_the_clouds_hosts_and_no_member(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("services", "told"),
+    ("services", "code", "pattern"),
     [
-        ("{galera: {tie_breaker: m1}}", r":1:34: services\.galera\.tie_breaker: unknown host 'm1'; did you mean s1\?"),
-        ("{corosync: {tie_breaker: c2}}", r":1:36: services\.corosync\.tie_breaker: c2 is a member of corosync"),
-        ("{galera: {strategy: active-backup, tie_breaker: n1}}", r":1:59: .*only where a majority decides"),
-        ("{rabbitmq: {tie_breaker: n1}}", r":1:23: unknown key 'services\.rabbitmq\.tie_breaker'"),
+        ("{galera: {tie_breaker: m1}}", "FILE-UNKNOWN-NAME", r":1:34: services\.galera\.tie_breaker: .*'m1'.* s1\?"),
+        (
+            "{corosync: {tie_breaker: c2}}",
+            "FILE-BAD-TIE-BREAKER",
+            r":1:36: services\.corosync\.tie_breaker: c2 .*member",
+        ),
+        ("{galera: {strategy: active-backup, tie_breaker: n1}}", "FILE-BAD-TIE-BREAKER", r":1:59: .*quorum"),
+        ("{rabbitmq: {tie_breaker: n1}}", "FILE-UNKNOWN-KEY", r":1:23: .*'services\.rabbitmq\.tie_breaker'"),
     ],
 )
-def test_what_cannot_be_is_told_with_its_place(tmp_path: Path, services: str, told: str) -> None:
-    with pytest.raises(SpecError, match=told):
+def test_invalid_tie_breakers_are_reported_with_positions(
+    tmp_path: Path, services: str, code: str, pattern: str
+) -> None:
+    with pytest.raises(SpecError, match=pattern) as caught:
         read(tmp_path, services)
+    assert caught.value.codes == (code,)
 
 
 @pytest.mark.parametrize(
-    ("services", "told", "leave"),
+    ("services", "pattern", "key"),
     [
-        ("{corosync: {tie_breaker: n1}}", "corosync: tie_breaker can be checked", "services.corosync.tie_breaker"),
-        ("{ceph-osd: {strategy: external}}", "ceph-osd: the strategy external can", "services.ceph-osd.strategy"),
+        ("{corosync: {tie_breaker: n1}}", "corosync.*tie_breaker", "services.corosync.tie_breaker"),
+        ("{ceph-osd: {strategy: external}}", "ceph-osd.*external", "services.ceph-osd.strategy"),
     ],
 )
-def test_nothing_here_builds_one(tmp_path: Path, services: str, told: str, leave: str) -> None:
-    with pytest.raises(NinesError, match=told) as caught:
-        stages.packages(read(tmp_path, services))
-    assert leave in str(caught.value.remedy)
+def test_designs_that_cannot_be_deployed_are_refused(tmp_path: Path, services: str, pattern: str, key: str) -> None:
+    cloud = read(tmp_path, services)
+    with pytest.raises(NinesError, match=pattern) as caught:
+        stages.packages(cloud)
+    assert key in str(caught.value.remedy)

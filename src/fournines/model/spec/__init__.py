@@ -1,4 +1,4 @@
-"""cloud.yaml -> Spec: typed, its ranges written out, errors as file:line:column, all at once."""
+"""Parses a cloud file into a typed Spec with its ranges expanded, reporting all errors at once as file:line:column."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What all models of the spec have in common."""
+"""The base class of the spec's models."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ class Model(BaseModel):
 
     @model_validator(mode="before")
     @classmethod
-    def _leave_out_empty(cls, data: object) -> object:
-        """A known key without a value is as if it was not written: `racks:` with everything below commented out."""
+    def _drop_empty_keys(cls, data: object) -> object:
+        """Ignore a known key without a value, such as `racks:` with everything below it commented out."""
         if not isinstance(data, dict) or None not in data.values():
             return cast("object", data)
         known = cls.model_fields

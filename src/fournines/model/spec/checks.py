@@ -1,7 +1,7 @@
-"""What must hold between the fields of a spec, each with its place.
+"""Cross-field validation of a cloud file.
 
-These look at the document, not at the models, so that one wrong field does not hide what is wrong elsewhere; a value
-that is not even of the right type is passed over here, because the models tell.
+The checks read the document, not the models, so that one invalid field does not hide problems elsewhere. They skip
+values of the wrong type, which the models report.
 """
 
 from __future__ import annotations
@@ -11,21 +11,22 @@ from ipaddress import IPv4Address, IPv4Network
 from typing import get_args
 
 from fournines.model.spec.document import Mapping, Node, at, entries, text, words
-from fournines.model.spec.model import Bmc, NetworkName
+from fournines.model.spec.fields import NetworkName
+from fournines.model.spec.model import Bmc
 from fournines.model.spec.problems import Mark, Problem, show
 
 MAX_LAB_DISK_GIGABYTES = 64
 MAX_LAB_HOST_NAME = 15
-"""A lab host's link is named after it, and the kernel has 15 characters for that."""
+"""A network interface is named after each lab host, and the kernel allows 15 characters."""
 
 
 def check(root: Mapping) -> Iterator[Problem]:
-    """Every problem between the fields of a document whose ranges are expanded."""
+    """Every cross-field problem of a document whose ranges are expanded."""
     lab = text(at(root, "provider", "kind")) in (None, "lab")
     yield from _domains(root)
     yield from _networks(root, lab)
     yield from _addresses(root, lab)
-    yield from _power_and_reach(root, lab)
+    yield from _bmc_and_ssh(root, lab)
     yield from _disks(root, lab)
 
 
@@ -53,102 +54,109 @@ def _domains(root: Mapping) -> Iterator[Problem]:
 
 def _unknown(mark: Mark, where: str, noun: str, word: str, known: Sequence[str], section: str) -> Problem:
     hint = "" if known else f"; none is declared under `{section}`"
-    return Problem(mark, f"{where}: unknown {noun} {show(word)}{hint}", word, known)
+    return Problem(mark, f"{where}: unknown {noun} {show(word)}{hint}", word, known, code="FILE-UNKNOWN-NAME")
 
 
 def _networks(root: Mapping, lab: bool) -> Iterator[Problem]:
-    """Management with its VIP is there, the networks are apart, their own addresses are inside."""
+    """The management network and its VIP exist, subnets do not overlap, and each network's addresses are inside it."""
     networks = entries(at(root, "networks"))
     if networks and "management" not in networks:
-        yield Problem(root.entries["networks"].key, "networks.management is required")
-    apart: dict[str, IPv4Network] = {}
+        yield Problem(root.entries["networks"].key, "networks.management is required", code="FILE-MISSING-KEY")
+    subnets: dict[str, IPv4Network] = {}
     for name, (key, node) in networks.items():
         where = f"networks.{name}"
         fields = entries(node)
         vip = fields.get("vip")
         if name == "management" and isinstance(node, Mapping) and (vip is None or vip.empty):
-            yield Problem(key, f"{where}.vip is required: the address of the API")
+            yield Problem(key, f"{where}.vip is required: the address of the API", code="FILE-MISSING-KEY")
         if name in get_args(NetworkName) and name != "management" and vip and not vip.empty:
-            yield Problem(vip.key, f"{where}.vip: only the management network has a vip")
+            yield Problem(vip.key, f"{where}.vip: only the management network has a vip", code="FILE-MISPLACED-KEY")
         cidr = _cidr(node)
         if cidr is None:
             continue
-        for other, subnet in apart.items():
+        for other, subnet in subnets.items():
             if cidr.overlaps(subnet):
-                yield Problem(fields["cidr"].value.mark, f"{where}.cidr: {cidr} overlaps {subnet}, the network {other}")
-        apart[name] = cidr
+                message = f"{where}.cidr: {cidr} overlaps {subnet}, the {other} network"
+                yield Problem(fields["cidr"].value.mark, message, code="FILE-ADDRESS-CONFLICT")
+        subnets[name] = cidr
         if name != "external" and (floating := fields.get("floating")) and not floating.empty:
-            yield Problem(floating.key, f"{where}.floating: only the external network has floating addresses")
+            message = f"{where}.floating: only the external network has floating IPs"
+            yield Problem(floating.key, message, code="FILE-MISPLACED-KEY")
         for field in ("vip", "gateway", "floating"):
             for word, mark in words(at(node, field)):
                 if address := _ip(word):
                     yield from _inside(mark, f"{where}.{field}", address, name, cidr)
-                    if field == "gateway" and _floats(node, address):
-                        yield Problem(mark, f"{where}.gateway: {address} is among the floating addresses")
+                    if field == "gateway" and _in_floating_range(node, address):
+                        message = f"{where}.gateway: {address} is inside the floating IP range"
+                        yield Problem(mark, message, code="FILE-ADDRESS-CONFLICT")
                     if field == "vip" and address == _gateway(node, lab):
-                        yield Problem(mark, f"{where}.vip: {address} is the gateway of the network")
+                        message = f"{where}.vip: {address} is the gateway of the network"
+                        yield Problem(mark, message, code="FILE-ADDRESS-CONFLICT")
 
 
 def _addresses(root: Mapping, lab: bool) -> Iterator[Problem]:
-    """Each host is on the management network, on declared networks only, at an address that is its own."""
+    """Each host is on the management network, uses only declared networks, and has unique addresses."""
     networks_node = at(root, "networks")
     networks = entries(networks_node)
     cidrs = {name: _cidr(node) for name, (_, node) in networks.items()}
     taken: dict[IPv4Address, str] = {}
     for name, (_, node) in networks.items():
         if gateway := _gateway(node, lab):
-            taken[gateway] = f"the gateway of the network {name}"
+            taken[gateway] = f"the gateway of the {name} network"
         if vip := _ip(text(at(node, "vip"))):
-            taken[vip] = f"the vip of the network {name}"
+            taken[vip] = f"the vip of the {name} network"
     for host, (key, node) in entries(at(root, "hosts")).items():
         if lab and len(host) > MAX_LAB_HOST_NAME:
-            limit = f"hosts.{host[:40]}: the name of a lab host has at most {MAX_LAB_HOST_NAME} characters"
-            yield Problem(key, f"{limit}: a network interface bears it")
+            limit = f"hosts.{host[:40]}: a lab host's name has at most {MAX_LAB_HOST_NAME} characters"
+            yield Problem(key, f"{limit}, the limit for network interface names", code="FILE-BAD-VALUE")
         on = entries(node).get("networks")
         if on and isinstance(on.value, Mapping) and "management" not in on.value.entries:
-            yield Problem(on.key, f"hosts.{host}.networks.management is required")
+            yield Problem(on.key, f"hosts.{host}.networks.management is required", code="FILE-MISSING-KEY")
         for network, (network_key, value) in entries(on.value if on else None).items():
             where = f"hosts.{host}.networks.{network}"
             if network not in get_args(NetworkName):
                 continue
             if networks and network not in networks:
-                yield Problem(network_key, f"{where}: the network is not declared under `networks`")
+                message = f"{where}: the network is not declared under `networks`"
+                yield Problem(network_key, message, code="FILE-UNKNOWN-NAME")
             for word, mark in words(value):
                 if (address := _ip(word)) is None:
                     continue
                 if (cidr := cidrs.get(network)) is not None:
                     yield from _inside(mark, where, address, network, cidr)
-                if _floats(at(networks_node, network), address):
-                    yield Problem(mark, f"{where}: {address} is among the floating addresses of the network")
+                if _in_floating_range(at(networks_node, network), address):
+                    message = f"{where}: {address} is inside the floating IP range"
+                    yield Problem(mark, message, code="FILE-ADDRESS-CONFLICT")
                 if address in taken:
-                    yield Problem(mark, f"{where}: {address} is already {taken[address]}")
+                    yield Problem(mark, f"{where}: {address} is already {taken[address]}", code="FILE-ADDRESS-CONFLICT")
                 taken.setdefault(address, f"the {network} address of {host}")
 
 
 def _inside(mark: Mark, where: str, address: IPv4Address, name: str, cidr: IPv4Network) -> Iterator[Problem]:
     if address not in cidr:
-        yield Problem(mark, f"{where}: {address} is outside of {cidr}, the network {name}")
+        yield Problem(mark, f"{where}: {address} is outside {cidr}, the {name} network", code="FILE-BAD-ADDRESS")
     elif address in (cidr.network_address, cidr.broadcast_address):
-        yield Problem(mark, f"{where}: {address} is not a host address of {cidr}")
+        yield Problem(mark, f"{where}: {address} is not a host address of {cidr}", code="FILE-BAD-ADDRESS")
 
 
-def _power_and_reach(root: Mapping, lab: bool) -> Iterator[Problem]:
-    """BMC and ssh belong to provider ssh, and no two hosts share one: fencing would kill the wrong machine."""
+def _bmc_and_ssh(root: Mapping, lab: bool) -> Iterator[Problem]:
+    """`bmc` and `ssh` need the ssh provider, and no two hosts may share one: fencing would kill the wrong machine."""
     bmcs: dict[tuple[str | None, ...], str] = {}
     machines: dict[tuple[str | None, ...], str] = {}
     for host, (key, node) in entries(at(root, "hosts")).items():
         fields = entries(node)
         for field in ("bmc", "ssh"):
             if lab and field in fields and not fields[field].empty:
-                where = f"hosts.{host}.{field}"
-                yield Problem(fields[field].key, f"{where}: only with `provider: {{kind: ssh}}`; in a lab it is made")
+                message = f"hosts.{host}.{field}: only with `provider: {{kind: ssh}}`; a lab provides its own"
+                yield Problem(fields[field].key, message, code="FILE-MISPLACED-KEY")
         bmc = (
             (text(at(node, "bmc", "address")) or "").lower(),
             text(at(node, "bmc", "port")) or str(Bmc.model_fields["port"].default),
             text(at(node, "bmc", "system")),
         )
         if bmc[0] and bmc[2] and bmcs.setdefault(bmc, host) != host:
-            yield Problem(fields["bmc"].key, f"hosts.{host}.bmc: is already the BMC of {bmcs[bmc]}")
+            message = f"hosts.{host}.bmc: is already the BMC of {bmcs[bmc]}"
+            yield Problem(fields["bmc"].key, message, code="FILE-DUPLICATE-DEVICE")
         if lab:
             continue
         ssh = tuple(
@@ -159,44 +167,49 @@ def _power_and_reach(root: Mapping, lab: bool) -> Iterator[Problem]:
             )
         )
         other = machines.setdefault(ssh, host)
-        # Two equal management addresses are told where they stand.
+        # `_addresses` already reports duplicate management addresses.
         if ssh[0] and other != host and ("ssh" in fields or at(root, "hosts", other, "ssh")):
             mark = fields["ssh"].key if "ssh" in fields else key
-            yield Problem(mark, f"hosts.{host}.ssh: {ssh[0]} is already the machine {other}")
+            message = f"hosts.{host}.ssh: {ssh[0]} is already the SSH address of {other}"
+            yield Problem(mark, message, code="FILE-DUPLICATE-DEVICE")
 
 
 def _disks(root: Mapping, lab: bool) -> Iterator[Problem]:
-    """Storage hosts have disks, others none; each disk is said in its provider's words, and is one OSD's only."""
+    """Exactly the storage hosts have disks, each disk uses its provider's keys, and no device is used twice."""
     for host, (key, node) in entries(at(root, "hosts")).items():
         fields = entries(node)
         roles = [word for word, _ in words(at(node, "roles"))]
         disks = entries(at(node, "disks"))
-        # What is no mapping at all is told by the models.
-        listed = "disks" in fields and not fields["disks"].empty and not isinstance(fields["disks"].value, Mapping)
-        if "storage" in roles and not disks and not listed:
-            such = "{a: {}, b: {}}" if lab else "{a: {device: /dev/disk/by-id/...}}"
-            yield Problem(key, f"hosts.{host}: the role storage needs disks, such as `disks: {such}`")
+        # The models report a `disks` that is not a mapping.
+        malformed = "disks" in fields and not fields["disks"].empty and not isinstance(fields["disks"].value, Mapping)
+        if "storage" in roles and not disks and not malformed:
+            example = "{a: {}, b: {}}" if lab else "{a: {device: /dev/disk/by-id/...}}"
+            message = f"hosts.{host}: the role storage needs disks, such as `disks: {example}`"
+            yield Problem(key, message, code="FILE-MISSING-KEY")
         if disks and roles and "storage" not in roles:
-            yield Problem(fields["disks"].key, f"hosts.{host}.disks: only hosts with the role storage have disks")
+            message = f"hosts.{host}.disks: only hosts with the role storage have disks"
+            yield Problem(fields["disks"].key, message, code="FILE-MISPLACED-KEY")
         taken: dict[str, str] = {}
         for name, (disk_key, disk) in disks.items():
-            where, said = f"hosts.{host}.disks.{name}", entries(disk)
+            where, disk_fields = f"hosts.{host}.disks.{name}", entries(disk)
             for field in ("device", "serial", "db") if lab else ("db_gigabytes",):
-                if field in said and not said[field].empty:
+                if field in disk_fields and not disk_fields[field].empty:
                     other = "on real hosts (`provider: {kind: ssh}`)" if lab else "in a lab"
-                    yield Problem(said[field].key, f"{where}.{field}: only {other}")
+                    yield Problem(disk_fields[field].key, f"{where}.{field}: only {other}", code="FILE-MISPLACED-KEY")
             if lab:
                 for word, mark in words(at(disk, "gigabytes")):
                     if word.isascii() and word.isdecimal() and len(word) < 9 and int(word) > MAX_LAB_DISK_GIGABYTES:
-                        told = f"{where}.gigabytes: {word} is more than {MAX_LAB_DISK_GIGABYTES}, the most in a lab"
-                        yield Problem(mark, told)
+                        message = f"{where}.gigabytes: {word} exceeds the lab limit of {MAX_LAB_DISK_GIGABYTES}"
+                        yield Problem(mark, message, code="FILE-BAD-VALUE")
                 continue
-            if "device" not in said or said["device"].empty:
-                yield Problem(disk_key, f"{where}.device is required: the disk's path on {host}")
+            if "device" not in disk_fields or disk_fields["device"].empty:
+                message = f"{where}.device is required: the disk's path on {host}"
+                yield Problem(disk_key, message, code="FILE-MISSING-KEY")
             for field in ("device", "db"):
                 for word, mark in words(at(disk, field)):
                     if word in taken:
-                        yield Problem(mark, f"{where}.{field}: {show(word)} is already {taken[word]}")
+                        message = f"{where}.{field}: {show(word)} is already {taken[word]}"
+                        yield Problem(mark, message, code="FILE-DUPLICATE-DEVICE")
                     taken.setdefault(word, f"{where}.{field}")
 
 
@@ -214,8 +227,8 @@ def _cidr(network: Node) -> IPv4Network | None:
         return None
 
 
-def _floats(network: Node | None, address: IPv4Address) -> bool:
-    """Whether the network may give it to a router or as a floating IP."""
+def _in_floating_range(network: Node | None, address: IPv4Address) -> bool:
+    """Whether the address is inside the network's floating IP range."""
     ends = [_ip(word) for word, _ in words(at(network, "floating"))]
     first, last = ends if len(ends) == 2 else (None, None)
     return first is not None and last is not None and first <= address <= last

@@ -1,7 +1,7 @@
-"""YAML tokens -> document.
+"""Builds a document from YAML tokens.
 
-Not accepted: tags, merge keys, several documents, keys that are not text, control characters. Aliases are accepted
-as far as the tree with all of them expanded stays below MAX_NODES.
+Rejects tags, merge keys, multiple documents, non-string keys and control characters. Accepts aliases as long as the
+expanded tree stays below MAX_NODES.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ MAX_DEPTH = 32
 
 
 def compose(tokens: Iterator[Token]) -> tuple[Mapping, list[Problem]]:
-    """The document, and what is wrong with single nodes of it.
+    """The document, and the problems with its individual nodes.
 
-    Raises Problems when there is no document to speak of: not YAML, empty, too deep, too large.
+    Raises Problems if there is no usable document: invalid YAML, empty, too deep or too large.
     """
     composer = _Composer(tokens)
     try:
@@ -43,31 +43,33 @@ class _Composer:
             if token.kind != "document":
                 root = self.node(token, 0)
             elif root is not None:
-                self.wrong(token.mark, "a second document; a file holds one cloud")
+                self.report(token.mark, "a second YAML document; a file holds one cloud", code="FILE-UNSUPPORTED-YAML")
                 break
         if root is None or (isinstance(root, Scalar) and root.text is None):
-            raise Problems([Problem(Mark(1, 1), "the file is empty; it needs at least name, networks and hosts")])
+            text = "the file is empty; it needs at least name, networks and hosts"
+            raise Problems([Problem(Mark(1, 1), text, code="FILE-EMPTY")])
         if not isinstance(root, Mapping):
-            raise Problems([Problem(root.mark, "expected `key: value` lines, beginning with `name:`")])
+            text = "expected `key: value` lines, beginning with `name:`"
+            raise Problems([Problem(root.mark, text, code="FILE-SYNTAX")])
         return root
 
-    def wrong(self, mark: Mark, text: str) -> None:
-        self.problems.append(Problem(mark, text))
+    def report(self, mark: Mark, text: str, *, code: str) -> None:
+        self.problems.append(Problem(mark, text, code=code))
 
     def grow(self, mark: Mark, by: int) -> None:
         self.nodes += by
         if self.nodes > MAX_NODES:
-            raise Problems([Problem(mark, f"more than {MAX_NODES} values (aliases expanded)")])
+            raise Problems([Problem(mark, f"more than {MAX_NODES} values (aliases expanded)", code="FILE-TOO-LARGE")])
 
     def node(self, token: Token, depth: int) -> Node:
         if depth > MAX_DEPTH:
-            raise Problems([Problem(token.mark, f"nested deeper than {MAX_DEPTH} levels")])
+            raise Problems([Problem(token.mark, f"nested deeper than {MAX_DEPTH} levels", code="FILE-TOO-LARGE")])
         if token.kind == "alias":
             return self.alias(token)
         before = self.nodes
         self.grow(token.mark, 1)
         if token.tag:
-            self.wrong(token.mark, f"the tag {show(token.tag)}: tags are not accepted")
+            self.report(token.mark, f"YAML tags are not supported: {show(token.tag)}", code="FILE-UNSUPPORTED-YAML")
         if token.kind == "sequence":
             node = Sequence(tuple(self.node(item, depth + 1) for item in self.until_end()), token.mark)
         elif token.kind == "mapping":
@@ -75,9 +77,9 @@ class _Composer:
         else:
             node = Scalar(token.text, token.mark)
             if token.text and not token.text.replace("\n", "").replace("\t", "").isprintable():
-                what = "a no-break space, as pages have them," if "\xa0" in token.text else "control characters"
-                self.wrong(token.mark, f"{what} in {show(token.text)}")
-        # Only now: an alias inside its own anchor is then an alias to nothing, and the tree has no circles.
+                what = "a no-break space (U+00A0)" if "\xa0" in token.text else "control characters"
+                self.report(token.mark, f"{what} in {show(token.text)}", code="FILE-ENCODING")
+        # Register the anchor last: an alias inside its own anchor is then undefined, so the tree has no cycles.
         if token.anchor:
             self.anchors[token.anchor] = node, self.nodes - before
         return node
@@ -91,7 +93,7 @@ class _Composer:
     def alias(self, token: Token) -> Node:
         if token.anchor not in self.anchors:
             name = show(token.anchor)
-            self.wrong(token.mark, f"the alias {name} has no complete anchor of that name before it")
+            self.report(token.mark, f"undefined or recursive alias {name}", code="FILE-SYNTAX")
             return Scalar(None, token.mark)
         node, size = self.anchors[token.anchor]
         self.grow(token.mark, size)
@@ -103,12 +105,14 @@ class _Composer:
             key = self.node(token, depth + 1)
             value = self.node(next(self.tokens), depth + 1)
             if not isinstance(key, Scalar) or key.text is None:
-                self.wrong(token.mark, "a key must be text")
+                self.report(token.mark, "a key must be a string", code="FILE-UNSUPPORTED-YAML")
             elif key.text == "<<":
-                self.wrong(token.mark, "merge keys are not accepted; write a range such as c[1-3] instead")
+                text = "merge keys are not supported; use a range such as c[1-3] instead"
+                self.report(token.mark, text, code="FILE-UNSUPPORTED-YAML")
             elif key.text in found:
                 line = found[key.text].key.line
-                self.wrong(token.mark, f"the key {show(key.text)} is already at line {line}")
+                text = f"duplicate key {show(key.text)}, first at line {line}"
+                self.report(token.mark, text, code="FILE-DUPLICATE-KEY")
             else:
                 found[key.text] = Entry(token.mark, value)
         return Mapping(found, mark)

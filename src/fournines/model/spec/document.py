@@ -1,7 +1,7 @@
-"""A YAML document as a tree in which every value and every key knows its line and column.
+"""A YAML document as a tree in which every key and value has its line and column.
 
-Scalars stay text, as written: the models decide what is a number, so that `no`, `010` or `1e3` are never something
-else than the operator wrote. Only an empty value, `~` and `null` are None.
+Scalars stay strings and the models convert them, so YAML never reinterprets `no`, `010` or `1e3`. Only an empty value,
+`~` and `null` are None.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Entry(NamedTuple):
 
     @property
     def empty(self) -> bool:
-        """Written without a value, which is as if it was not written."""
+        """Whether the key has no value, which counts as absent."""
         return isinstance(self.value, Scalar) and self.value.text is None
 
 
@@ -47,7 +47,7 @@ Loc = tuple[str | int, ...]
 
 
 def at(node: Node | None, *keys: str) -> Node | None:
-    """The value below some keys; None when there is none."""
+    """The node at a key path; None if it does not exist."""
     for key in keys:
         entry = node.entries.get(key) if isinstance(node, Mapping) else None
         node = entry.value if entry else None
@@ -55,17 +55,17 @@ def at(node: Node | None, *keys: str) -> Node | None:
 
 
 def entries(node: Node | None) -> dict[str, Entry]:
-    """The entries of a mapping; none of anything else."""
+    """The entries of a mapping; empty for any other node."""
     return node.entries if isinstance(node, Mapping) else {}
 
 
 def text(node: Node | None) -> str | None:
-    """The text of a scalar; None of anything else."""
+    """The text of a scalar; None for any other node."""
     return node.text if isinstance(node, Scalar) else None
 
 
 def words(node: Node | None) -> Iterator[tuple[str, Mark]]:
-    """Each text of a scalar or of a list of scalars, with its place; nothing of anything else."""
+    """The text and position of a scalar, or of each scalar in a list; nothing for any other node."""
     for item in node.items if isinstance(node, Sequence) else (node,):
         if isinstance(item, Scalar) and item.text is not None:
             yield item.text, item.mark
@@ -80,7 +80,7 @@ def plain(node: Node) -> object:
     return {key: plain(entry.value) for key, entry in node.entries.items()}
 
 
-def trail(root: Node, loc: Loc) -> Loc:
+def existing_path(root: Node, loc: Loc) -> Loc:
     """The parts of `loc` that the document has."""
     found: list[str | int] = []
     node = root
@@ -96,9 +96,9 @@ def trail(root: Node, loc: Loc) -> Loc:
 
 
 def place(root: Node, loc: Loc, *, key: bool = False) -> Mark:
-    """Where a value (or with `key` its key) stands. Parts of `loc` that the document does not have are passed over."""
+    """The position of a value, or with `key` of its key. Parts of `loc` that the document lacks are skipped."""
     node, key_mark = root, root.mark
-    for part in trail(root, loc):
+    for part in existing_path(root, loc):
         if isinstance(node, Mapping):
             key_mark, node = node.entries[str(part)]
         elif isinstance(node, Sequence) and isinstance(part, int):

@@ -1,4 +1,4 @@
-"""Pydantic's errors in our words, with the place in the file and the names that are possible there."""
+"""Translates pydantic's errors into problems with a position, a code and the valid names at that position."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import Any, cast
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
-from fournines.model.spec.document import Loc, Node, place, trail
+from fournines.model.spec.document import Loc, Node, existing_path, place
 from fournines.model.spec.problems import Problem, show
 
 _NOUNS = {"roles": "role", "networks": "network", "strategy": "strategy", "kind": "provider"}
 _EXPECTED = {
-    "string_type": "text",
-    "int_type": "a whole number",
-    "int_parsing": "a whole number",
-    "int_parsing_size": "a smaller whole number",
-    "int_from_float": "a whole number",
+    "string_type": "a string",
+    "int_type": "an integer",
+    "int_parsing": "an integer",
+    "int_parsing_size": "a smaller integer",
+    "int_from_float": "an integer",
     "float_type": "a number",
     "float_parsing": "a number",
     "finite_number": "a finite number",
@@ -33,12 +33,12 @@ _EXPECTED = {
     "model_attributes_type": "a mapping (`key: value` lines)",
     "ip_v4_address": "an IPv4 address",
     "ip_v4_network": "an IPv4 network such as 10.71.0.0/24 (no host bits set)",
-    "string_unicode": "text without stray surrogates",
+    "string_unicode": "valid Unicode (no lone surrogates)",
 }
 
 
 def explain(error: ValidationError, root: Node, schema: Mapping[str, Any], base: Loc = ()) -> Iterator[Problem]:
-    """One problem for each error of a model validated from what `root` holds at `base`; the schema is the file's."""
+    """One problem for each error of a model that was validated from `root` at `base`. `schema` is the whole file's."""
     for details in error.errors(include_url=False):
         yield _problem(details, root, schema, base)
 
@@ -49,45 +49,47 @@ def _problem(details: ErrorDetails, root: Node, schema: Mapping[str, Any], base:
     if on_key:
         loc = loc[:-1]
     full = (*base, *loc)
-    # The document has no key for pydantic's choice between models: `provider.user`, not `provider.ssh.user`.
-    where = _dotted((*trail(root, full[:-1]), *full[-1:]))
+    # Pydantic's path includes the union's tag, the document's does not: `provider.user`, not `provider.ssh.user`.
+    where = _dotted((*existing_path(root, full[:-1]), *full[-1:]))
     if kind == "missing":
-        written = trail(root, full) == full
-        return Problem(place(root, full if written else full[:-1], key=True), f"{where} is required")
+        written = existing_path(root, full) == full
+        mark = place(root, full if written else full[:-1], key=True)
+        return Problem(mark, f"{where} is required", code="FILE-MISSING-KEY")
     if kind == "extra_forbidden":
         mark = place(root, full, key=True)
-        return Problem(mark, f"unknown key {show(where)}", str(loc[-1]), keys(schema, full[:-1]))
+        known = keys(schema, full[:-1])
+        return Problem(mark, f"unknown key {show(where)}", str(loc[-1]), known, code="FILE-UNKNOWN-KEY")
     if kind in ("union_tag_invalid", "union_tag_not_found"):
         tags = re.findall(r"'(\w+)'", str(details.get("ctx", {}).get("expected_tags", ""))) or ["lab", "ssh"]
         tag = cast("dict[str, object]", value).get("kind") if isinstance(value, dict) else None
         mark = place(root, (*full, "kind"))
         if isinstance(tag, str):
-            return Problem(mark, f"{where}.kind: unknown kind {show(tag)}", tag, tags)
-        return Problem(mark, f"{where}.kind is required: {' or '.join(tags)}")
+            return Problem(mark, f"{where}.kind: unknown kind {show(tag)}", tag, tags, code="FILE-UNKNOWN-NAME")
+        return Problem(mark, f"{where}.kind is required: {' or '.join(tags)}", code="FILE-MISSING-KEY")
     mark = place(root, full, key=on_key)
     if kind == "literal_error" and isinstance(value, str):
         noun = next((_NOUNS[part] for part in reversed(loc) if part in _NOUNS), "value")
         possible = re.findall(r"'([^']*)'", str(details.get("ctx", {}).get("expected", "")))
-        return Problem(mark, f"{where}: unknown {noun} {show(value)}", value, possible)
-    return Problem(mark, f"{where}: {_sentence(details, value)}")
+        return Problem(mark, f"{where}: unknown {noun} {show(value)}", value, possible, code="FILE-UNKNOWN-NAME")
+    return Problem(mark, f"{where}: {_sentence(details, value)}", code="FILE-BAD-VALUE")
 
 
 def _sentence(details: ErrorDetails, value: object) -> str:
     kind, ctx = details["type"], details.get("ctx", {})
-    # Who writes a password where its file belongs shall not find it in a log too.
+    # Never echo this value: it may be the password itself.
     secret = details["loc"][-1:] == ("password_file",)
-    but = f", not {show(value)}" if isinstance(value, str) and not secret else ""
+    actual = f", not {show(value)}" if isinstance(value, str) and not secret else ""
     if kind == "value_error":
-        return f"{ctx.get('error')}{but}"
+        return f"{ctx.get('error')}{actual}"
     if kind == "too_short":
         return "must not be empty"
     if value is None:
         return f"has no value; it must be {_EXPECTED.get(kind, 'given')}"
     if kind in _EXPECTED:
-        return f"must be {_EXPECTED[kind]}{but}"
+        return f"must be {_EXPECTED[kind]}{actual}"
     message = " ".join(details["msg"].split())
     _, should, rest = message.partition(" should ")
-    return f"must {rest}{but}" if should else f"{message}{but}"
+    return f"must {rest}{actual}" if should else f"{message}{actual}"
 
 
 def _dotted(loc: Loc) -> str:
@@ -100,7 +102,7 @@ def _dotted(loc: Loc) -> str:
 
 
 def keys(schema: Mapping[str, Any], loc: Loc) -> list[str]:
-    """The keys that a JSON Schema names at a place."""
+    """The keys that a JSON Schema allows at a path."""
     nodes = [_resolved(schema, schema)]
     for part in loc:
         nodes = [

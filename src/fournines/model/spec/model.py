@@ -1,344 +1,214 @@
-"""The spec: what the operator wrote, typed, its ranges written out. `nines schema` is made from these models.
+"""The typed model of a cloud file, with ranges expanded.
 
-Between fields (an address inside its network, a rack that exists) nothing is checked here: see `checks`.
+The docstrings are the operator's reference: `nines schema` and docs/reference/cloud-file.md are generated from them.
+Cross-field validation (an address inside its network, a declared rack) is in `checks`.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
-from ipaddress import IPv4Address, IPv4Network
+from ipaddress import IPv4Address
 from typing import Annotated, Any, Literal, cast
 
-from pydantic import (
-    AfterValidator,
-    BaseModel,
-    BeforeValidator,
-    ConfigDict,
-    Discriminator,
-    Field,
-    WithJsonSchema,
-)
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Discriminator, Field
 
 from fournines.model.spec.base import Model
-from fournines.model.spec.ranges import RANGE
+from fournines.model.spec.fields import (
+    Cidr,
+    CloudName,
+    DiskName,
+    DomainName,
+    DomainNames,
+    FindingCode,
+    HostAddress,
+    HostName,
+    Machine,
+    NetworkName,
+    Path,
+    Port,
+    Reason,
+    Roles,
+    SerialNumber,
+    StrategyName,
+    User,
+    address_range,
+    none_as_empty,
+    percentage,
+    public_name,
+    unique,
+    url_path,
+)
 from fournines.model.spec.rates import Rates
 
-NetworkName = Literal["management", "tunnel", "storage", "external"]
-RoleName = Literal["control", "network", "compute", "storage"]
-StrategyName = Literal["active-active", "active-backup", "quorum", "external"]
-
 MIN_DISK_GIGABYTES = 4
-"""GiB. On less, an OSD's own logs leave no room for data: with 1 GiB it came to a stop."""
-
-_DISK_NAME = "[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?"
-_CLOUD_NAME = "[a-z]([a-z0-9-]{0,14}[a-z0-9])?"
-
-
-def _host_name(name: str) -> str:
-    # A range that is still there was bad and has been told.
-    if RANGE.search(name):
-        return name
-    if not re.fullmatch(r"[a-z]([a-z0-9-]{0,61}[a-z0-9])?", name) or name == "localhost":
-        raise ValueError(
-            "a host name is a DNS label: lower-case letters, digits and hyphens, first a letter, at most 63"
-        )
-    return name
-
-
-def _domain_name(name: str) -> str:
-    if not RANGE.search(name) and not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}", name):
-        raise ValueError("a name has letters, digits, dots, hyphens and underscores, at most 63")
-    return name
-
-
-def _cloud_name(name: str) -> str:
-    if not re.fullmatch(_CLOUD_NAME, name):
-        raise ValueError("a cloud's name has lower-case letters, digits and inner hyphens, first a letter, at most 16")
-    if name == "images":
-        raise ValueError("the state folder of that name holds the images of lab hosts")
-    return name
-
-
-def _path(path: str) -> str:
-    if not path.startswith(("/", "~/")) or not path.isprintable():
-        raise ValueError("a path begins with / or ~/")
-    return path
-
-
-def _machine(address: str) -> str:
-    if not re.fullmatch(r"[A-Za-z0-9]([A-Za-z0-9.:-]{0,252}[A-Za-z0-9])?", address):
-        raise ValueError("must be an address or a host name")
-    return address
-
-
-def _public_name(name: str) -> str:
-    labels = name.split(".")
-    good = all(re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", label) for label in labels)
-    if not good or len(labels) < 2 or len(name) > 253 or labels[-1].isdigit():
-        raise ValueError("must be a whole DNS name in lower case, such as cloud.example.net")
-    return name
-
-
-def _url_path(path: str) -> str:
-    if not re.fullmatch(r"/[!-~]*", path):
-        raise ValueError("a path of Redfish begins with / and has no spaces")
-    return path
-
-
-def _user(name: str) -> str:
-    if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]{0,62}", name):
-        raise ValueError("must be a user name")
-    return name
-
-
-def _disk_name(name: str) -> str:
-    if not re.fullmatch(_DISK_NAME, name):
-        raise ValueError("a disk's name has lower-case letters, digits and inner hyphens, at most 20")
-    return name
-
-
-def _serial(number: str) -> str:
-    if not RANGE.search(number) and not re.fullmatch(r"[!-~]{1,64}", number):
-        raise ValueError("a serial number has no spaces and at most 64 characters")
-    return number
-
-
-def _finding_code(code: str) -> str:
-    if not re.fullmatch(r"[A-Z][A-Z0-9-]{2,40}", code):
-        raise ValueError("a code of `nines check` has capital letters, digits and hyphens, such as SPOF-HOST")
-    return code
-
-
-def _reason(text: str) -> str:
-    if not text.strip() or not text.isprintable() or len(text) > 300:
-        raise ValueError("say why it is accepted, on one line")
-    return text
-
-
-def _per_cent(promise: float) -> float:
-    if promise < 1:
-        raise ValueError("is in per cent, such as 99.99")
-    return promise
-
-
-def _network(cidr: IPv4Network) -> IPv4Network:
-    if not 8 <= cidr.prefixlen <= 29:
-        raise ValueError("must have a prefix between /8 and /29")
-    return cidr
-
-
-def _run(ends: tuple[IPv4Address, IPv4Address]) -> tuple[IPv4Address, IPv4Address]:
-    if ends[0] > ends[1]:
-        raise ValueError(f"the first address comes first: [{ends[1]}, {ends[0]}]")
-    return ends
-
-
-def _once(names: tuple[str, ...]) -> tuple[str, ...]:
-    if twice := [name for name in dict.fromkeys(names) if names.count(name) > 1]:
-        raise ValueError(f"{twice[0]!r} is listed twice")
-    return names
-
-
-def _some(names: tuple[str, ...]) -> tuple[str, ...]:
-    if not names:
-        raise ValueError("must not be empty")
-    return names
-
-
-def _empty(value: object) -> object:
-    return {} if value is None else value
-
-
-# The schema's patterns are for editors, which see a range as it is written.
-_RANGED = r"^(?:[0-9A-Za-z._-]|\[[0-9]+-[0-9]+\])+$"
-CloudName = Annotated[str, AfterValidator(_cloud_name), Field(json_schema_extra={"pattern": f"^{_CLOUD_NAME}$"})]
-HostName = Annotated[str, AfterValidator(_host_name)]
-DomainName = Annotated[str, AfterValidator(_domain_name), WithJsonSchema({"type": "string", "pattern": _RANGED})]
-DomainNames = Annotated[tuple[DomainName, ...], AfterValidator(_once)]
-Roles = Annotated[
-    # Not min_length: it does not count items that are wrong themselves.
-    tuple[RoleName, ...],
-    AfterValidator(_once),
-    AfterValidator(_some),
-    Field(json_schema_extra={"minItems": 1}),
-]
-Path = Annotated[str, AfterValidator(_path)]
-Machine = Annotated[str, AfterValidator(_machine)]
-User = Annotated[str, AfterValidator(_user)]
-DiskName = Annotated[str, AfterValidator(_disk_name), Field(json_schema_extra={"pattern": f"^{_DISK_NAME}$"})]
-SerialNumber = Annotated[str, AfterValidator(_serial)]
-FindingCode = Annotated[str, AfterValidator(_finding_code)]
-Reason = Annotated[str, AfterValidator(_reason)]
-Port = Annotated[int, Field(ge=1, le=65535)]
-Cidr = Annotated[IPv4Network, AfterValidator(_network)]
-HostAddress = Annotated[
-    IPv4Address,
-    WithJsonSchema({"type": "string", "pattern": r"^[0-9.]*(?:\[[0-9]+-[0-9]+\][0-9.]*)*$"}),
-]
+"""GiB. On a smaller disk an OSD's own logs leave no room for data; at 1 GiB the OSD stalls."""
 
 
 class LabProvider(Model):
-    """Hosts are containers on this machine, made and removed by nines."""
+    """Hosts are containers on this machine. nines creates and removes them, with their networks and BMCs."""
 
     kind: Literal["lab"] = "lab"
-    """`lab`"""
+    """`lab` selects this provider."""
 
 
 class OpenPorts(Model):
-    """Where programs of yours listen on the hosts, such as a monitoring agent."""
+    """Ports of your own programs on the hosts, such as a monitoring agent."""
 
     tcp: tuple[Port, ...] = ()
-    """Such as 9100."""
+    """TCP ports to open, such as 9100 for the Prometheus node exporter."""
     udp: tuple[Port, ...] = ()
-    """Such as 161."""
+    """UDP ports to open, such as 161 for SNMP."""
 
 
 class SshProvider(Model):
-    """Hosts are machines of yours, reached by ssh."""
+    """Hosts are your own Debian machines, reached over SSH."""
 
     kind: Literal["ssh"]
-    """`ssh`"""
+    """`ssh` selects this provider."""
     user: User = "root"
-    """Who logs in; root, or someone who may sudo without a password."""
+    """SSH user: root, or a user with passwordless sudo."""
     port: Port = 22
-    """Port of sshd."""
+    """SSH port."""
     key: Path | None = None
-    """Private key file; without it ssh chooses."""
+    """SSH private key file on this machine. By default ssh uses its own configuration and agent."""
     open: OpenPorts = OpenPorts()
-    """Ports of programs of yours, open to whoever reaches a host's management address. What the cloud itself does not
-    need is closed."""
+    """Extra ports that the firewall opens to any source on every host's management address. All other ports that the
+    cloud does not need are closed."""
 
 
 class Rack(Model):
-    """A place where things fail together."""
+    """A failure domain: hosts that share power and switches and can fail together."""
 
     feeds: DomainNames = ()
-    """Power feeds that its hosts hang on."""
+    """Power feeds of the rack's hosts, from the top-level `feeds`."""
     switches: DomainNames = ()
-    """Switches that its hosts are wired to."""
+    """Switches that the rack's hosts are cabled to, from the top-level `switches`."""
     zone: DomainName = "nova"
-    """Availability zone of its compute hosts."""
+    """Availability zone of the rack's compute hosts."""
 
 
 class Network(Model):
     """One layer-2 network with one IPv4 subnet."""
 
     cidr: Cidr
-    """The subnet, such as 10.71.0.0/24."""
+    """The subnet, from /8 to /29, such as 10.71.0.0/24. Subnets must not overlap."""
     vip: IPv4Address | None = None
-    """Virtual address of the API; on the management network, and there always."""
+    """Virtual IP address of the APIs. Required on the management network and not allowed on the others."""
     gateway: IPv4Address | None = None
-    """In a lab: this machine's end of the network, by default the first address. Else the router, if there is one."""
-    floating: Annotated[tuple[IPv4Address, IPv4Address], AfterValidator(_run)] | None = None
-    """External only: [first, last] of what routers and floating IPs may take; by default the longest run that no host
-    of the cloud has. Say it where others are on that network too."""
+    """The subnet's router, if any. In a lab: this machine's address on the network, by default the first address."""
+    floating: Annotated[tuple[IPv4Address, IPv4Address], AfterValidator(address_range)] | None = None
+    """External network only: [first, last] address of the pool for routers and floating IPs. By default the longest
+    range that no host of the cloud uses. Set it if other machines share the network."""
     mtu: Annotated[int, Field(ge=576, le=9216)] = 1500
-    """Largest packet, in bytes."""
+    """MTU of the network, in bytes."""
     trunk: bool = False
-    """Hosts are on it by links to two switches at least, bonded, so that one may fail."""
+    """Declares that hosts have bonded links to at least two switches on this network, so that one switch may fail."""
 
 
 class Public(Model):
-    """How clients outside call the cloud. The hosts themselves need no DNS."""
+    """The name and certificate that external clients see. The hosts themselves need no DNS."""
 
-    name: Annotated[str, AfterValidator(_public_name)]
-    """DNS name that leads to the VIP, such as cloud.example.net."""
+    name: Annotated[str, AfterValidator(public_name)]
+    """DNS name that resolves to the VIP, such as cloud.example.net."""
     certificate: Path | None = None
-    """PEM file on this machine: a certificate for that name, of an authority that clients trust, its chain and its key.
-    Without it the cloud's own authority signs one."""
+    """PEM file on this machine with the certificate for `name`, its chain and its private key, from a CA that clients
+    trust. By default the cloud's own CA issues a certificate."""
 
 
 class Site(Model):
-    """Services of the site that the hosts use."""
+    """Site infrastructure that the hosts use."""
 
-    ntp: Annotated[tuple[Machine, ...], AfterValidator(_once)] = ()
-    """NTP servers, by name or address, for chrony or systemd-timesyncd on each host. Without any, a host's own
-    configuration counts. Not used on containers."""
+    ntp: Annotated[tuple[Machine, ...], AfterValidator(unique)] = ()
+    """NTP servers, by name or address, for chrony or systemd-timesyncd on each host. If empty, each host keeps its own
+    configuration. Ignored on containers."""
 
 
 class Bmc(Model):
-    """The Redfish endpoint that can cut the host's power. Without one a dead host cannot be fenced."""
+    """The host's Redfish BMC, used for fencing (STONITH) and power control. A host without one cannot be fenced."""
 
     address: Machine
-    """Address or name of the board management controller."""
+    """IP address or DNS name of the BMC."""
     port: Port = 443
-    """HTTPS port of Redfish."""
-    system: Annotated[str, AfterValidator(_url_path)]
-    """Path of the system resource, such as /redfish/v1/Systems/1."""
+    """HTTPS port of the Redfish API."""
+    system: Annotated[str, AfterValidator(url_path)]
+    """Path of the host's ComputerSystem resource, such as /redfish/v1/Systems/1."""
     username: User
-    """Redfish user who may switch the power."""
+    """Redfish account that may reset the system: role Operator or Administrator."""
     password_file: Path
-    """File on this machine that holds only the password."""
+    """File on this machine that contains only the account's password."""
     verify: bool = True
-    """Whether it must show a certificate that this machine and the hosts trust, made out to `address`. Many BMCs still
-    have the one of the factory: with `false` fencing works nevertheless, and who is between can read the password."""
+    """Verify the BMC's TLS certificate, which must be valid for `address` and trusted by this machine and the hosts.
+    With `false`, fencing works with a self-signed factory certificate, but a man in the middle can read the
+    password."""
     feeds: DomainNames | None = None
-    """Power feeds that it hangs on itself, where they are not its host's."""
+    """The BMC's own power feeds. By default the host's."""
     switches: DomainNames | None = None
-    """Switches through which it is reached, where they are not its host's."""
+    """Switches on the path to the BMC. By default the host's."""
 
 
 class Disk(Model):
-    """One disk for Ceph, whole: what it holds is lost when it becomes an OSD, so one that holds anything is refused."""
+    """A whole disk for one Ceph OSD. A disk that holds data is rejected unless `--wipe` allows erasing it."""
 
     device: Path | None = None
-    """On real hosts: its path, better one below /dev/disk/by-id, which stays the same."""
+    """Real hosts only, and required there: the block device. Prefer a stable path, such as one in /dev/disk/by-id."""
     serial: SerialNumber | None = None
-    """On real hosts: its serial number; another disk at that path is refused."""
+    """Real hosts only: the drive's serial number. A different drive at `device` is rejected."""
     db: Path | None = None
-    """On real hosts: a faster device, or a partition of one, for the OSD's metadata and journal (block.db)."""
+    """Real hosts only: a faster device or partition for the OSD's metadata and journal (block.db)."""
     gigabytes: Annotated[int, Field(ge=MIN_DISK_GIGABYTES, le=1_000_000)] | None = None
-    """Its size: in a lab, where a sparse file stands for it, 8 by default and at most 64; else for `nines check`."""
+    """Disk size. On real hosts: GB, for the capacity checks of `nines check`. In a lab: GiB of the sparse file, 8 by
+    default and at most 64."""
     db_gigabytes: Annotated[int, Field(ge=0, le=16)] = 0
-    """In a lab: size of the faster device for block.db; 0: none."""
+    """Lab only: size in GiB of a separate block.db file; 0 for none."""
 
 
 class HostSsh(Model):
-    """What differs from the provider's ssh settings on this host."""
+    """Overrides of the provider's SSH settings for one host."""
 
     address: Machine | None = None
-    """By default the host's management address."""
+    """Address or DNS name to connect to. By default the host's management address."""
     port: Port | None = None
-    """By default the provider's."""
+    """SSH port. By default `provider.port`."""
     user: User | None = None
-    """By default the provider's."""
+    """SSH user. By default `provider.user`."""
     key: Path | None = None
-    """By default the provider's."""
+    """SSH private key file on this machine. By default `provider.key`."""
 
 
 class Host(Model):
-    """One machine; with a range in its name, several. Then any text below may hold a range of the same length."""
+    """One host, or several if its name has a range. Values may then have ranges of the same length, which expand in
+    lockstep with the name."""
 
     roles: Roles
-    """What the host is for: control, network, compute, storage."""
+    """One or more of control, network, compute and storage. The roles decide which services run on the host."""
     networks: dict[NetworkName, HostAddress]
-    """The host's address on each network that it is on; management always."""
+    """The host's IPv4 address on each of its networks. `management` is required."""
     rack: DomainName | None = None
-    """The rack it stands in."""
+    """The host's rack, from the top-level `racks`."""
     feeds: DomainNames | None = None
-    """Power feeds, where they are not its rack's."""
+    """The host's power feeds. By default its rack's."""
     switches: DomainNames | None = None
-    """Switches, where they are not its rack's."""
-    disks: dict[DiskName, Annotated[Disk, BeforeValidator(_empty)]] = {}
-    """Disks that Ceph may have, by a name of yours that stays with the disk; role storage only."""
+    """Switches that the host is cabled to. By default its rack's."""
+    disks: dict[DiskName, Annotated[Disk, BeforeValidator(none_as_empty)]] = {}
+    """Disks for Ceph, by a name that you choose; required for the storage role and not allowed otherwise. The name
+    identifies the OSD, so a replacement disk needs a new name."""
     bmc: Bmc | None = None
-    """How its power is cut; provider ssh only, in a lab it is made."""
+    """The host's BMC. Only with the ssh provider; a lab provides its own."""
     cores: Annotated[int, Field(ge=1, le=4096)] | None = None
-    """How many it has, for `nines check` to count."""
+    """Number of CPU cores, for capacity checks and default worker counts. Gathered from a real host if omitted."""
     memory_gigabytes: Annotated[int, Field(ge=1, le=65536)] | None = None
-    """How much it has, for `nines check` to count."""
+    """Memory in GiB, for capacity checks and default cache sizes. Gathered from a real host if omitted."""
     ssh: HostSsh | None = None
-    """How it is reached; provider ssh only."""
+    """SSH settings for this host. Only with the ssh provider."""
 
 
 class ServiceChoice(BaseModel):
-    """How one service is kept available, and its own options."""
+    """The high-availability strategy and the options of one service."""
 
     model_config = ConfigDict(extra="allow", frozen=True, use_attribute_docstrings=True)
 
     strategy: StrategyName | None = None
-    """One of those that suit the service; its first by default."""
+    """High-availability strategy. Each service supports only some, and has a default."""
 
     @property
     def options(self) -> dict[str, object]:
@@ -347,60 +217,63 @@ class ServiceChoice(BaseModel):
 
 
 class Load(Model):
-    """What the cloud is to carry, for `nines check` to hold against what it has."""
+    """The expected workload, which `nines check` compares with the cloud's capacity."""
 
     guest_vcpus: Annotated[int, Field(ge=0)] | None = None
-    """Virtual processors of all guests together."""
+    """Total vCPUs of all guests."""
     guest_memory_gigabytes: Annotated[int, Field(ge=0)] | None = None
-    """Memory of all guests together."""
+    """Total memory of all guests, in GiB."""
     stored_gigabytes: Annotated[int, Field(ge=0)] | None = None
-    """Data in Ceph, before copies."""
+    """Data stored in Ceph, in GB, before replication."""
     requests_at_once: Annotated[int, Field(ge=0)] | None = None
-    """Requests that the busiest API serves at the same time at its worst."""
+    """Peak number of concurrent requests on the busiest API."""
 
 
 class Spec(Model):
-    """A cloud: its hosts, networks, failure domains and how its services are kept available."""
+    """A cloud: its hosts, networks, failure domains and services."""
 
     model_config = ConfigDict(title="fournines cloud")
 
     name: CloudName
-    """Name of the cloud, as in `--os-cloud NAME`."""
-    sla: Annotated[float, Field(gt=0, lt=100, allow_inf_nan=False), AfterValidator(_per_cent)] = 99.99
-    """Availability promised, in per cent."""
+    """Name of the cloud, as in `--os-cloud NAME`: at most 16 lower-case letters, digits and hyphens."""
+    sla: Annotated[float, Field(gt=0, lt=100, allow_inf_nan=False), AfterValidator(percentage)] = 99.99
+    """Availability target (SLO), in per cent. Predictions and drill reports are compared with it."""
     region: DomainName = "RegionOne"
-    """Keystone region."""
+    """Name of the Keystone region."""
     cell: DomainName = "cell1"
-    """Nova cell."""
+    """Name of the Nova cell."""
     provider: Annotated[LabProvider | SshProvider, Discriminator("kind")] = LabProvider()
-    """Where hosts come from: {kind: lab} on this machine, {kind: ssh} yours."""
+    """Where the hosts are: `{kind: lab}` for containers on this machine, `{kind: ssh}` for your own machines."""
     feeds: DomainNames = ()
-    """Names of the power feeds."""
+    """Names of the power feeds that racks, hosts and BMCs refer to."""
     switches: DomainNames = ()
-    """Names of the switches."""
-    racks: dict[DomainName, Annotated[Rack, BeforeValidator(_empty)]] = {}
-    """Racks by name; a name may hold a range."""
+    """Names of the switches that racks, hosts and BMCs refer to."""
+    racks: dict[DomainName, Annotated[Rack, BeforeValidator(none_as_empty)]] = {}
+    """Racks by name. A name may contain a range, such as r[1-3]."""
     networks: dict[NetworkName, Network]
-    """Networks by name: management (required), tunnel, storage, external."""
+    """Networks by name: management (required; APIs and cluster traffic), tunnel (tenant networks), storage (Ceph) and
+    external (routers and floating IPs)."""
     public: Public | None = None
-    """How clients outside call the cloud; without it, by the VIP."""
+    """Public DNS name and certificate of the APIs. By default clients use the VIP's address."""
     site: Site = Site()
-    """Services of the site that the hosts use, such as NTP servers."""
+    """Site infrastructure that the hosts use, such as NTP servers."""
     hosts: Annotated[dict[HostName, Host], Field(min_length=1)]
-    """Hosts by name; a name may hold a range, such as c[1-3]."""
-    services: dict[str, Annotated[ServiceChoice, BeforeValidator(_empty)]] = {}
-    """Choices for single services; one that is not named has its defaults."""
+    """Hosts by hostname. A name may contain a range, such as c[1-3]."""
+    services: dict[str, Annotated[ServiceChoice, BeforeValidator(none_as_empty)]] = {}
+    """Strategy and options by service. A service that is not listed keeps its defaults; an optional service runs only
+    if it is listed."""
     load: Load = Load()
-    """What the cloud is to carry."""
+    """The expected workload, for capacity checks."""
     rates: Rates = Rates()
-    """How often parts fail, where you know better than the defaults of `nines predict`."""
+    """Your own failure and repair rates, which override the defaults of `nines predict`."""
     timers: dict[str, object] = {}
-    """Timers of failovers, where yours are not those of the provider's kind; see `nines explain TIME-BUDGET`."""
+    """Overrides of the failover timers. Labs and real hosts have different defaults. See `nines explain
+    TIME-BUDGET`."""
     accept: dict[FindingCode, Reason] = {}
-    """Findings of `nines check` that you accept, by code, and why: they no longer keep `nines up` from building."""
+    """Accepted findings of `nines check`: the code, and your reason. An accepted error does not block `nines up`."""
 
     def gateway(self, network: str) -> IPv4Address | None:
-        """The network's gateway, given or by default. Raises KeyError."""
+        """The network's configured or default gateway. Raises KeyError."""
         declared = self.networks[cast("NetworkName", network)]
         if declared.gateway is None and self.provider.kind == "lab":
             return declared.cidr.network_address + 1
@@ -408,14 +281,14 @@ class Spec(Model):
 
 
 ServiceModels = Mapping[str, tuple[type[BaseModel], tuple[str, ...]]]
-"""Service -> the model of its options, and the names of the strategies that suit it."""
+"""Service -> the model of its options, and the names of the strategies that it supports."""
 
 
 def json_schema(services: ServiceModels | None = None, timers: Mapping[str, Any] | None = None) -> dict[str, Any]:
-    """The JSON Schema of a cloud file, for editors. With `services`, those are the only ones, with their options; with
-    `timers`, their properties by name."""
+    """The JSON Schema of a cloud file, for editors. `services` and `timers` restrict those sections to the given keys
+    and describe them."""
     schema: dict[str, Any] = {"$schema": "https://json-schema.org/draft/2020-12/schema", **Spec.model_json_schema()}
-    # Editors complete the names of properties, not those of propertyNames.
+    # Editors complete the keys of `properties`, but not those of `propertyNames`.
     for networks in (schema["properties"]["networks"], schema["$defs"]["Host"]["properties"]["networks"]):
         names = networks.pop("propertyNames")["enum"]
         networks["properties"] = dict.fromkeys(names, networks["additionalProperties"])
@@ -427,7 +300,10 @@ def json_schema(services: ServiceModels | None = None, timers: Mapping[str, Any]
         for name, (options, strategies) in services.items():
             entry = options.model_json_schema(ref_template=f"#/$defs/{name}.{{model}}")
             schema["$defs"] |= {f"{name}.{model}": found for model, found in entry.pop("$defs", {}).items()}
-            strategy = {"enum": list(strategies), "description": "How the service is kept available."}
+            strategy = {
+                "enum": list(strategies),
+                "description": "High-availability strategy; the first is the default.",
+            }
             entries[name] = {**entry, "properties": {"strategy": strategy, **entry.get("properties", {})}}
         schema["properties"]["services"] |= {"properties": entries, "additionalProperties": False}
     return schema

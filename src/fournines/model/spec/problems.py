@@ -1,4 +1,4 @@
-"""What is wrong with a cloud file, where, and which name was perhaps meant."""
+"""Problems in a cloud file: their position, code and suggested correction, and the SpecError that reports them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.errors import SpecError
 
 
 class Mark(NamedTuple):
-    """A place in the file, both from 1."""
+    """A position in the file. Line and column count from 1."""
 
     line: int
     column: int
@@ -24,12 +24,13 @@ class Problem:
     mark: Mark
     text: str
     word: str = ""
-    """An unknown name, for which the nearest of `known` is suggested."""
+    """An unknown name; the closest match in `known` is suggested."""
     known: Sequence[str] = ()
+    code: str = SpecError.default_code
 
 
 class Problems(Exception):  # noqa: N818 - the loader turns it into the SpecError that users see
-    """Reading cannot go on."""
+    """Problems that stop the parsing."""
 
     def __init__(self, problems: Sequence[Problem]) -> None:
         super().__init__(problems)
@@ -37,12 +38,12 @@ class Problems(Exception):  # noqa: N818 - the loader turns it into the SpecErro
 
 
 def show(text: str) -> str:
-    """Text of the operator's for a message: on one line, quoted, printable, at most about 60 characters."""
+    """User input made safe for a message: one line, quoted, printable, at most about 60 characters."""
     return repr(text if len(text) <= 60 else text[:57] + "...")
 
 
 def suggest(word: str, known: Sequence[str]) -> str:
-    """The end of a sentence about an unknown word: the nearest known one, else all of them when they are few."""
+    """A message suffix for an unknown word: the closest known word, else the first twelve."""
     if not known:
         return ""
     if len(word) <= 60:
@@ -50,7 +51,7 @@ def suggest(word: str, known: Sequence[str]) -> str:
         if near := difflib.get_close_matches(word.lower(), lower, n=1, cutoff=0.5):
             return f"; did you mean {lower[near[0]]}?"
     few = ", ".join(known[:12])
-    return f"; there is {few}" + (", ..." if len(known) > 12 else "")
+    return f"; choose from {few}" + (", ..." if len(known) > 12 else "")
 
 
 MAX_SUGGESTIONS = 200
@@ -58,9 +59,10 @@ MAX_TEXT = 400
 
 
 def spec_error(path: Path, problems: Iterable[Problem]) -> SpecError:
-    """One SpecError for all problems, in the order of the file.
+    """One SpecError with a line, and one of its `failures`, for each problem, in file order.
 
-    What differs only in its digits at one place is one mistake that a range multiplied, and is told once.
+    Its own code is the first problem's. Problems at one position that differ only in their digits are one mistake
+    multiplied by a range, and share a line.
     """
     name = str(path).encode("utf-8", "backslashreplace").decode()
     name = name if name.isprintable() else repr(name)
@@ -70,11 +72,13 @@ def spec_error(path: Path, problems: Iterable[Problem]) -> SpecError:
         same = problem.mark, re.sub(r"[0-9]+", "0", problem.text)
         first.setdefault(same, problem)
         count[same] = count.get(same, 0) + 1
-    lines: list[str] = []
+    failures: list[SpecError] = []
     for same, problem in first.items():
-        # Looking for near names takes time: not for the thousandth unknown one.
-        text = problem.text + (suggest(problem.word, problem.known) if len(lines) < MAX_SUGGESTIONS else "")
+        # Fuzzy matching is slow, so only the first lines get a suggestion.
+        text = problem.text + (suggest(problem.word, problem.known) if len(failures) < MAX_SUGGESTIONS else "")
         more = f" (and {count[same] - 1} more like it)" if count[same] > 1 else ""
         text = "".join(char if char.isprintable() else repr(char)[1:-1] for char in text[:MAX_TEXT])
-        lines.append(f"{name}:{problem.mark.line}:{problem.mark.column}: {text}{more}")
-    return SpecError("\n".join(lines))
+        failures.append(SpecError(f"{name}:{problem.mark.line}:{problem.mark.column}: {text}{more}", code=problem.code))
+    error = SpecError("\n".join(failure.message for failure in failures), code=failures[0].code if failures else "")
+    error.failures = tuple(failures)
+    return error

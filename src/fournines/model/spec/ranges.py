@@ -1,6 +1,7 @@
-"""Ranges: `c[1-3]` stands for c1, c2 and c3; `[01-12]` keeps its zeros.
+"""Expands ranges: `c[1-3]` stands for c1, c2 and c3; `[01-12]` keeps its leading zeros.
 
-A range in the name of a host or rack makes one of each number. Ranges in its values go in step and must be as long.
+A range in a host or rack name declares one entry per number. Ranges in the entry's values expand in lockstep with the
+name, and must have the same length.
 """
 
 from __future__ import annotations
@@ -13,15 +14,15 @@ from fournines.model.spec.document import Entry, Mapping, Node, Scalar, Sequence
 from fournines.model.spec.problems import Mark, Problem, Problems, show
 
 RANGE = re.compile(r"\[([0-9]+)-([0-9]+)\]")
-_MEANT = re.compile(r"\[\s*[0-9]+\s*(?:[-:,\u2013]|\.\.+)\s*[0-9]+[^][]*\]")
-"""As ranges are written elsewhere: [1:3], [1..3], [1,2,3]."""
+_FOREIGN_RANGE = re.compile(r"\[\s*[0-9]+\s*(?:[-:,\u2013]|\.\.+)\s*[0-9]+[^][]*\]")
+"""Range syntax of other tools, recognised to give a helpful error: [1:3], [1..3], [1,2,3]."""
 MAX_LENGTH = 5000
 
 
 def expand(root: Mapping) -> tuple[Mapping, list[Problem]]:
-    """The document with every range under `hosts` and `racks` written out; places stay those of the range.
+    """The document with every range under `hosts` and `racks` expanded. Each copy keeps the range's position.
 
-    Raises Problems when that is more than MAX_NODES values.
+    Raises Problems if the result has more than MAX_NODES values.
     """
     expander = _Expander()
     sections = dict(root.entries)
@@ -42,37 +43,38 @@ class _Expander:
         for key, (mark, value) in node.entries.items():
             before = len(self.problems)
             names = self.numbers(key, mark)
-            # Beside a bad range in the name, the length of those in the values says nothing.
-            told = "" if len(self.problems) > before else key
-            for name, variant in zip(names, self.variants(value, len(names), told), strict=True):
+            # After a bad range in the name, length mismatches in the values are meaningless.
+            label = "" if len(self.problems) > before else key
+            for name, variant in zip(names, self.variants(value, len(names), label), strict=True):
                 if name in found:
                     line = found[name].key.line
-                    self.wrong(mark, f"{section}.{name[:60]} is declared twice: here and at line {line}")
+                    text = f"{section}.{name[:60]} is declared twice: here and at line {line}"
+                    self.problems.append(Problem(mark, text, code="FILE-DUPLICATE-KEY"))
                 else:
                     found[name] = Entry(mark, variant)
         return Mapping(found, node.mark)
 
-    def wrong(self, mark: Mark, text: str) -> None:
-        self.problems.append(Problem(mark, text))
+    def bad_range(self, mark: Mark, text: str) -> None:
+        self.problems.append(Problem(mark, text, code="FILE-BAD-RANGE"))
 
     def numbers(self, text: str, mark: Mark) -> list[str]:
-        """The texts that a text with ranges stands for, several ranges in step. A bad range gives the text itself."""
+        """Expand a string, several ranges in lockstep. A bad range is reported and yields the string unchanged."""
         parts = RANGE.split(text)
         if len(parts) == 1:
-            if _MEANT.search(text):
-                self.wrong(mark, f"a range is written [1-3], not as in {show(text)}")
+            if _FOREIGN_RANGE.search(text):
+                self.bad_range(mark, f"invalid range syntax in {show(text)}; write [1-3]")
             return [text]
         columns: list[list[str]] = []
         for low, high in zip(parts[1::3], parts[2::3], strict=True):
             if max(len(low), len(high)) > 9 or int(high) - int(low) >= MAX_LENGTH:
-                self.wrong(mark, f"the range in {show(text)} is longer than {MAX_LENGTH}")
+                self.bad_range(mark, f"the range in {show(text)} is longer than {MAX_LENGTH}")
                 return [text]
             if int(high) < int(low):
-                self.wrong(mark, f"the range in {show(text)} ends before it begins")
+                self.bad_range(mark, f"the range in {show(text)} ends before it begins")
                 return [text]
             columns.append([str(number).zfill(len(low)) for number in range(int(low), int(high) + 1)])
         if len({len(column) for column in columns}) > 1:
-            self.wrong(mark, f"the ranges in {show(text)} differ in length")
+            self.bad_range(mark, f"the ranges in {show(text)} differ in length")
             return [text]
         first, *literals = parts[0::3]
         return [
@@ -81,13 +83,14 @@ class _Expander:
         ]
 
     def variants(self, node: Node, length: int, name: str) -> list[Node]:
-        """`length` copies of a node, its ranges in step; a node without ranges is shared by all.
+        """`length` copies of a node with its ranges expanded in lockstep. A node without ranges is shared.
 
-        With an empty name ranges of another length are not told.
+        With an empty `name`, length mismatches are not reported.
         """
         self.nodes += length
         if self.nodes > MAX_NODES:
-            raise Problems([Problem(node.mark, f"more than {MAX_NODES} values (ranges expanded)")])
+            text = f"more than {MAX_NODES} values (ranges expanded)"
+            raise Problems([Problem(node.mark, text, code="FILE-TOO-LARGE")])
         if isinstance(node, Scalar):
             return list(self.scalars(node, length, name))
         if isinstance(node, Sequence):
@@ -111,13 +114,12 @@ class _Expander:
         ]
 
     def scalars(self, node: Scalar, length: int, name: str) -> list[Scalar]:
-        if node.text is None or not (RANGE.search(node.text) or _MEANT.search(node.text)):
+        if node.text is None or not (RANGE.search(node.text) or _FOREIGN_RANGE.search(node.text)):
             return [node] * length
         before = len(self.problems)
         texts = self.numbers(node.text, node.mark)
         if len(texts) != length and name and len(self.problems) == before:
-            what = f"{length} long" if RANGE.search(name) else "without a range"
-            self.wrong(
-                node.mark, f"the range in {show(node.text)} is {len(texts)} long, but the name {show(name)} is {what}"
-            )
+            what = f"has length {length}" if RANGE.search(name) else "has no range"
+            problem = f"the range in {show(node.text)} has length {len(texts)}, but the name {show(name)} {what}"
+            self.bad_range(node.mark, problem)
         return [Scalar(texts[i % len(texts)], node.mark) for i in range(length)]

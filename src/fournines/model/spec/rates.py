@@ -1,4 +1,4 @@
-"""How often parts fail and for how long, as an operator says it under `rates`."""
+"""The `rates` section of a cloud file: overrides of the failure and repair rates that `nines predict` uses."""
 
 from __future__ import annotations
 
@@ -12,89 +12,89 @@ Hours = Annotated[float, Field(ge=0.01, le=1e9, allow_inf_nan=False)]
 Fraction = Annotated[float, Field(ge=0, le=1, allow_inf_nan=False)]
 
 
-def _ordered(ends: tuple[float, float]) -> tuple[float, float]:
-    if ends[0] > ends[1]:
-        raise ValueError(f"the low end comes first: [{ends[1]:g}, {ends[0]:g}]")
-    return ends
+def _ordered(bounds: tuple[float, float]) -> tuple[float, float]:
+    if bounds[0] > bounds[1]:
+        raise ValueError(f"the lower bound must come first: [{bounds[1]:g}, {bounds[0]:g}]")
+    return bounds
 
 
-_Often = Annotated[float, Field(ge=1e-6, le=1e6, allow_inf_nan=False)]
-_Long = Annotated[float, Field(ge=0, le=1e6, allow_inf_nan=False)]
+_Frequency = Annotated[float, Field(ge=1e-6, le=1e6, allow_inf_nan=False)]
+_Duration = Annotated[float, Field(ge=0, le=1e6, allow_inf_nan=False)]
 
 
 class Rate(Model):
-    """How often one kind of part fails and for how long, where you know better than `fournines/design/predict/rates.yaml`."""
+    """Failure and repair rates of one kind of component. An omitted key keeps its default."""
 
     mttf_hours: Hours | None = None
-    """Mean time to a failure."""
+    """Mean time to failure (MTTF), in hours. Give this or `per_year`, not both."""
     per_year: Annotated[float, Field(ge=0, le=1e6, allow_inf_nan=False)] | None = None
-    """Failures a year; instead of mttf_hours."""
+    """Failures per year. Give this or `mttf_hours`, not both."""
     repair_hours: Annotated[float, Field(ge=0, le=1e6, allow_inf_nan=False)] | None = None
-    """Mean time until it serves again, where people must act."""
+    """Mean time to repair (MTTR), in hours, for failures that need an operator."""
     restart_seconds: Annotated[float, Field(ge=0, le=1e6, allow_inf_nan=False)] | None = None
-    """The same where it comes back by itself."""
+    """Mean time to recover, in seconds, for failures that recover automatically."""
     coverage: Fraction | None = None
-    """Share of failures from which it, or who takes over from it, comes back by itself."""
+    """Fraction of failures that recover automatically, by restart or failover."""
     beta: Fraction | None = None
-    """Share of failures that strike all parts of a group at the same time."""
-    range: Annotated[tuple[_Often, _Often], AfterValidator(_ordered)] | None = None
-    """[low, high] in which failures a year may lie; of `failover`: coverage."""
-    repair_range: Annotated[tuple[_Long, _Long], AfterValidator(_ordered)] | None = None
-    """[low, high] in which repair_hours may lie."""
+    """Common-cause fraction (beta factor): failures that hit all components of a group at once."""
+    range: Annotated[tuple[_Frequency, _Frequency], AfterValidator(_ordered)] | None = None
+    """Uncertainty range [low, high] of the failures per year; under `failover`, of `coverage`."""
+    repair_range: Annotated[tuple[_Duration, _Duration], AfterValidator(_ordered)] | None = None
+    """Uncertainty range [low, high] of `repair_hours`."""
     beta_range: Annotated[tuple[Fraction, Fraction], AfterValidator(_ordered)] | None = None
-    """[low, high] in which beta may lie."""
+    """Uncertainty range [low, high] of `beta`."""
     counted: bool | None = None
-    """Whether predictions count it at all."""
+    """Whether predictions include this kind of failure."""
 
     @model_validator(mode="after")
     def _one_rate(self) -> Rate:
         if self.mttf_hours is not None and self.per_year is not None:
-            raise ValueError("mttf_hours and per_year say the same: give one")
+            raise ValueError("give mttf_hours or per_year, not both")
         return self
 
 
 class Takeover(Rate):
-    """Whether a failover succeeds, and what one costs that does not: coverage, repair_hours, their ranges and
-    counted."""
+    """The probability that a failover succeeds (`coverage`), and the outage when it fails (`repair_hours`). Only these
+    two keys, their ranges and `counted` apply."""
 
     @field_validator("range")
     @classmethod
-    def _shares(cls, value: tuple[float, float] | None) -> tuple[float, float] | None:
+    def _range_is_a_fraction(cls, value: tuple[float, float] | None) -> tuple[float, float] | None:
         if value is not None and value[1] > 1:
-            raise ValueError("of failovers it is the share that succeeds, at most 1")
+            raise ValueError("for failovers this is the fraction that succeeds, at most 1")
         return value
 
     @field_validator("mttf_hours", "per_year", "restart_seconds", "beta", "beta_range")
     @classmethod
-    def _follows(cls, value: object) -> object:
+    def _not_for_failovers(cls, value: object) -> object:
         if value is not None:
             raise ValueError(
-                "failovers have none: they come as often as hosts and daemons fail; say their coverage, and "
-                "repair_hours of those that do not succeed"
+                "does not apply to failovers, whose rate follows from host and daemon failures; set coverage and "
+                "repair_hours instead"
             )
         return value
 
 
 class Rates(Model):
-    """By kind of part; those of `fournines/design/predict/rates.yaml`."""
+    """Failure rates by kind of component. The defaults and their sources are in fournines/design/predict/rates.yaml."""
 
     hardware: Rate | None = None
-    """A host's hardware."""
+    """Hardware failures of a host."""
     system: Rate | None = None
-    """A host's operating system."""
+    """Operating system failures of a host."""
     daemon: Rate | None = None
-    """One service's daemons on one host."""
+    """Failures of one service's daemons on one host."""
     disk: Rate | None = None
-    """A disk."""
+    """Failures of one disk."""
     rack: Rate | None = None
-    """A rack, with what all of it hangs on."""
+    """Failures of a whole rack, such as its PDU, breaker or cabling."""
     feed: Rate | None = None
-    """A power feed, behind its UPS and generator."""
+    """Outages of one power feed, despite its UPS and generator."""
     switch: Rate | None = None
-    """A top-of-rack switch."""
+    """Failures of one top-of-rack switch."""
     failover: Takeover | None = None
-    """Whether a failover succeeds, and what one costs that does not."""
+    """The probability that a failover succeeds, and the outage when it fails."""
     site: Rate | None = None
-    """The whole site."""
+    """Outages of the whole site. Not counted by default."""
     operator: Rate | None = None
-    """A major human error that stops the cloud."""
+    """Major operator errors that take the cloud down. Not counted by default."""

@@ -1,4 +1,4 @@
-"""Bytes -> YAML tokens with their places. The only file that knows the YAML library."""
+"""Turns bytes into YAML tokens with positions. This is the only module of the spec that uses the YAML library."""
 
 from __future__ import annotations
 
@@ -24,28 +24,29 @@ class Token(NamedTuple):
     text: str | None = None
     """A scalar's text; None when it is empty, `~` or `null` without quotes."""
     anchor: str = ""
-    """Of a node its own, of an alias the one that it repeats."""
+    """A node's own anchor, or the anchor that an alias refers to."""
     tag: str = ""
 
 
 def read(path: Path) -> bytes:
-    """The bytes of a cloud file. Raises Problems when there is no readable regular file of a sane size."""
+    """The bytes of a cloud file. Raises Problems unless it is a readable regular file of at most MAX_BYTES."""
     try:
         if not stat.S_ISREG(path.stat().st_mode):
-            _stop(Mark(1, 1), "not a regular file")
+            _stop(Mark(1, 1), "not a regular file", code="FILE-UNREADABLE")
         with path.open("rb") as file:
             data = file.read(MAX_BYTES + 1)
     except FileNotFoundError:
-        _stop(Mark(1, 1), "there is no such file")
+        _stop(Mark(1, 1), "no such file", code="FILE-NOT-FOUND")
     except (OSError, ValueError) as error:
-        _stop(Mark(1, 1), f"cannot be read: {(isinstance(error, OSError) and error.strerror) or error}")
+        reason = (isinstance(error, OSError) and error.strerror) or error
+        _stop(Mark(1, 1), f"cannot be read: {reason}", code="FILE-UNREADABLE")
     if len(data) > MAX_BYTES:
-        _stop(Mark(1, 1), f"larger than {MAX_BYTES >> 20} MiB")
+        _stop(Mark(1, 1), f"larger than {MAX_BYTES >> 20} MiB", code="FILE-TOO-LARGE")
     return data
 
 
 def tokens(data: bytes) -> Iterator[Token]:
-    """The tokens of a YAML text. Raises Problems at the first place that is not UTF-8 or not YAML."""
+    """The tokens of a YAML text. Raises Problems at the first invalid UTF-8 or YAML."""
     text = _decode(data)
     yaml: Any = YAML(typ="safe", pure=True)
     mark = Mark(1, 1)
@@ -55,16 +56,16 @@ def tokens(data: bytes) -> Iterator[Token]:
             if token := _token(event, mark):
                 yield token
     except MarkedYAMLError as error:
-        _stop(*_syntax(error, text))
+        _stop(*_syntax(error, text), code="FILE-SYNTAX")
     except ReaderError as error:
-        _stop(Mark(1, 1), f"not YAML: {show(str(error))}")
+        _stop(Mark(1, 1), f"invalid YAML: {show(str(error))}", code="FILE-SYNTAX")
     except (ValueError, ArithmeticError, LookupError, TypeError, AttributeError, AssertionError) as error:
-        # The library's own faults, such as chr() of an impossible \U escape: they carry no place.
-        _stop(mark, f"not YAML after here: {type(error).__name__}: {show(str(error))}")
+        # Crashes in the library, such as chr() of an out-of-range \U escape, carry no position.
+        _stop(mark, f"invalid YAML after this point: {type(error).__name__}: {show(str(error))}", code="FILE-SYNTAX")
 
 
-def _stop(mark: Mark, text: str) -> NoReturn:
-    raise Problems([Problem(mark, text)]) from None
+def _stop(mark: Mark, text: str, *, code: str) -> NoReturn:
+    raise Problems([Problem(mark, text, code=code)]) from None
 
 
 def _decode(data: bytes) -> str:
@@ -72,17 +73,18 @@ def _decode(data: bytes) -> str:
         text = data.decode("utf-8")
     except UnicodeDecodeError as error:
         if data.startswith((b"\xff\xfe", b"\xfe\xff")):
-            _stop(Mark(1, 1), "UTF-16 text, as Windows writes it; save it as UTF-8")
-        _stop(_end(data[: error.start].decode("utf-8")), f"not UTF-8 text: byte 0x{data[error.start]:02x}")
+            _stop(Mark(1, 1), "the file is UTF-16; save it as UTF-8", code="FILE-ENCODING")
+        mark = _end(data[: error.start].decode("utf-8"))
+        _stop(mark, f"invalid UTF-8: byte 0x{data[error.start]:02x}", code="FILE-ENCODING")
     text = text.removeprefix("\ufeff")
-    # What YAML does not allow in a text; here because the library gives no line for it.
+    # Characters that YAML forbids. Checked here because the library reports no line for them.
     if found := re.search("[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufefe\uff00-\ufffd\U00010000-\U0010ffff]", text):
-        _stop(_end(text[: found.start()]), f"control character U+{ord(found[0]):04X}")
+        _stop(_end(text[: found.start()]), f"control character U+{ord(found[0]):04X}", code="FILE-ENCODING")
     return text
 
 
 def _end(text: str) -> Mark:
-    """The place after `text`."""
+    """The position just after `text`."""
     start = max(text.rfind("\n"), text.rfind("\r")) + 1
     lines = text.count("\n") + text.count("\r") - text.count("\r\n")
     return Mark(lines + 1, len(text) - start + 1)
@@ -93,7 +95,7 @@ def _mark(event: Any) -> Mark:
 
 
 def _token(event: Any, mark: Mark) -> Token | None:
-    """Of one of the library's events, whose attributes are not typed."""
+    """The token for one of the library's events, whose attributes are untyped."""
     match type(event).__name__:
         case "DocumentStartEvent":
             return Token("document", mark)
@@ -113,30 +115,30 @@ def _token(event: Any, mark: Mark) -> Token | None:
 
 
 def _syntax(error: Any, text: str) -> tuple[Mark, str]:
-    """The place and cause of a syntax error; its attributes are not typed."""
+    """The position and cause of one of the library's syntax errors, whose attributes are untyped."""
     problem = " ".join(str(error.problem or error.context or "syntax error").split())
     opened = error.context_mark
-    # Of a key without a colon the library tells the line after it.
+    # For a key without a colon, the library reports the following line.
     found = opened if opened and problem == "could not find expected ':'" else error.problem_mark or opened
     mark = Mark(found.line + 1, found.column + 1) if found else Mark(1, 1)
     line = text.splitlines()[mark.line - 1] if mark.line <= len(text.splitlines()) else ""
     if "'\\t'" in problem or re.match(r" *\t", line):
-        return mark, "not YAML: a tab; indent with spaces"
+        return mark, "invalid YAML: a tab; indent with spaces"
     if "\xa0" in line:
-        return mark, "not YAML: a no-break space, as pages have them; type a usual one"
+        return mark, "invalid YAML: a no-break space (U+00A0); use a normal space"
     if problem.endswith("but got '['") and re.search(r"\{.*[^\s\"',{}]\[[0-9]+-[0-9]+\]", line):
-        return mark, 'not YAML: inside { } a value with a range needs quotes: "10.0.0.[1-3]"'
+        return mark, 'invalid YAML: inside { } a value with a range needs quotes: "10.0.0.[1-3]"'
     if (bracket := re.match(r"expected ',' or '([]}])'", problem)) and opened:
-        pair = {"]": "the ] of the [", "}": "the } of the {"}[bracket[1]]
-        return mark, f"not YAML: a comma is lacking, or a quote, or {pair} in line {opened.line + 1}"
-    told = next((words for begins, words in _WORDS.items() if problem.startswith(begins)), problem)
-    return mark, f"not YAML: {told}"
+        pair = {"]": "the ] that closes the [", "}": "the } that closes the {"}[bracket[1]]
+        return mark, f"invalid YAML: missing a comma, a quote, or {pair} in line {opened.line + 1}"
+    cause = next((hint for prefix, hint in _HINTS.items() if problem.startswith(prefix)), problem)
+    return mark, f"invalid YAML: {cause}"
 
 
-_WORDS = {
-    "could not find expected ':'": "neither `key: value` nor `- value`; mind the space after : and -",
-    "mapping values are not allowed here": "a colon too many here, or no space after one, maybe in the line above",
-    "expected <block end>, but found '<block mapping start>'": "indented otherwise than the lines that belong with it",
-    "expected <block end>, but found '-'": "an item of a list among `key: value` lines",
+_HINTS = {
+    "could not find expected ':'": "expected `key: value` or `- value`, with a space after the : or -",
+    "mapping values are not allowed here": "an extra colon, or no space after a colon, here or in the line above",
+    "expected <block end>, but found '<block mapping start>'": "inconsistent indentation",
+    "expected <block end>, but found '-'": "a list item among `key: value` lines",
 }
-"""What the library says -> what an operator understands."""
+"""Prefix of the library's message -> a clearer one."""

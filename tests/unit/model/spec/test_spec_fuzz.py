@@ -1,4 +1,4 @@
-"""No input at all gives anything but a Spec or a SpecError whose every line has a place."""
+"""Any input gives either a Spec or a SpecError with a position and a specific code for every line."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 from ruamel.yaml import YAML
 
+from fournines import codes
 from fournines.errors import SpecError
 from fournines.model import load
 from fournines.services import catalogue
@@ -27,7 +28,7 @@ bounded = settings(max_examples=80, suppress_health_check=[HealthCheck.function_
 
 @pytest.fixture(scope="module")
 def attempt(tmp_path_factory: pytest.TempPathFactory) -> Callable[[bytes], bool]:
-    """Load these bytes; is it a cloud?"""
+    """A function that loads bytes as a cloud file and returns whether they are valid."""
     path = tmp_path_factory.mktemp("fuzz") / "cloud.yaml"
     line = re.compile(rf"{re.escape(str(path))}:[1-9][0-9]*:[1-9][0-9]*: \S.*")
 
@@ -36,9 +37,11 @@ def attempt(tmp_path_factory: pytest.TempPathFactory) -> Callable[[bytes], bool]
         try:
             load(path, catalogue())
         except SpecError as error:
-            lines = error.message.split("\n")
+            lines, failures = error.message.split("\n"), error.failures
             assert lines
             assert all(line.fullmatch(each) and each.isprintable() for each in lines), lines
+            assert len(failures) == len(lines)
+            assert {each.code for each in failures} <= set(codes.catalogue()) - {SpecError.default_code}
             return False
         return True
 
@@ -83,7 +86,7 @@ def test_any_structure(attempt: Callable[[bytes], bool], structure: dict[str, An
 
 
 def flow(value: object) -> str:
-    """One line of YAML with the text of each scalar as it is, quoted where it must be."""
+    """The value as one line of flow-style YAML, with strings quoted."""
     if isinstance(value, dict):
         return "{" + ", ".join(f"{flow(key)}: {flow(inner)}" for key, inner in value.items()) + "}"  # pyright: ignore
     if isinstance(value, list):
@@ -153,7 +156,7 @@ def test_mutated_text(attempt: Callable[[bytes], bool], data: bytes, random: ran
     attempt(b"".join(lines))
 
 
-def test_the_harness_sees_good_clouds(attempt: Callable[[bytes], bool]) -> None:
+def test_the_harness_accepts_valid_clouds(attempt: Callable[[bytes], bool]) -> None:
     assert attempt(LAB)
     assert attempt(METAL)
     yaml: Any = YAML(typ="safe", pure=True)

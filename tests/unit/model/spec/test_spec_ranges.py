@@ -1,4 +1,4 @@
-"""Ranges, and what else a good file may look like."""
+"""Range expansion, and other forms that a valid cloud file may take."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from fournines.model.spec import Rack, Spec, load_spec
 from fournines.model.spec.document import Entry, Mapping, Node, Scalar, plain
-from fournines.model.spec.problems import Mark
+from fournines.model.spec.problems import Mark, Problem
 from fournines.model.spec.ranges import expand
 
 CLOUDS = Path(__file__).parents[4] / "clouds"
@@ -25,11 +25,11 @@ def node(value: object) -> Node:
     return Scalar(str(value), HERE)
 
 
-def expanded(hosts: dict[str, object]) -> tuple[object, list[str]]:
+def expanded(hosts: dict[str, object]) -> tuple[object, list[Problem]]:
     root = node({"hosts": hosts})
     assert isinstance(root, Mapping)
     root, problems = expand(root)
-    return plain(root.entries["hosts"].value), [problem.text for problem in problems]
+    return plain(root.entries["hosts"].value), problems
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_ranges(hosts: dict[str, object], expected: object) -> None:
 
 
 @given(st.integers(0, 2000), st.integers(0, 60), st.integers(0, 5))
-def test_a_range_is_its_numbers_in_order(low: int, more: int, zeros: int) -> None:
+def test_a_range_expands_in_order(low: int, more: int, zeros: int) -> None:
     first = "0" * zeros + str(low)
     found, problems = expanded({f"c[{first}-{low + more}]": {}})
     assert not problems
@@ -64,17 +64,19 @@ def test_a_range_is_its_numbers_in_order(low: int, more: int, zeros: int) -> Non
 
 
 @pytest.mark.parametrize(
-    ("hosts", "problem"),
+    ("hosts", "code", "values"),
     [
-        ({"c[2-1]": {"rack": "r[1-2]"}}, "the range in 'c[2-1]' ends before it begins"),
-        ({"c[1-2]": {"rack": "r[1-3]"}}, "the range in 'r[1-3]' is 3 long, but the name 'c[1-2]' is 2 long"),
-        ({"c[1-2]": {"rack": "r[1-2]-[1-3]"}}, "the ranges in 'r[1-2]-[1-3]' differ in length"),
-        ({"c1": {"rack": "r[1-1]"}}, None),
-        ({"c[1-2]": {}, "c2": {}}, "hosts.c2 is declared twice: here and at line 1"),
+        ({"c[2-1]": {"rack": "r[1-2]"}}, "FILE-BAD-RANGE", ["'c[2-1]'", "before"]),
+        ({"c[1-2]": {"rack": "r[1-3]"}}, "FILE-BAD-RANGE", ["'r[1-3]'", "length 3", "'c[1-2]'", "length 2"]),
+        ({"c[1-2]": {"rack": "r[1-2]-[1-3]"}}, "FILE-BAD-RANGE", ["'r[1-2]-[1-3]'", "differ"]),
+        ({"c1": {"rack": "r[1-1]"}}, None, []),
+        ({"c[1-2]": {}, "c2": {}}, "FILE-DUPLICATE-KEY", ["hosts.c2", "line 1"]),
     ],
 )
-def test_bad_ranges(hosts: dict[str, object], problem: str | None) -> None:
-    assert expanded(hosts)[1] == ([problem] if problem else [])
+def test_bad_ranges(hosts: dict[str, object], code: str | None, values: list[str]) -> None:
+    problems = expanded(hosts)[1]
+    assert [problem.code for problem in problems] == ([code] if code else [])
+    assert [value for value in values if value not in problems[0].text] == []
 
 
 def test_lab() -> None:
@@ -105,13 +107,13 @@ def test_small(tmp_path: Path) -> None:
     assert spec.networks["management"].mtu == 1500
 
 
-def test_words_stay_as_written(tmp_path: Path) -> None:
+def test_scalars_stay_strings(tmp_path: Path) -> None:
     spec = written(tmp_path, SMALL + "feeds: [1, no, 0x1f, 1e3, 010, true]\nservices: {x: {fence_action: off}}\n")
     assert spec.feeds == ("1", "no", "0x1f", "1e3", "010", "true")
     assert spec.services["x"].options == {"fence_action": "off"}
 
 
-def test_keys_without_values_are_as_if_not_written(tmp_path: Path) -> None:
+def test_keys_without_values_count_as_absent(tmp_path: Path) -> None:
     spec = written(tmp_path, SMALL + "sla:\nracks:\nfeeds: ~\nservices:\n  galera:\n")
     assert (spec.sla, spec.racks, spec.feeds) == (99.99, {}, ())
     assert spec.services["galera"].strategy is None
@@ -123,12 +125,12 @@ def test_aliases_are_copies(tmp_path: Path) -> None:
     assert spec.feeds == spec.switches == ("a", "b")
 
 
-def test_no_gateway_on_networks_of_others(tmp_path: Path) -> None:
+def test_real_networks_have_no_default_gateway(tmp_path: Path) -> None:
     assert written(tmp_path, SMALL + "provider: {kind: ssh}\n").gateway("management") is None
 
 
 def test_loading_is_fast(tmp_path: Path) -> None:
-    """Processor time, because others may use this machine too. Limits are several times what was measured."""
+    """Measures CPU time, because the machine may be shared. The limits are several times the measured values."""
     start = time.process_time()
     load_spec(CLOUDS / "lab.yaml")
     assert time.process_time() - start < 0.15

@@ -1,4 +1,4 @@
-"""The JSON Schema that editors get."""
+"""The JSON Schema for editors."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def test_editors_complete_network_names() -> None:
     assert list(schema["$defs"]["Host"]["properties"]["networks"]["properties"]) == names
 
 
-def test_services_bring_their_options() -> None:
+def test_service_options_are_included() -> None:
     schema = json_schema({"store": (Options, ("quorum", "external"))})
     check_refs(schema)
     services = schema["properties"]["services"]
