@@ -1,10 +1,10 @@
-"""Host providers: an argv prefix, and power where there is a switch for it. One file a provider.
+"""Host providers: how to run commands on a host and, where possible, control its power. One module per provider.
 
     provider   commands run by          power
-    nspawn     nsenter into the host    the lab's own switch (SIGKILL of its PID 1 and of everything in it)
-    ssh        ssh                      the host's BMC, where it has one
+    nspawn     nsenter into the host    the lab (SIGKILL of every process of the host)
+    ssh        ssh                      the host's BMC, if it has one
 
-Nothing here knows a service.
+This package knows nothing about services.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from fournines.state.masking import mask
 
 PowerState = Literal["on", "off"]
 FENCED_S = 3.0
-"""A fence looks each second whether the host is off, and strikes once more at one that is on again before it did. After
-so long it has looked."""
+"""Seconds after which a fence agent has certainly seen a power-off. It polls once a second, and powers the host off
+again if it is back on before the next poll."""
 
 
 class Host(Protocol):
-    """Where commands can be run."""
+    """A target for commands."""
 
     @property
     def name(self) -> str: ...
@@ -35,31 +35,30 @@ class Host(Protocol):
 
 @runtime_checkable
 class Remote(Protocol):
-    """A host on which a terminal must be asked for."""
+    """A host where an interactive session needs an explicitly allocated terminal."""
 
     def terminal(self, command: Sequence[str]) -> list[str]:
-        """As `argv`, for a person at a terminal."""
+        """Like `argv`, with a terminal allocated."""
         ...
 
 
 @runtime_checkable
 class Sharing(Protocol):
-    """A host that has its cores in common with others."""
+    """A host that shares its CPUs with other hosts."""
 
     def sparing(self) -> Host:
-        """The same, but its commands get little more of the cores than all hosts leave. Where they leave nothing, a
-        command may run into its time limit."""
+        """The same host, with commands run at low CPU priority. On a saturated machine they may time out."""
         ...
 
     def give_way_while(self, path: str, after: float) -> None:
-        """It takes less from the others, from so many seconds `after` it has that file until that is gone: a file that
-        says that it serves nobody, and comes within minutes or never. Returns at once."""
+        """Lower the host's CPU weight from `after` seconds after the file appears until it is removed. The file marks
+        the host as out of service, and must appear within minutes. Returns immediately."""
         ...
 
 
 @runtime_checkable
 class Power(Protocol):
-    """A host whose power can be switched. Both calls are safe to repeat and return when it is so."""
+    """A host with power control. Both switching calls are idempotent and return once the state is reached."""
 
     def power(self) -> PowerState: ...
     def power_on(self) -> None: ...
@@ -68,7 +67,7 @@ class Power(Protocol):
 
 @runtime_checkable
 class Mains(Protocol):
-    """A host whose supply can be cut, so that its own BMC cannot start it either (a fence that reboots would)."""
+    """A host whose mains power can be cut, so that not even its BMC can start it (as fencing by reboot would)."""
 
     def cut_mains(self) -> None: ...
     def restore_mains(self) -> None: ...
@@ -76,11 +75,11 @@ class Mains(Protocol):
 
 @runtime_checkable
 class Links(Protocol):
-    """A host that can be cut off from networks. Both calls are safe to repeat and return when it is so."""
+    """A host that can be isolated from networks. Both calls are idempotent and return once they have taken effect."""
 
     def cut_links(self, healed_after: float, networks: Collection[str] = ()) -> None:
-        """Cut its links to these networks, all of them without any. What restores them after so many seconds is armed
-        before, and needs nobody."""
+        """Cut the links to these networks, by default to all. A timer that is armed first, and that outlives the
+        caller, restores them after `healed_after` seconds."""
         ...
 
     def restore_links(self) -> None: ...
@@ -93,7 +92,7 @@ Fleet = Mapping[str, Host]
 def run(host: Host, command: Sequence[str], *, stdin: str = "", timeout: float = 60) -> str:
     """Run a command on a host and return its standard output.
 
-    Raises HostError when it exits non-zero (with the end of what it printed) or takes longer than `timeout` seconds.
+    Raises HostError on a non-zero exit status (with the tail of the output) or after `timeout` seconds.
     """
     try:
         done = subprocess.run(
@@ -106,10 +105,12 @@ def run(host: Host, command: Sequence[str], *, stdin: str = "", timeout: float =
             check=False,
         )
     except subprocess.TimeoutExpired:
-        raise HostError(host.name, f"no end after {timeout:g} s: {' '.join(command)[:200]}") from None
+        message = f"timed out after {timeout:g} s: {' '.join(command)[:200]}"
+        raise HostError(host.name, message, code="HOST-COMMAND-TIMEOUT") from None
     except OSError as error:
-        raise HostError(host.name, f"cannot run {command[0]}: {error}") from error
+        raise HostError(host.name, f"cannot run {command[0]}: {error}", code="HOST-COMMAND-FAILED") from error
     if done.returncode:
-        seen = mask(done.stderr.strip() or done.stdout.strip())[-1000:]
-        raise HostError(host.name, f"exit {done.returncode}: {' '.join(command)[:200]}\n{seen}")
+        output = mask(done.stderr.strip() or done.stdout.strip())[-1000:]
+        message = f"exit {done.returncode}: {' '.join(command)[:200]}\n{output}"
+        raise HostError(host.name, message, code="HOST-COMMAND-FAILED")
     return done.stdout

@@ -1,4 +1,4 @@
-"""The hosts of a cloud, by its provider."""
+"""Creates the provider's driver for each host of a cloud."""
 
 from __future__ import annotations
 
@@ -27,20 +27,20 @@ def fleet(cloud: Cloud, state: State) -> Fleet:
 
 def _ssh(host: Host, state: State) -> SshHost:
     if host.ssh is None:
-        raise HostError(host.name, "the spec does not say how to reach it", "give it ssh.address")
+        raise HostError(host.name, "no SSH settings in the cloud file", "set ssh.address", code="FILE-MISSING-KEY")
     folder = state.folder / "ssh"
     bmc = redfish(host, state)
-    there = {network: str(address) for network, address in host.addresses.items()}
+    addresses = {network: str(address) for network, address in host.addresses.items()}
     if bmc is None:
-        return SshHost(host.name, host.ssh, folder, addresses=there)
-    return SwitchedSshHost(host.name, host.ssh, folder, bmc, addresses=there)
+        return SshHost(host.name, host.ssh, folder, addresses=addresses)
+    return SwitchedSshHost(host.name, host.ssh, folder, bmc, addresses=addresses)
 
 
 def redfish(host: Host, state: State) -> Redfish | None:
-    """The operator's side of its BMC; None without one."""
+    """A Redfish client for the host's BMC; None if it has no BMC."""
     if host.bmc is None:
         return None
     vault = state.vault()
-    given = host.bmc.password_file
-    password = vault.password("bmc") if given is None else Path(given).expanduser()
+    password_path = host.bmc.password_file
+    password = vault.password("bmc") if password_path is None else Path(password_path).expanduser()
     return Redfish(host.name, host.bmc, password, vault.ca_file)

@@ -1,8 +1,8 @@
-"""Runs mmdebstrap, for whoever makes something of Debian's packages and keeps it below a folder of its own.
+"""Runs mmdebstrap to build lab and guest images. Each kind of image has a folder of its own:
 
-FOLDER/.lock        held by who builds or cleans
-FOLDER/.build-*     being built; renamed when complete, removed by the next build when not
-FOLDER/debs/        downloaded packages, reused by the next recipe; may be removed at any time
+FOLDER/.lock        held while building or cleaning
+FOLDER/.build-*     a build in progress; renamed when complete, else removed by the next build
+FOLDER/debs/        package cache for later builds; safe to delete
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ from pathlib import Path
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
 
-LONGEST = 3600.0
-"""Seconds that a build may take."""
+BUILD_TIMEOUT_S = 3600.0
+"""Timeout of a build, in seconds."""
 
 OWN = (
     "setpriv",
@@ -38,12 +38,12 @@ OWN = (
     "--propagation",
     "slave",
 )
-"""Before a command: it lives in pid and mount namespaces of its own and dies with its caller."""
+"""Command prefix: run in new pid and mount namespaces, and die with the caller."""
 
 
 @contextlib.contextmanager
-def locked(folder: Path, stage: str, observer: Observer, bound: float = LONGEST) -> Generator[None]:
-    """Hold that folder: one at a time builds or cleans. The kernel frees it when the process dies."""
+def locked(folder: Path, stage: str, observer: Observer, bound: float = BUILD_TIMEOUT_S) -> Generator[None]:
+    """Lock the folder for building or cleaning. The kernel releases the lock when the process dies."""
     start = time.monotonic()
     with open(folder / ".lock", "a") as file:
         while True:
@@ -53,14 +53,15 @@ def locked(folder: Path, stage: str, observer: Observer, bound: float = LONGEST)
             except BlockingIOError:
                 elapsed = time.monotonic() - start
                 if elapsed > bound:
-                    raise NinesError(f"another run builds an image since {bound:g} s") from None
-                observer(Event("wait", stage, "another run builds an image", seconds=elapsed))
+                    message = f"timed out after {bound:g} s waiting for another run's image build"
+                    raise NinesError(message, code="IMAGE-BUILD-TIMEOUT") from None
+                observer(Event("wait", stage, "another run is building an image", seconds=elapsed))
                 time.sleep(1)
         yield
 
 
 def clean(folder: Path) -> None:
-    """Remove what killed builds left. The caller holds the lock."""
+    """Remove the leftovers of killed builds. The caller holds the lock."""
     for leftover in folder.glob(".build-*"):
         shutil.rmtree(leftover)
 
@@ -68,13 +69,13 @@ def clean(folder: Path) -> None:
 def command(
     suite: str, variant: str, packages: Sequence[str], root: Path, debs: Path, options: Sequence[str]
 ) -> list[str]:
-    """The mmdebstrap that makes `root` with the cached packages of `debs` at hand. `options` are its own, as hooks."""
+    """The mmdebstrap command that builds `root` with the package cache `debs`. `options` are passed through."""
     return [
         *OWN,
         *("--mount-proc", "mmdebstrap", "--mode=root", f"--variant={variant}", "--format=directory", "--verbose"),
         "--aptopt=APT::Install-Recommends false",
         "--aptopt=Acquire::Languages none",
-        # The cached packages must survive until they are linked away again.
+        # Keep the downloaded packages until the `keep` hook has linked them into the cache.
         "--skip=download/empty,essential/unlink",
         '--setup-hook=mkdir -p "$1/var/cache/apt/archives" && find ' + shlex.quote(str(debs)) + ' -name "*.deb"'
         ' -exec cp --link --target-directory="$1/var/cache/apt/archives" {} +',
@@ -86,31 +87,32 @@ def command(
 
 
 def keep(debs: Path) -> str:
-    """A hook, once everything is downloaded: link the packages to `debs`."""
-    # coreutils 9.5 deprecates --no-clobber with a warning; 9.1 of Debian 12 knows nothing else.
-    once = "--update=none" if _knows_update_none() else "--no-clobber"
-    return f'cp --link {once} "$1"/var/cache/apt/archives/*.deb {shlex.quote(str(debs))}'
+    """A hook to run after all downloads: hard-links the packages into the cache `debs`."""
+    # coreutils 9.5 warns that --no-clobber is deprecated; Debian 12's 9.1 has no alternative.
+    no_overwrite = "--update=none" if _supports_update_none() else "--no-clobber"
+    return f'cp --link {no_overwrite} "$1"/var/cache/apt/archives/*.deb {shlex.quote(str(debs))}'
 
 
-def _knows_update_none() -> bool:
+def _supports_update_none() -> bool:
     done = subprocess.run(["cp", "--help"], capture_output=True, text=True, timeout=10, check=False)
     return "--update[=UPDATE]" in done.stdout and "none-fail" in done.stdout
 
 
 def failure(what: str, status: int, log: Path) -> NinesError:
-    """The error of a build that failed: the end of its log, and what to do."""
+    """The error for a failed build, with the tail of its log and a remedy."""
     tail = "\n".join(_noteworthy(log.read_text(errors="replace").splitlines())[-12:])
-    return NinesError(f"building {what} failed (exit {status}); {log} ends with:\n{tail}", _remedy(tail))
+    message = f"building {what} failed (exit {status}); {log} ends with:\n{tail}"
+    return NinesError(message, _remedy(tail), code="IMAGE-BUILD-FAILED")
 
 
 def _noteworthy(lines: list[str]) -> list[str]:
-    told = [line for line in lines if line.startswith(("E:", "W:", "dpkg: error", "Err:", "  "))]
-    return told or lines
+    errors = [line for line in lines if line.startswith(("E:", "W:", "dpkg: error", "Err:", "  "))]
+    return errors or lines
 
 
 def _remedy(tail: str) -> str:
     if "Unable to locate package" in tail:
-        return "the cloud asks for a package that the suite does not have"
+        return "the cloud needs a package that this Debian suite does not have"
     if "keyring" in tail or "NO_PUBKEY" in tail:
         return "apt-get install debian-archive-keyring"
     return "check that this machine reaches a Debian mirror (apt-get update), then run it again"
@@ -118,9 +120,9 @@ def _remedy(tail: str) -> str:
 
 @dataclass
 class Progress:
-    """What mmdebstrap's output says about how far it is."""
+    """Build progress, parsed from mmdebstrap's output."""
 
-    doing: str = "asking the archive"
+    phase: str = "contacting the mirror"
     total: int = 0
     unpacked: int = 0
     configured: int = 0
@@ -130,7 +132,7 @@ class Progress:
 
     def read(self, line: str) -> None:
         if line.startswith("I: "):
-            self.doing = line[3:].strip().rstrip(".")[:60]
+            self.phase = line[3:].strip().rstrip(".")[:60]
             self.finishing = "--customize-hook" in line or self.finishing
         elif found := re.match(r"\d+ upgraded, (\d+) newly installed", line):
             self.total = self.before = self.before + int(found[1])
@@ -141,14 +143,14 @@ class Progress:
 
     def __str__(self) -> str:
         if not self.unpacked:
-            return self.doing
+            return self.phase
         if self.finishing:
             return "byte-compiling and cleaning up"
         return f"unpacked {self.unpacked}, configured {self.configured} of {self.total} packages"
 
 
 def run(argv: Sequence[str], log: Path, stage: str, observer: Observer) -> int:
-    """Run it with its output in `log`; tell every second how far it is. Bounded."""
+    """Run the command with its output in `log`, reporting progress every second, and return its exit status."""
     start = time.monotonic()
     progress = Progress()
     environment = {key: value for key, value in os.environ.items() if not key.startswith(("LC_", "LANG", "DEB"))}
@@ -171,15 +173,17 @@ def run(argv: Sequence[str], log: Path, stage: str, observer: Observer) -> int:
     reader = threading.Thread(target=read, daemon=True)
     reader.start()
     try:
-        while (elapsed := time.monotonic() - start) < LONGEST:
+        while (elapsed := time.monotonic() - start) < BUILD_TIMEOUT_S:
             try:
                 return process.wait(1)
             except subprocess.TimeoutExpired:
                 observer(Event("wait", stage, str(progress), seconds=elapsed))
-        raise NinesError(f"the image is not built after {LONGEST:g} s", f"see {log}")
+        raise NinesError(
+            f"the image build timed out after {BUILD_TIMEOUT_S:g} s", f"see {log}", code="IMAGE-BUILD-TIMEOUT"
+        )
     finally:
         if process.poll() is None:
-            # SIGKILL of the first process takes its pid namespace with it.
+            # Killing the first process takes down its whole pid namespace.
             process.kill()
             process.wait()
         reader.join(10)

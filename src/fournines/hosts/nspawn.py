@@ -1,4 +1,4 @@
-"""A host of a lab on this machine: commands by nsenter, power by the lab's own switch."""
+"""The driver of a lab host: commands through nsenter, power through the host's cgroup."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from fournines.hosts.lab.machine import Machine, Usage
 
 @dataclass(frozen=True, slots=True)
 class Nspawn:
-    """A lab's host: `Host` and `Power` in one, and what it takes of this machine."""
+    """A lab host. Implements `Host`, `Power`, `Mains`, `Links` and `Sharing`, and reports resource usage."""
 
     machine: Machine
-    spares: bool = False
+    low_priority: bool = False
     """See `sparing`."""
 
     @property
@@ -22,13 +22,13 @@ class Nspawn:
         return self.machine.name
 
     def argv(self, command: Sequence[str]) -> list[str]:
-        """nsenter into every namespace of the host's init, counted in its cgroups, with a clean environment and
-        no outer file descriptor but the three; the command dies with its caller. Raises HostError when it is off."""
-        return self.machine.argv(command, self.spares)
+        """Enter every namespace of the host's init and join its cgroups, with a clean environment and only the three
+        standard file descriptors. The command dies with its caller. Raises HostError if the host is off."""
+        return self.machine.argv(command, self.low_priority)
 
     def sparing(self) -> Nspawn:
-        """The same, but its commands are counted beside the hosts, with the least weight of the lab."""
-        return replace(self, spares=True)
+        """The same host, with commands run in a separate cgroup that has the lab's lowest CPU weight."""
+        return replace(self, low_priority=True)
 
     def give_way_while(self, path: str, after: float) -> None:
         self.machine.give_way_while(path, after)
@@ -37,23 +37,23 @@ class Nspawn:
         return self.machine.power()
 
     def power_on(self) -> None:
-        """Boot, and return when its init says that the boot is complete; at most 2 minutes. Raises HostError."""
+        """Boot the host and return once it has reached `basic.target`. Raises HostError."""
         self.machine.power_on()
 
     def power_off(self) -> None:
-        """Cut its power: silent on every network, then SIGKILL of all of it, then no address left."""
+        """Cut the power: take the links down, SIGKILL every process, then remove the addresses."""
         self.machine.power_off()
 
     def cut_mains(self) -> None:
-        """Power off, and stay off whatever a fence agent asks of its BMC, until the mains are restored."""
+        """Power off and stay off until the mains are restored, even if a fence agent tells the BMC to power on."""
         self.machine.cut_mains()
 
     def restore_mains(self) -> None:
-        """It can be switched on again; it does not do so by itself. Safe to repeat."""
+        """Allow power-on again; the host does not start by itself. Idempotent."""
         self.machine.restore_mains()
 
     def cut_links(self, healed_after: float, networks: Collection[str] = ()) -> None:
-        """Take the fabric's end of its interfaces down; a process of the lab restores them in time."""
+        """Take the fabric's end of the interfaces down. A timer process of the lab restores them."""
         self.machine.cut_links(healed_after, networks)
 
     def restore_links(self) -> None:

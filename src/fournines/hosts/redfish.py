@@ -1,4 +1,4 @@
-"""The operator's side of a BMC: power of one host over Redfish."""
+"""A Redfish client that controls the power of one host from the operator's machine."""
 
 from __future__ import annotations
 
@@ -20,53 +20,56 @@ from fournines.model.cloud import Bmc
 
 _POLL_S = 0.2
 _RETRY_S = 1.0
-"""Before a request is repeated that the BMC was too busy for."""
+"""Delay before retrying a request that the BMC rejected as busy."""
 _READS = 3
 _RESETS = 20
-"""Attempts at a read, and at a Reset, while the BMC is busy. Some refuse On for 15 s after a power-off."""
+"""Attempts at a read, and at a Reset, while the BMC is busy. Some BMCs refuse On for 15 s after a power-off."""
 _REMEDIES = {
     401: "check bmc.username and bmc.password_file",
     403: "give the BMC account the role Operator or Administrator",
     404: "check bmc.system",
 }
+_CODES = {401: "BMC-LOGIN-FAILED", 403: "BMC-PERMISSION-DENIED", 404: "BMC-BAD-SYSTEM"}
 
 
 class BmcError(HostError):
-    """The BMC answered with an HTTP error, or (`status` 0) not at all."""
+    """The BMC returned an HTTP error, or did not respond (`status` 0)."""
 
-    def __init__(self, host: str, message: str, remedy: str, status: int = 0, body: object = None) -> None:
-        super().__init__(host, message, remedy)
+    def __init__(
+        self, host: str, message: str, remedy: str, status: int = 0, body: object = None, *, code: str = ""
+    ) -> None:
+        super().__init__(host, message, remedy, code=code)
         self.status = status
         self.body = body
 
 
 @dataclass(frozen=True, slots=True)
 class Redfish:
-    """The BMC of a host. Every call raises HostError when it does not answer as Redfish does."""
+    """The BMC of a host. Every call raises HostError unless it gets a valid Redfish response."""
 
     host: str
     bmc: Bmc
     password: str | Path = field(repr=False)
-    """Or the file that holds it, read when it is needed: without it a host's power alone is unknown."""
+    """The password, or its file. The file is read on use, so a missing one breaks only power control."""
     ca_file: Path | None = None
-    """Trusted besides this machine's own authorities."""
+    """A CA to trust in addition to this machine's."""
     timeout: float = 30
     """Seconds for one request."""
 
     def power(self) -> PowerState:
-        """`off` only when the BMC says Off: a host that is powering off is still on. An unknown state is an error."""
+        """`off` only for PowerState Off: a host that is powering off is still on. A missing state is an error."""
         if not (state := _state(self._system())):
             remedy = "check bmc.system; a BMC that is starting reports none for a while"
-            raise HostError(self.host, f"its BMC reports no PowerState at {self.bmc.system}", remedy)
+            message = f"the BMC reports no PowerState at {self.bmc.system}"
+            raise HostError(self.host, message, remedy, code="BMC-BAD-SYSTEM")
         return "off" if state == "Off" else "on"
 
     def power_on(self, bound: float = 120) -> None:
-        """Switch on, and return when the BMC says that it is; the boot takes longer. A power-off that is under way is
-        awaited first."""
+        """Power on and return once the BMC reports On, before the boot is complete. Waits for a pending power-off."""
         self._reset("On", ("On", "Paused"), ("PoweringOn", "PoweringOff"), bound)
 
     def power_off(self, bound: float = 60) -> None:
-        """Cut the power at once, and return when the BMC says that it is off."""
+        """Force the power off and return once the BMC reports Off."""
         self._reset("ForceOff", ("Off",), (), bound)
 
     def check_rights(self) -> None:
@@ -75,41 +78,43 @@ class Redfish:
         system = self._system()
         self._target(system)
         if denied := reset_denied(self._send, self.bmc.username, system):
-            problem = f"its BMC account {self.bmc.username} may not reset the system, so fencing fails: {denied}"
-            raise HostError(self.host, problem, _REMEDIES[403])
+            problem = f"the BMC account {self.bmc.username} may not reset the system, so fencing fails: {denied}"
+            raise HostError(self.host, problem, _REMEDIES[403], code="BMC-PERMISSION-DENIED")
 
     def _reset(self, kind: str, wanted: tuple[str, ...], awaited: tuple[str, ...], bound: float) -> None:
-        """Send that ResetType, but not in an `awaited` PowerState, and poll until the state is one of `wanted`."""
+        """Send the ResetType once the PowerState is not in `awaited`, and poll until it is in `wanted`."""
         end = time.monotonic() + bound
         system = self._system()
-        accepted, attempts, trouble = False, 0, ""
+        accepted, attempts, last_error = False, 0, ""
         while (state := _state(system)) not in wanted:
             if not accepted and state not in awaited:
                 attempts += 1
                 try:
                     self._call("POST", self._target(system), {"ResetType": kind})
-                    accepted, trouble = True, ""
+                    accepted, last_error = True, ""
                 except BmcError as error:
-                    # A fence agent may have switched it meanwhile, and some BMCs refuse what is already so.
+                    # A fence agent may have switched the power meanwhile, and some BMCs refuse a no-op Reset.
                     if error.status and _state(self._system()) in wanted:
                         return
                     if error.status not in BUSY or attempts >= _RESETS or time.monotonic() > end:
                         raise
                     time.sleep(_RETRY_S)
             if time.monotonic() > end:
-                what = f"timed out after {bound:g} s: its power is not {wanted[0].lower()}"
-                raise HostError(self.host, f"{what} (PowerState {state or 'unknown'}){trouble}", "see its BMC's log")
+                what = f"timed out after {bound:g} s: the power is not {wanted[0].lower()}"
+                message = f"{what} (PowerState {state or 'unknown'}){last_error}"
+                raise HostError(self.host, message, "see the BMC's event log", code="BMC-POWER-TIMEOUT")
             time.sleep(_POLL_S)
             try:
-                system, trouble = self._call("GET", self.bmc.system), ""
+                system, last_error = self._call("GET", self.bmc.system), ""
             except BmcError as error:
                 if error.status and error.status not in BUSY:
                     raise
-                trouble = f"; {error.message.removeprefix(f'{self.host}: ')}"
+                last_error = f"; {error.message.removeprefix(f'{self.host}: ')}"
 
     def _target(self, system: object) -> str:
         if not (target := reset_target(system)):
-            raise HostError(self.host, f"its BMC offers no Reset at {self.bmc.system}", "check bmc.system")
+            message = f"the BMC has no Reset action at {self.bmc.system}"
+            raise HostError(self.host, message, "check bmc.system", code="BMC-BAD-SYSTEM")
         return target
 
     def _system(self) -> dict[str, Any]:
@@ -123,7 +128,7 @@ class Redfish:
         return self._call("GET", self.bmc.system)
 
     def _send(self, method: str, path: str, body: object) -> tuple[int, object]:
-        """As `redfish_protocol.Send`."""
+        """Implements `redfish_protocol.Send`."""
         try:
             return 200, self._call(method, path, body)
         except BmcError as error:
@@ -137,7 +142,8 @@ class Redfish:
         try:
             return self.password.read_text(encoding="utf-8").strip()
         except (OSError, UnicodeDecodeError) as error:
-            raise HostError(self.host, f"cannot read its BMC's password: {error}", "check bmc.password_file") from None
+            message = f"cannot read the BMC password: {error}"
+            raise HostError(self.host, message, "check bmc.password_file", code="BMC-PASSWORD-UNREADABLE") from None
 
     def _call(self, method: str, path: str, body: object = None) -> dict[str, Any]:
         context = ssl.create_default_context()
@@ -159,7 +165,7 @@ class Redfish:
                 "OData-Version": "4.0",
             },
         )
-        # A BMC is on a network of ours, never behind a proxy.
+        # Ignore proxy settings: BMCs are on an internal network.
         opener = urllib.request.build_opener(
             urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
         )
@@ -167,23 +173,26 @@ class Redfish:
             with opener.open(request, timeout=self.timeout) as response:
                 text = response.read()
         except urllib.error.HTTPError as error:
-            said = _body(error)
-            problem = f"its BMC {address} answers {error.code} to {method} {path}: {error_text(said) or error.reason}"
-            raise BmcError(self.host, problem, _REMEDIES.get(error.code, ""), error.code, said) from None
+            reply = _body(error)
+            problem = f"BMC {address} returned {error.code} to {method} {path}: {error_text(reply) or error.reason}"
+            remedy, code = _REMEDIES.get(error.code, ""), _CODES.get(error.code, "BMC-REQUEST-FAILED")
+            raise BmcError(self.host, problem, remedy, error.code, reply, code=code) from None
         except (OSError, ValueError, http.client.HTTPException) as error:
-            remedy = "check bmc.address and its port"
+            remedy, code = "check bmc.address and bmc.port", "BMC-UNREACHABLE"
             if isinstance(getattr(error, "reason", None), ssl.SSLCertVerificationError):
-                remedy = "give it a certificate that is trusted here and on the hosts, or say bmc.verify: false"
-            raise BmcError(self.host, f"its BMC {address} does not answer: {error}", remedy) from None
+                remedy = "install a certificate that this machine and the hosts trust, or set bmc.verify: false"
+                code = "BMC-CERT-UNTRUSTED"
+            raise BmcError(self.host, f"cannot connect to BMC {address}: {error}", remedy, code=code) from None
         try:
             answer: Any = json.loads(text) if text.strip() else {}
         except ValueError:
-            raise HostError(self.host, f"its BMC {address} does not speak Redfish at {path}") from None
+            message = f"BMC {address} returned no Redfish JSON at {path}"
+            raise HostError(self.host, message, code="BMC-BAD-SYSTEM") from None
         return cast(dict[str, Any], answer) if isinstance(answer, dict) else {}
 
 
 def _state(system: dict[str, Any]) -> str:
-    """Its PowerState; empty where that is null or missing."""
+    """The system's PowerState; empty if null or missing."""
     state = system.get("PowerState")
     return state.strip() if isinstance(state, str) else ""
 

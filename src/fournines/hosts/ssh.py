@@ -1,4 +1,4 @@
-"""A host over SSH, as in production: commands through one kept connection, power through its BMC if it has one."""
+"""The driver of a real host: commands over one multiplexed SSH connection, power through its BMC if it has one."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from fournines.hosts import PowerState, run
 from fournines.hosts.redfish import Redfish
 from fournines.model.cloud import Ssh as Access
 
-# All but our own way in, so that it can be healed at once; what is bridged for guests passes. The timer comes first.
-# What is heard and said on some networks alone is known by the host's addresses there.
+# Drops everything but SSH, so that the fault can be undone at once; traffic bridged for guests still passes. The timer
+# that undoes it is armed first. A cut of single networks matches on the host's addresses there.
 _CUT = """
 systemctl stop fournines-links.timer 2> /dev/null || true
 systemd-run --quiet --collect --unit=fournines-links --on-active="$1" nft delete table inet fournines_links
@@ -35,30 +35,30 @@ systemctl stop fournines-links.timer 2> /dev/null || true
 """
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 _CLEAN = ("env", "-i", f"PATH={_PATH}", "HOME=/root", "LANG=C.UTF-8")
-# A socket address holds 108 bytes; ssh makes it under a name 17 longer first.
+# A socket address holds 108 bytes, and ssh first creates the socket under a name that is 17 bytes longer.
 _SOCKET_LENGTH = 108 - 17 - 1
 
 
 def _option(path: Path | str) -> str:
-    """A path as the value of an ssh option: ssh splits at blanks and expands %."""
+    """Quote a path for an ssh option: ssh splits at spaces and expands %."""
     text = str(path).replace("%", "%%")
     return f'"{text}"' if " " in text else text
 
 
 @dataclass(frozen=True, slots=True)
 class SshHost:
-    """A host that this machine logs in to."""
+    """A host reached over SSH."""
 
     name: str
     access: Access
     folder: Path
-    """Private, of the cloud's state: known_hosts and control sockets."""
+    """Private folder in the cloud's state, for known_hosts and control sockets."""
     addresses: Mapping[str, str] = field(default_factory=dict[str, str], kw_only=True)
-    """Network -> its address there."""
+    """Network name -> the host's address."""
 
     @property
     def way_in(self) -> str:
-        """The ports by which this machine comes, as nftables has them: the one that we connect to may be translated."""
+        """The SSH ports as an nftables list. Includes 22, because NAT may translate the port that we connect to."""
         return ", ".join(map(str, sorted({22, self.access.port})))
 
     @property
@@ -85,11 +85,11 @@ class SshHost:
         return [part for key, value in options.items() for part in ("-o", f"{key}={value}")]
 
     def argv(self, command: Sequence[str]) -> list[str]:
-        """The ssh that runs `command` as root with a clean environment: directly, else through `sudo -n`."""
+        """The ssh command that runs `command` as root (through `sudo -n` for other users) in a clean environment."""
         return self._argv("-T", command)
 
     def terminal(self, command: Sequence[str]) -> list[str]:
-        """The same with a terminal there."""
+        """Like `argv`, with a terminal allocated."""
         return self._argv("-t", command)
 
     def _argv(self, terminal: str, command: Sequence[str]) -> list[str]:
@@ -102,18 +102,18 @@ class SshHost:
         return ["-p", str(self.access.port), "-l", self.access.user, self.access.address]
 
     def cut_links(self, healed_after: float, networks: Collection[str] = ()) -> None:
-        """Drop all that it sends and hears on these networks, without any all there is, but for SSH; a timer of its own
-        undoes that after so many seconds."""
+        """Drop all traffic but SSH on these networks, by default on all. A timer on the host undoes that after
+        `healed_after` seconds."""
         own = f"{{ {', '.join(self.addresses[name] for name in networks)} }}"
         dropped = (f"ip daddr {own}", f"ip saddr {own}", "accept") if networks else ("", "", "drop")
         run(self, ["sh", "-ec", _CUT, "nines", f"{healed_after:g}", self.way_in, *dropped])
 
     def restore_links(self) -> None:
-        """Safe to repeat."""
+        """Idempotent."""
         run(self, ["sh", "-ec", _RESTORE])
 
     def disconnect(self) -> None:
-        """Close the kept connection, if there is one."""
+        """Close the multiplexed connection, if there is one."""
         if (socket := self._socket) and socket.exists():
             subprocess.run(
                 ["ssh", *self._options(), "-O", "exit", *self._target()],
@@ -126,7 +126,7 @@ class SshHost:
 
 @dataclass(frozen=True, slots=True)
 class SwitchedSshHost(SshHost):
-    """A host with a BMC: its power can be switched too. Raises HostError when the BMC does not do it."""
+    """An SSH host with a BMC. The power methods raise HostError if the BMC fails."""
 
     bmc: Redfish
 
@@ -134,11 +134,11 @@ class SwitchedSshHost(SshHost):
         return self.bmc.power()
 
     def power_on(self) -> None:
-        """Switch on, and return when the BMC says that it is; the boot takes longer."""
+        """Power on and return once the BMC reports On, before the boot is complete."""
         self.bmc.power_on()
 
     def power_off(self) -> None:
-        """Cut the power, and return when the BMC says that it is off."""
+        """Force the power off and return once the BMC reports Off."""
         self.bmc.power_off()
-        # A kept connection to a dead host would take the next command down with it.
+        # The next command would fail on the stale multiplexed connection.
         self.disconnect()

@@ -1,11 +1,11 @@
-"""What nines keeps between runs, per cloud, under one folder.
+"""The state that nines stores between runs, with one folder per cloud.
 
 $NINES_STATE, else /var/lib/fournines (root), else ~/.local/state/fournines
 ├── images/HASH/          root file systems of lab hosts, shared by labs
-├── images/guest/HASH/    disks of the guest that drills boot in clouds
+├── images/guest/HASH/    disk images of the guest that drills boot
 └── CLOUD/
     ├── lock              held by the one run that may change this cloud
-    ├── journal.jsonl     what runs did, one event a line
+    ├── journal.jsonl     events of past runs, one per line
     ├── vault/            secrets and the certificate authority, mode 0700
     ├── clouds.yaml       for OpenStack clients, mode 0600
     ├── hardware.json     cores, memory and virtualization of real hosts, as last gathered
@@ -30,7 +30,7 @@ __all__ = ["State", "Vault", "images_folder", "state_root", "write_private"]
 
 
 def state_root() -> Path:
-    """The folder of all state; not created here."""
+    """The root folder of all state; not created here."""
     if chosen := os.environ.get("NINES_STATE"):
         return Path(chosen).absolute()
     if os.geteuid() == 0:
@@ -44,7 +44,7 @@ def images_folder() -> Path:
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """The folder of one cloud."""
+    """The state folder of one cloud."""
 
     cloud: str
 
@@ -71,16 +71,16 @@ class State:
         return self.folder / "results"
 
     def vault(self) -> Vault:
-        """Secrets and certificates of this cloud, made on first use."""
+        """This cloud's secrets and certificates, created on first use."""
         return Vault(self.folder / "vault")
 
     def secret_files(self, named: Iterable[Path]) -> list[Path]:
-        """Where this cloud's secrets are: the vault, and the files that the cloud file names."""
+        """The paths that hold this cloud's secrets: the vault, and the files that the cloud file names."""
         return [state_root() / self.cloud / "vault", *named]
 
     @contextlib.contextmanager
     def lock(self, purpose: str) -> Generator[None]:
-        """Hold this cloud for one changing run; the kernel frees it when the process dies, however it dies.
+        """Lock the cloud for a run that changes it. The kernel releases the lock when the process dies.
 
         Raises LockedError naming the run that holds it.
         """
@@ -91,7 +91,9 @@ class State:
                 file.seek(0)
                 holder = file.read().strip() or "unknown"
                 raise LockedError(
-                    f"another run works on the cloud {self.cloud}: {holder}", "wait for it, or end it by its pid"
+                    f"the cloud {self.cloud} is locked by another run: {holder}",
+                    "wait for that run, or stop it by its pid",
+                    code="CLOUD-LOCKED",
                 ) from None
             file.truncate(0)
             file.write(f"nines {purpose} (pid {os.getpid()})\n")

@@ -1,6 +1,6 @@
-"""The certificate authority of one cloud, in the vault's folder, and what it signs.
+"""A cloud's certificate authority and the certificates that it issues, stored in the vault's folder.
 
-A module of its own, for who needs no certificate (check, predict) need not wait for the library of them.
+This is a separate module so that commands without certificates (check, predict) skip the slow import of `cryptography`.
 """
 
 from __future__ import annotations
@@ -37,51 +37,51 @@ def _subject_names(addresses: Iterable[str]) -> x509.SubjectAlternativeName:
 
 
 def certificate(folder: Path, name: str, addresses: Iterable[str], days: int, renew_before: int) -> tuple[str, str]:
-    """As `Vault.certificate`, which nobody else may call at the same time."""
+    """Implements `Vault.certificate`. Not thread-safe."""
     wanted = _subject_names(sorted(set(addresses)))
     issuer, _ = authority(folder)
-    # Whoever outlived the authority would seem good, and be trusted by nobody.
-    last = issuer.not_valid_after_utc
+    # A certificate that outlived the CA would look valid but fail verification.
+    ca_expiry = issuer.not_valid_after_utc
     path, key_path = folder / f"{name}.pem", folder / f"{name}.key"
     if path.exists() and key_path.exists():
         old = x509.load_pem_x509_certificate(path.read_bytes())
         names = old.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-        end = old.not_valid_after_utc
-        fresh = end == last or (end < last and end - dt.datetime.now(dt.UTC) > renew_before * _DAY)
+        expiry = old.not_valid_after_utc
+        fresh = expiry == ca_expiry or (expiry < ca_expiry and expiry - dt.datetime.now(dt.UTC) > renew_before * _DAY)
         usage = old.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
         if fresh and (names, usage) == (wanted, _USAGE) and old.issuer == issuer.subject:
             return path.read_text(), key_path.read_text()
-        # Its key goes before it does: the two must never be of different makes.
+        # Delete the certificate before replacing its key, so that a crash leaves no mismatched pair.
         path.unlink()
     now = dt.datetime.now(dt.UTC)
-    chain, private = _issued(folder, name, wanted, now - _DAY, min(now + days * _DAY, last))
-    # The key first: a certificate without its key would look finished.
+    chain, private = _issue(folder, name, wanted, now - _DAY, min(now + days * _DAY, ca_expiry))
+    # The key first: an existing certificate marks the pair as complete.
     write_private(key_path, private)
     write_private(path, chain)
     return chain.decode(), private.decode()
 
 
 def expired(folder: Path, name: str, addresses: Iterable[str]) -> tuple[str, str]:
-    """As `Vault.expired`."""
+    """Implements `Vault.expired`."""
     now = dt.datetime.now(dt.UTC)
-    chain, private = _issued(folder, name, _subject_names(sorted(set(addresses))), now - 30 * _DAY, now - _DAY)
+    chain, private = _issue(folder, name, _subject_names(sorted(set(addresses))), now - 30 * _DAY, now - _DAY)
     return chain.decode(), private.decode()
 
 
-def _issued(
-    folder: Path, name: str, addresses: x509.SubjectAlternativeName, begins: dt.datetime, ends: dt.datetime
+def _issue(
+    folder: Path, name: str, addresses: x509.SubjectAlternativeName, not_before: dt.datetime, not_after: dt.datetime
 ) -> tuple[bytes, bytes]:
     """A new certificate and its new key, as PEM."""
     issuer, issuer_key = authority(folder)
     key = ec.generate_private_key(ec.SECP256R1())
-    made = (
+    signed = (
         x509.CertificateBuilder()
         .subject_name(_name(name))
         .issuer_name(issuer.subject)
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
-        .not_valid_before(begins)
-        .not_valid_after(ends)
+        .not_valid_before(not_before)
+        .not_valid_after(not_after)
         .add_extension(addresses, critical=False)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_USAGE, critical=False)
@@ -92,11 +92,11 @@ def _issued(
     private = key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
-    return made.public_bytes(serialization.Encoding.PEM), private
+    return signed.public_bytes(serialization.Encoding.PEM), private
 
 
 def authority(folder: Path) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
-    """Its certificate and key, made when there are none."""
+    """The CA's certificate and key, created on first use."""
     path, key_path = folder / "ca.pem", folder / "ca.key"
     if path.exists():
         key = serialization.load_pem_private_key(key_path.read_bytes(), password=None)
@@ -142,6 +142,6 @@ def authority(folder: Path) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKe
 
 
 def certificates(folder: Path) -> dict[str, x509.Certificate]:
-    """As `Vault.certificates`."""
+    """Implements `Vault.certificates`."""
     found = {path.stem: path for path in folder.glob("*.pem")}
     return {name: x509.load_pem_x509_certificate(found[name].read_bytes()) for name in sorted(found)}

@@ -1,7 +1,7 @@
-"""Masks secrets in what hosts print, and leaves the rest of the text as it is.
+"""Masks secrets in the output of hosts, and leaves the rest of the text unchanged.
 
-Masking happens on this machine: a host that was sent the list would learn every secret of the cloud. `protect` names
-the files that hold secrets, once for the process; `mask` reads them again whenever they have changed.
+Masking happens on this machine, because sending the list to a host would give it every secret of the cloud. `protect`
+registers the files that hold secrets, once per process; `mask` rereads them whenever they have changed.
 
 Programs truncate and wrap what they print, so any `FRAGMENT` consecutive characters of a secret are masked too. Where
 the agent truncated a text it left `CUT`, and next to that even a single character of a secret is masked.
@@ -21,7 +21,7 @@ from urllib.parse import quote, quote_plus
 
 MASK = "***"
 CUT = "[...]"
-"""As `converge.agent.programs.CUT`."""
+"""Must equal `deploy.agent.programs.CUT`."""
 FRAGMENT = 12
 
 _WORD = re.compile(rf"\S{{{FRAGMENT},}}")
@@ -31,7 +31,7 @@ _DERIVED = re.compile(
     r"|(gAAAAA[\w=-]{40,})"  # A Keystone token.
     r"|://[^\s/:@]+:([^\s/@]+)@"  # The password in a URL.
 )
-"""Secrets that hosts make themselves, known by their form."""
+"""Secrets that are generated on hosts, recognised by their format."""
 
 Span = tuple[int, int]
 
@@ -46,14 +46,14 @@ class Masker:
             form[start : start + FRAGMENT] for form in self._forms for start in range(len(form) - FRAGMENT + 1)
         }
         self._whole = [form for form in self._forms if not _WORD.fullmatch(form)]
-        """Those that a search for fragments within words would miss."""
+        """Forms that the search for fragments within words would miss."""
 
     def mask(self, text: str, *, short: bool = True) -> str:
-        """Without `short`, secrets of fewer than `FRAGMENT` characters are left: they may be ordinary words."""
+        """With `short=False`, secrets shorter than `FRAGMENT` stay unmasked: they may be ordinary words."""
         spans = [*self._fragment_spans(text), *self._cut_spans(text)]
         for form in self._whole:
             if short or len(form) >= FRAGMENT:
-                spans += [(start, start + len(form)) for start in _places(text, form)]
+                spans += [(start, start + len(form)) for start in _offsets(text, form)]
         spans += [found.span(found.lastindex or 0) for found in _DERIVED.finditer(text)]
         parts: list[str] = []
         done = 0
@@ -70,7 +70,7 @@ class Masker:
                     yield start, start + FRAGMENT
 
     def _cut_spans(self, text: str) -> Iterator[Span]:
-        for cut in _places(text, CUT):
+        for cut in _offsets(text, CUT):
             after = cut + len(CUT)
             for form in self._forms:
                 for size in range(1, len(form)):
@@ -80,8 +80,8 @@ class Masker:
                         yield after, after + size
 
 
-def _places(text: str, part: str) -> Iterator[int]:
-    """Where it occurs, also overlapping itself."""
+def _offsets(text: str, part: str) -> Iterator[int]:
+    """The offset of each occurrence, including overlapping ones."""
     start = text.find(part)
     while start >= 0:
         yield start
@@ -108,8 +108,8 @@ _sources: dict[Path, None] = {}
 
 
 def protect(paths: Iterable[Path]) -> None:
-    """From now on mask the secrets of these: a vault's folder, a PEM file with a private key, or a password file. They
-    need not exist yet."""
+    """Mask the secrets in these paths from now on. Each is a vault's folder, a PEM file with a private key, or a
+    password file, and need not exist yet."""
     _sources.update(dict.fromkeys(paths))
 
 
@@ -124,7 +124,7 @@ def mask(text: str, *, short: bool = True) -> str:
 
 
 def masker() -> Masker:
-    """For the protected files as they are now."""
+    """A masker for the current content of the protected files."""
     versions: list[tuple[Path, bool, int, int]] = []
     for source in list(_sources):
         vault = source.is_dir()
@@ -139,13 +139,13 @@ def masker() -> Masker:
 def _masker(versions: tuple[tuple[Path, bool, int, int], ...]) -> Masker:
     secrets: list[str] = []
     for path, vault, _, _ in versions:
-        # What cannot be read here was not sent to a host by this run either.
+        # This run cannot have sent an unreadable file to a host either.
         with contextlib.suppress(OSError, ValueError):
             text = path.read_text(encoding="utf-8")
             if vault and path.suffix == ".json":
                 secrets += json.loads(text).values()
             elif keys := _PRIVATE_KEY.findall(text):
-                # The last line of a key may be a few characters, which occur anywhere.
+                # A key's last line may be so short that it occurs in unrelated text.
                 secrets += [line for key in keys for line in key.split() if len(line) >= FRAGMENT]
             else:
                 secrets.append(text)

@@ -41,25 +41,25 @@ class MockBmc(http.server.ThreadingHTTPServer):
         """Becomes the state after `delay` more reads."""
         self.delay = 0
         self.lag = 2
-        """Reads for which the state stays as it was after an accepted Reset."""
+        """Number of reads that still return the old state after an accepted Reset."""
         self.role = "Operator"
         self.oem_privileges: list[str] = []
         self.may_reset: bool | None = None
-        """None: as the role says."""
+        """None: decided by the role."""
         self.lists_accounts = True
         self.validates_first = False
         """An invalid ResetType gets 400 whatever the account's privileges."""
         self.failing_reads: list[int] = []
-        """HTTP statuses for the next reads of the system; 200: the usual answer."""
+        """HTTP statuses for the next reads of the system; 200: the normal response."""
         self.refusals: dict[str, list[int]] = {}
         """ResetType -> HTTP statuses for its next requests."""
         self.body: str | None = None
-        """Answers every GET."""
+        """If set, the response to every GET."""
         self.logins_refused = 0
         self.posts: list[str] = []
         """Every ResetType that was sent."""
         self.resets: list[str] = []
-        """Those that were accepted."""
+        """The ResetTypes that were accepted."""
 
     def client(self, password: str = "secret", system: str = SYSTEM) -> Redfish:
         bmc = Bmc("127.0.0.1", self.server_port, system, "admin", None)
@@ -122,7 +122,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.headers["Authorization"] == f"Basic {base64.b64encode(b'admin:secret').decode()}":
             return True
         self.server.logins_refused += 1
-        self.answer(401, {"error": {"message": "who are you"}})
+        self.answer(401, {"error": {"message": "invalid credentials"}})
         return False
 
     def do_GET(self) -> None:
@@ -140,7 +140,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 @contextmanager
 def serving(folder: Path) -> Generator[MockBmc]:
-    """Over TLS, with a certificate of a new authority in that folder."""
+    """Serve a mock BMC over TLS, with a certificate from a new CA in that folder."""
     vault = Vault(folder / "vault")
     chain, key = vault.certificate("bmc", ["127.0.0.1"])
     (folder / "pem").write_text(key + chain)

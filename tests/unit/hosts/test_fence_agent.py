@@ -15,7 +15,7 @@ from fournines.cli.clouds import load
 from fournines.programs import on_host
 from fournines.services.pacemaker.cib import configuration, power_timeout
 
-# The requests of fence-agents 4.16's fence_redfish, in their order, and its disregard of their statuses.
+# A stand-in for fence_redfish of fence-agents 4.16: the same requests in the same order, and it ignores statuses too.
 AGENT = """
 import json, os, sys, time, requests
 options = dict(line.strip().split("=", 1) for line in sys.stdin)
@@ -108,40 +108,40 @@ def test_a_refused_fence_fails_at_once_with_the_reason(fence: Device, action: st
     assert DENIED in done.stderr
 
 
-def test_a_wrong_password_is_named_and_not_logged(fence: Device) -> None:
+def test_a_wrong_password_is_reported_but_not_logged(fence: Device) -> None:
     done = fence("monitor", password_script="echo guess")
     assert (done.returncode, fence.bmc.logins_refused) == (1, 1)
     assert "HTTP 401" in done.stderr
     assert "guess" not in done.stderr
 
 
-def test_an_early_on_is_repeated(fence: Device) -> None:
+def test_an_early_on_is_retried(fence: Device) -> None:
     fence.bmc.refusals, fence.bmc.failing_reads = {"On": [409]}, [200, 200, 503]
     done = fence("reboot", power_timeout="60")
     assert (done.returncode, fence.bmc.posts, fence.bmc.state) == (0, ["ForceOff", "On", "On"], "On"), done.stderr
 
 
 @pytest.mark.parametrize(("action", "code"), [("reboot", 0), ("on", 1)])
-def test_a_host_that_cannot_be_powered_on_again_is_fenced_all_the_same(fence: Device, action: str, code: int) -> None:
+def test_a_host_that_cannot_be_powered_on_again_is_still_fenced(fence: Device, action: str, code: int) -> None:
     fence.bmc.state, fence.bmc.refusals = "On" if action == "reboot" else "Off", {"On": [409] * 100}
     done = fence(action, power_timeout="2")
     assert (done.returncode, fence.bmc.state) == (code, "Off")
     assert NOT_READY in done.stderr
 
 
-def test_a_reboot_whose_power_off_is_refused_is_no_fence(fence: Device) -> None:
+def test_a_reboot_fails_if_its_power_off_is_refused(fence: Device) -> None:
     fence.bmc.refusals = {"ForceOff": [409] * 100}
     assert fence("reboot", power_timeout="1").returncode == 1
     assert (fence.bmc.state, fence.bmc.resets) == ("On", [])
 
 
-def test_a_power_off_that_somebody_else_made_needless_is_a_fence(fence: Device) -> None:
+def test_a_concurrent_power_off_counts_as_fenced(fence: Device) -> None:
     fence.bmc.next_state, fence.bmc.delay, fence.bmc.refusals = "Off", 2, {"ForceOff": [400]}
     assert (fence("off").returncode, fence.bmc.posts) == (0, ["ForceOff"])
 
 
 @pytest.mark.parametrize(("name", "seconds"), [("lab", 5), ("metal-example", 18)])
-def test_the_agent_gives_up_before_pacemaker_does(name: str, seconds: int) -> None:
+def test_the_agent_times_out_before_pacemaker_does(name: str, seconds: int) -> None:
     cloud = load(name)
     cib = configuration(cloud, cloud.services["pacemaker"].hosts, "reboot")
     devices = [

@@ -45,20 +45,22 @@ def test_other_clouds_have_ssh_hosts_with_their_bmc(state: State, tmp_path: Path
     assert found.bmc.password == secret
 
 
-def test_a_host_without_a_bmc_has_no_switch_at_all(state: State) -> None:
+def test_a_host_without_a_bmc_has_no_power_control(state: State) -> None:
     found = fleet(cloud(host(ssh=Ssh("192.0.2.11", 22, "root", None))), state)["c1"]
     assert isinstance(found, SshHost)
     assert not hasattr(found, "power_off")
 
 
-def test_a_host_that_cannot_be_reached_is_named(state: State) -> None:
-    with pytest.raises(HostError, match="c1: the spec does not say how to reach it"):
+def test_a_host_without_ssh_settings_is_reported(state: State) -> None:
+    with pytest.raises(HostError, match="SSH") as caught:
         fleet(cloud(host()), state)
+    assert (caught.value.code, caught.value.host) == ("FILE-MISSING-KEY", "c1")
 
 
-def test_without_a_bmcs_password_only_its_power_is_unknown(state: State) -> None:
+def test_a_missing_bmc_password_breaks_only_power_control(state: State) -> None:
     bmc = Bmc("192.0.2.1", 443, "/redfish/v1/Systems/1", "admin", "/nonexistent/password")
     found = fleet(cloud(host(bmc, Ssh("192.0.2.11", 22, "root", None))), state)["c1"]
     assert isinstance(found, SwitchedSshHost)
-    with pytest.raises(HostError, match="cannot read its BMC's password"):
+    with pytest.raises(HostError, match="/nonexistent/password") as caught:
         found.power()
+    assert caught.value.code == "BMC-PASSWORD-UNREADABLE"

@@ -45,8 +45,8 @@ def test_off_and_on(bmc: MockBmc) -> None:
         (["on"], "on", False),
     ):
         done = nines(*words, "ctl1", "--json")
-        told = json.loads(done.stdout)
-        assert (done.exit_code, told["host"], told["power"], told["changed"]) == (0, "ctl1", power, changed)
+        result = json.loads(done.stdout)
+        assert (done.exit_code, result["host"], result["power"], result["changed"]) == (0, "ctl1", power, changed)
     assert bmc.posts == ["ForceOff", "On"]
 
 
@@ -54,6 +54,7 @@ def test_status_fails_for_an_account_that_cannot_fence(bmc: MockBmc) -> None:
     bmc.role = "ReadOnly"
     error = nines("status", "ctl1").exception
     assert isinstance(error, HostError)
+    assert error.code == "BMC-PERMISSION-DENIED"
     assert "ConfigureComponents" in error.message
 
 

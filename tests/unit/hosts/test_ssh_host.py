@@ -17,18 +17,18 @@ def host(folder: Path, user: str = "root", key: str | None = None) -> SshHost:
 
 
 def remote(argv: list[str]) -> list[str]:
-    """The words that the far shell makes of it, without the cleaning of its environment."""
+    """The arguments that the remote shell sees, without the `env -i` prefix."""
     words = shlex.split(argv[-1])
     start = words.index("LANG=C.UTF-8") + 1
     return words[start:]
 
 
 @given(st.lists(st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"])), min_size=1))
-def test_the_far_shell_sees_the_very_words(command: list[str]) -> None:
+def test_the_remote_shell_sees_the_exact_arguments(command: list[str]) -> None:
     assert remote(SshHost("c1", Ssh("192.0.2.11", 22, "root", None), Path("/tmp")).argv(command)) == command
 
 
-def test_options_never_ask_and_never_hang(tmp_path: Path) -> None:
+def test_ssh_never_prompts_or_hangs(tmp_path: Path) -> None:
     argv = host(tmp_path, key="/keys/my key").argv(["true"])
     options = dict(argv[i + 1].split("=", 1) for i, word in enumerate(argv) if word == "-o")
     assert options["BatchMode"] == "yes"
@@ -61,30 +61,30 @@ def test_sockets_of_different_logins_differ() -> None:
     assert path(host(folder)) == path(host(folder))
 
 
-class Here(SshHost):
-    """One whose commands run on this machine, where `nft` and those who arm it are scripts that say what they hear."""
+class StubbedHost(SshHost):
+    """Runs commands on this machine, with stubs for nft, systemctl and systemd-run that log their input."""
 
     def argv(self, command: Sequence[str]) -> list[str]:
         for name, does in (("nft", "cat"), ("systemctl", "true"), ("systemd-run", "true")):
             (self.folder / name).write_text(
-                f'#!/bin/sh\necho {name} "$@" >> {self.folder}/told\n{does} >> {self.folder}/told\n'
+                f'#!/bin/sh\necho {name} "$@" >> {self.folder}/calls\n{does} >> {self.folder}/calls\n'
             )
             (self.folder / name).chmod(0o755)
         return ["env", f"PATH={self.folder}:/usr/bin:/bin", *command]
 
 
-def test_its_links_are_cut_but_for_the_way_in(tmp_path: Path) -> None:
-    one = Here("c1", Ssh("192.0.2.11", 2222, "root", None), tmp_path, addresses={"management": "10.0.0.11"})
+def test_cutting_links_leaves_ssh_open(tmp_path: Path) -> None:
+    one = StubbedHost("c1", Ssh("192.0.2.11", 2222, "root", None), tmp_path, addresses={"management": "10.0.0.11"})
     named("host-isolate").inject([one])
-    armed, rules = (tmp_path / "told").read_text().split("nft -f -")
+    armed, rules = (tmp_path / "calls").read_text().split("nft -f -")
     assert "--on-active=300 nft delete table" in armed
     assert rules.count("dport { 22, 2222 } accept;  drop;") == rules.count("sport { 22, 2222 } accept;  drop;") == 1
-    (tmp_path / "told").unlink()
+    (tmp_path / "calls").unlink()
     named("compute-isolate").inject([one])
-    rules = (tmp_path / "told").read_text()
+    rules = (tmp_path / "calls").read_text()
     assert "accept; ip daddr { 10.0.0.11 } drop;" in rules
     assert "accept; ip saddr { 10.0.0.11 } drop;" in rules
     assert "forward priority -400; policy accept" in rules
-    (tmp_path / "told").unlink()
+    (tmp_path / "calls").unlink()
     named("deaf").inject([one])
-    assert "tcp dport { 22, 2222 } accept" in (tmp_path / "told").read_text()
+    assert "tcp dport { 22, 2222 } accept" in (tmp_path / "calls").read_text()

@@ -53,16 +53,16 @@ def test_nothing_is_left_where_the_agent_truncated(secret, encode, around, trunc
 
 
 @given(GENERATED, st.integers(0, 43 - FRAGMENT), st.integers(FRAGMENT, 43))
-def test_a_part_that_a_program_quotes(secret, start, size):
+def test_a_quoted_fragment_is_masked(secret, start, size):
     assert Masker([secret]).mask(f"near '{secret[start : start + size]}' at line 1") == "near '***' at line 1"
 
 
 @given(GENERATED, st.text(string.ascii_lowercase, max_size=8))
 def test_basic_authentication(secret, user):
     header = base64.b64encode(f"{user}:{secret}".encode()).decode()
-    kept = Masker([secret]).mask(header).replace(MASK, "").rstrip("=")
+    unmasked = Masker([secret]).mask(header).replace(MASK, "").rstrip("=")
     # The user's name, and one character at each end that the secret shares with its neighbour.
-    assert len(kept) <= (len(user) + 1) * 8 // 6 + 2
+    assert len(unmasked) <= (len(user) + 1) * 8 // 6 + 2
 
 
 def test_the_vault_is_read_again_when_it_grows(tmp_path):
@@ -77,7 +77,7 @@ def test_the_vault_is_read_again_when_it_grows(tmp_path):
     assert mask(ceph.fsid(vault)) == ceph.fsid(vault)
 
 
-def test_secrets_that_are_in_no_file():
+def test_secrets_are_recognised_by_format():
     assert mask("rabbit://nova:old@10.0.0.1:5671/") == "rabbit://nova:***@10.0.0.1:5671/"
     assert mask(f"X-Auth-Token: gAAAAA{'b_9-' * 30}") == "X-Auth-Token: ***"
     assert mask("https://10.0.0.1:5000/v3 for admin@default") == "https://10.0.0.1:5000/v3 for admin@default"
@@ -93,5 +93,5 @@ def test_a_password_that_is_a_word_changes_no_names_and_no_states(tmp_path):
     assert json.loads(answer["checks"]["facts x"]["seen"]) == {"admin": "admin", "why": "login with *** failed"}
 
 
-def test_both_sides_mark_a_cut_alike():
+def test_the_agent_uses_the_same_truncation_marker():
     assert programs.CUT == CUT

@@ -1,4 +1,4 @@
-"""Certificates: good for both ends of a connection, kept, renewed in time, made anew when that is asked for."""
+"""Certificates: valid for server and client, reused, renewed before expiry, and reissued on request."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def serial(chain: str) -> int:
 
 
 def peers_accept(vault: Vault, folder: Path, authority: str | None = None) -> bool:
-    """Whether two ends with the certificate `m`, each asking for the other's, come together."""
+    """Whether a mutual TLS handshake succeeds with the certificate `m` on both sides."""
     folder.mkdir()
     (folder / "m.pem").write_text("".join(vault.certificate("m", ["127.0.0.1"])))
     (folder / "ca.pem").write_text(authority or vault.ca())
@@ -60,7 +60,7 @@ def test_members_authenticate_each_other_with_one_certificate(vault: Vault, tmp_
     assert not peers_accept(vault, tmp_path / "foreign", authority=Vault(tmp_path / "another").ca())
 
 
-def test_it_is_kept_until_its_addresses_change_or_its_end_is_near(vault: Vault) -> None:
+def test_a_certificate_is_reused_until_addresses_change_or_expiry_nears(vault: Vault) -> None:
     first = vault.certificate("m", ["10.0.0.1", "c1"])
     assert vault.certificate("m", ["c1", "10.0.0.1"]) == first
     assert vault.certificate("m", ["c1", "10.0.0.1"], renew_before=396) == first
@@ -69,15 +69,15 @@ def test_it_is_kept_until_its_addresses_change_or_its_end_is_near(vault: Vault) 
     assert vault.certificate("m", ["c1"]) != renewed
 
 
-def test_none_outlives_its_authority(vault: Vault) -> None:
+def test_no_certificate_outlives_the_ca(vault: Vault) -> None:
     vault.ca()
     authority = vault.certificates()["ca"].not_valid_after_utc
     first = vault.certificate("m", ["c1"], days=4000)
     assert vault.certificates()["m"].not_valid_after_utc == authority
-    assert vault.certificate("m", ["c1"], renew_before=4000) == first, "no other one would last longer"
+    assert vault.certificate("m", ["c1"], renew_before=4000) == first, "a renewal would not expire any later"
 
 
-def test_what_is_forgotten_is_made_anew_by_the_same_authority(vault: Vault, tmp_path: Path) -> None:
+def test_a_forgotten_certificate_is_reissued_by_the_same_ca(vault: Vault, tmp_path: Path) -> None:
     authority = vault.ca()
     old = {name: vault.certificate(name, [name]) for name in ("a", "b")}
     vault.forget_certificates(["a", "ca", "never made"])
@@ -89,9 +89,7 @@ def test_what_is_forgotten_is_made_anew_by_the_same_authority(vault: Vault, tmp_
         assert path.stat().st_mode & 0o077 == 0, path
 
 
-def test_a_run_killed_in_a_renewal_leaves_no_certificate_with_another_ones_key(
-    vault: Vault, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_interrupted_renewal_leaves_no_mismatched_key(vault: Vault, monkeypatch: pytest.MonkeyPatch) -> None:
     from fournines.state import authority as module
 
     vault.certificate("m", ["c1"])
@@ -116,7 +114,7 @@ def test_a_run_killed_in_a_renewal_leaves_no_certificate_with_another_ones_key(
     assert private.public_key().public_bytes(*shape) == certificate.public_key().public_bytes(*shape)
 
 
-def test_all_are_listed_and_none_is_made_by_asking(vault: Vault, tmp_path: Path) -> None:
+def test_listing_returns_all_certificates_and_creates_none(vault: Vault, tmp_path: Path) -> None:
     assert vault.certificates() == {}
     assert not (tmp_path / "vault").exists()
     vault.certificate("b", ["b"])

@@ -1,20 +1,20 @@
-"""A cloud's hosts as containers on this machine: made, found again and removed, by name.
+"""Runs a cloud's hosts as containers on this machine. Everything is found again, and removed, by name.
 
-    names      what a lab's things are called in the kernel
-    preflight  can this machine carry it?
+    names      the lab's names in the kernel
+    preflight  checks that this machine can run the lab
     image      the root file system with every package
-    layers     configuration and identity over it
-    network    bridges and veths in namespaces of their own
-    links      a host's, cut and restored
-    machine    one host: boot it, cut its power
-    bmc        the Redfish endpoint of each host: started, found, ended
-    redfish    the same from inside
-    cgroups    what belongs to a host
-    usage      what each daemon has had of the cores
-    weights    who gets the cores when all are busy
+    layers     configuration and identity layers over the image
+    network    bridges and veths in the lab's own namespaces
+    links      cuts and restores a host's links
+    machine    boots one host and cuts its power
+    bmc        starts, finds and stops the Redfish daemon
+    redfish    the Redfish daemon itself
+    cgroups    tracks and kills a host's processes
+    usage      CPU time per daemon
+    weights    CPU weights for a saturated machine
 
-`up` and `down` are safe to repeat, and each repairs what a killed run of either left behind. The caller of both
-holds the cloud's lock.
+`up` and `down` are idempotent, and each repairs what a killed run of either left behind. Their caller holds the
+cloud's lock.
 """
 
 from __future__ import annotations
@@ -40,11 +40,11 @@ from fournines.state import State
 
 __all__ = ["down", "exists", "leftovers", "power", "running", "ssh_key", "up"]
 
-# Of a switch's ports, and of guests.
+# For Open vSwitch ports and for guests.
 _DEVICES = ("/dev/net/tun", "/dev/kvm")
 _INOTIFY = Path("/proc/sys/fs/inotify/max_user_instances")
-# A bare host was measured at 6; other programs of root take some too.
-_INOTIFY_A_HOST, _INOTIFY_SPARE = 16, 48
+# A bare host was measured at 6 instances; root's other programs use some too.
+_INOTIFY_PER_HOST, _INOTIFY_SPARE = 16, 48
 
 
 def up(
@@ -55,11 +55,11 @@ def up(
     observer: Observer,
     smaller: Callable[[], Cloud | None] = lambda: None,
 ) -> None:
-    """Have every host of that cloud run, with its networks and its BMC.
+    """Ensure that every host of the cloud runs, with its networks and its BMC.
 
     `packages` are Debian packages for the image, `masked` units that must never start by themselves, `smaller` a cloud
-    to propose where memory is too small for this one. Raises PreflightError before anything is made; HostError or
-    NinesError when something could not be made.
+    to suggest if memory is short. Raises PreflightError before anything is created; HostError or NinesError if creating
+    something fails.
     """
     wanted = _recipe(cloud, state, image.recipe(packages))
     preflight.require(cloud, state, wanted, smaller)
@@ -80,7 +80,9 @@ def up(
     public_key = key.with_name(f"{key.name}.pub").read_text()
     with ThreadPoolExecutor(max_workers=1) as pool:
         endpoints = pool.submit(_timed, observer, "bmc", lambda: bmc.ensure(state, _endpoints(cloud)))
-        _each(cloud.hosts, lambda host: _boot(cloud, state, host, definitions[host.name], public_key, observer))
+        _for_each_host(
+            cloud.hosts, lambda host: _boot(cloud, state, host, definitions[host.name], public_key, observer)
+        )
         Group(names.scope).weigh(weights.of_lab(os.uname().release))
         observer(Event("done", "hosts", seconds=time.monotonic() - start))
         endpoints.result()
@@ -112,41 +114,42 @@ def _disks(host: Host) -> Iterable[DiskFile]:
 
 
 def _recipe(cloud: Cloud, state: State, wanted: image.Recipe) -> image.Recipe:
-    """The recipe of the image that the lab already has, if it will do; else the wanted one."""
+    """The recipe of the lab's existing image if it is reusable, else the wanted one."""
     existing = next(filter(None, (Machine.of(state, host.name).definition() for host in cloud.hosts)), None)
     return (existing and image.reusable(Path(existing.lower[-1]), wanted)) or wanted
 
 
 def _refuse_other_image(cloud: Cloud, state: State, root: Path) -> None:
-    """Before minutes are spent on an image that the lab could not use."""
+    """Fail before spending minutes on an image that the existing lab could not use."""
     old = {host.name: Machine.of(state, host.name).definition() for host in cloud.hosts}
     _refuse(
         state,
-        [f"{name} was made from another image" for name, was in old.items() if was and was.lower[-1] != str(root)],
+        [f"{name} uses a different image" for name, was in old.items() if was and was.lower[-1] != str(root)],
     )
 
 
 def _refuse_changed(state: State, definitions: Mapping[str, Definition]) -> None:
-    """A writable layer only fits the layers that it was made over, and a running host keeps its interfaces."""
+    """A writable layer fits only its original lower layers, and a running host cannot change its interfaces."""
     changed: list[str] = []
     for name, definition in definitions.items():
         machine = Machine.of(state, name)
         old = machine.definition()
         if old and old.lower != definition.lower:
-            changed.append(f"{name} was made over another configuration layer")
+            changed.append(f"{name} uses a different configuration layer")
         elif old and machine.power() == "on":
             if (old.nics, old.gateway) != (definition.nics, definition.gateway):
-                changed.append(f"{name} runs with other addresses")
+                changed.append(f"{name} is running with different addresses")
             if definition.disks and not old.disks:
-                changed.append(f"{name} runs, and was made without disks")
+                changed.append(f"{name} is running and was created without disks")
     _refuse(state, changed)
 
 
 def _refuse(state: State, changed: list[str]) -> None:
     if changed:
         raise NinesError(
-            f"the lab {state.cloud} stands, and no longer fits: {'; '.join(changed)}",
-            "nines down removes it with its data; then nines up makes it anew",
+            f"the existing lab {state.cloud} cannot be changed in place: {'; '.join(changed)}",
+            "nines down removes it with its data; then nines up recreates it",
+            code="LAB-NEEDS-REBUILD",
         )
 
 
@@ -154,7 +157,7 @@ def _boot(cloud: Cloud, state: State, host: Host, definition: Definition, public
     machine = Machine.of(state, host.name)
     start = time.monotonic()
     if machine.mains_cut:
-        observer(Event("note", "hosts", "its mains were still cut by a drill: restored", host.name))
+        observer(Event("note", "hosts", "restored mains power that a drill had left cut", host.name))
         machine.restore_mains()
     if machine.power() == "off" or machine.definition() != definition:
         addresses = {one.name: one.management for one in cloud.hosts}
@@ -166,8 +169,8 @@ def _boot(cloud: Cloud, state: State, host: Host, definition: Definition, public
     observer(Event("done", "hosts", "on", host.name, time.monotonic() - start))
 
 
-def _each(hosts: Iterable[Host], do: Callable[[Host], None]) -> None:
-    """For all hosts at once; every error is told, not only the first."""
+def _for_each_host(hosts: Iterable[Host], do: Callable[[Host], None]) -> None:
+    """Run `do` for all hosts in parallel, and report every error, not only the first."""
     hosts = tuple(hosts)
     errors: list[NinesError] = []
     with ThreadPoolExecutor(max_workers=max(1, min(8, len(hosts)))) as pool:
@@ -179,7 +182,9 @@ def _each(hosts: Iterable[Host], do: Callable[[Host], None]) -> None:
     if len(errors) == 1:
         raise errors[0]
     if errors:
-        raise NinesError("\n".join(str(error) for error in errors), errors[0].remedy)
+        combined = NinesError("\n".join(str(error) for error in errors), errors[0].remedy, code=errors[0].code)
+        combined.failures = tuple(errors)
+        raise combined
 
 
 def _timed(observer: Observer, stage: str, do: Callable[[], object]) -> None:
@@ -190,8 +195,8 @@ def _timed(observer: Observer, stage: str, do: Callable[[], object]) -> None:
 
 
 def raise_inotify(hosts: int, observer: Observer) -> None:
-    """systemd needs inotify instances, and all hosts share root's: a full table stops units at random."""
-    need = hosts * _INOTIFY_A_HOST + _INOTIFY_SPARE
+    """Raise the inotify limit: all hosts share root's instances, and systemd units fail at random when they run out."""
+    need = hosts * _INOTIFY_PER_HOST + _INOTIFY_SPARE
     have = int(_INOTIFY.read_text())
     if have < need:
         _INOTIFY.write_text(str(need))
@@ -207,7 +212,7 @@ def _endpoints(cloud: Cloud) -> list[bmc.Endpoint]:
 
 
 def ssh_key(state: State) -> Path:
-    """The private key that root of every host of the lab accepts; made when there is none."""
+    """The private key for root on every lab host; created on first use."""
     folder = state.lab / "ssh"
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
     path = folder / "id_ed25519"
@@ -217,17 +222,17 @@ def ssh_key(state: State) -> Path:
 
 
 def power(cloud: Cloud, state: State, host: str) -> Power:
-    """The switch of one host. Raises KeyError when the cloud has no such host."""
+    """The power control of one host. Raises KeyError if the cloud has no such host."""
     return Machine.of(state, cloud.host(host).name)
 
 
 def exists(state: State) -> bool:
-    """Whether anything of the lab is there, on disk or in the kernel."""
+    """Whether any part of the lab exists, on disk or in the kernel."""
     return (state.lab / "hosts").is_dir() or bool(leftovers(state))
 
 
 def running(state: State) -> Mapping[str, PowerState]:
-    """Every host that was made -> its power."""
+    """The power state of every host that has been created."""
     folder = state.lab / "hosts"
     names = sorted(path.name for path in folder.iterdir()) if folder.is_dir() else []
     return {name: Machine.of(state, name).power() for name in names}
@@ -236,7 +241,7 @@ def running(state: State) -> Mapping[str, PowerState]:
 def leftovers(state: State) -> list[str]:
     """Cgroups, namespaces, links and mounts of the lab that exist in the kernel now."""
     names = Names.of(state)
-    groups = [str(path) for name in (names.scope, names.trial_group) for path in Group(name).existing()]
+    groups = [str(path) for name in (names.scope, names.preflight_group) for path in Group(name).existing()]
     return [*groups, *network.leftovers(names), *_mounts(state)]
 
 
@@ -250,18 +255,18 @@ def _mounts(state: State) -> list[str]:
 def down(name: str, state: State, observer: Observer, keep_data: bool = False) -> None:
     """Remove every process, cgroup, link, namespace and mount of the lab, and its hosts' data unless `keep_data`.
 
-    Needs no spec, and no file of a previous run. The image stays. Raises NinesError naming what would not go.
+    Needs no cloud file and no file of a previous run. The image stays. Raises NinesError naming any leftovers.
     """
     if state.cloud != name:
-        raise NinesError(f"the state of {state.cloud} is not that of the lab {name}")
+        raise NinesError(f"the state folder of {state.cloud} does not belong to the lab {name}", code="LAB-BAD-NAME")
     if os.geteuid() != 0:
-        raise NinesError(f"the lab {name} can only be removed by root", "run it as root")
+        raise NinesError(f"removing the lab {name} requires root", "run it as root", code="LAB-NEEDS-ROOT")
     names = Names.of(state)
     start = time.monotonic()
     observer(Event("start", "down", name))
-    # One cgroup holds every host and the BMC: nothing is left that could start something again.
+    # One cgroup holds every host and the BMC, so no process survives that could restart another.
     Group(names.scope).remove()
-    Group(names.trial_group).remove()
+    Group(names.preflight_group).remove()
     network.remove(names)
     libc = ctypes.CDLL(None, use_errno=True)
     for path in reversed(_mounts(state)):
@@ -271,7 +276,7 @@ def down(name: str, state: State, observer: Observer, keep_data: bool = False) -
     if not keep_data:
         _remove_data(state)
     if left := leftovers(state):
-        raise NinesError(f"the lab {name} is not gone: {', '.join(left)}")
+        raise NinesError(f"the lab {name} was not fully removed: {', '.join(left)}", code="LAB-CLEANUP-FAILED")
     observer(Event("done", "down", name, seconds=time.monotonic() - start))
 
 
@@ -279,7 +284,7 @@ def _remove_data(state: State) -> None:
     for path in (state.lab / "bmc.json", state.folder / "ssh" / "known_hosts"):
         # New hosts have new SSH host keys.
         path.unlink(missing_ok=True)
-    # By another name first: a run killed in between must leave no half of a host that could boot.
+    # Rename first, so that a killed run leaves no half-deleted host that could boot.
     removing = state.lab / ".removing"
     try:
         while True:
@@ -289,4 +294,5 @@ def _remove_data(state: State) -> None:
                 break
             (state.lab / "hosts").rename(removing)
     except OSError as error:
-        raise NinesError(f"cannot remove the hosts' data: {error}", f"remove {state.lab} by hand") from error
+        message, remedy = f"cannot remove the hosts' data: {error}", f"remove {state.lab} by hand"
+        raise NinesError(message, remedy, code="LAB-CLEANUP-FAILED") from error

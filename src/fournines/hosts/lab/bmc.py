@@ -1,12 +1,11 @@
-"""The lab's BMCs: one Redfish endpoint over TLS a host, so that the stock `fence_redfish` agent fences for real.
+"""The lab's BMCs: one Redfish endpoint over TLS per host, so that the stock `fence_redfish` agent really fences.
 
-One daemon (`redfish.py`) serves all hosts of a lab. It belongs to init, lives in a cgroup of its own by which it is
-found again, and is started by `nines up`. While a drill holds a host's mains cut, On is refused with 503 and the
-host stays off.
+One daemon (`redfish.py`) serves all hosts of a lab. `nines up` starts it detached, in a cgroup of its own by which it
+is found again. While a drill has cut a host's mains, On returns 503 and the host stays off.
 
-    lab/bmc.json     what it serves; written by `up`
-    lab/bmc.ready    its pid, its start time and what it serves, once it listens
-    lab/bmc.log      each request, and who asked
+    lab/bmc.json     the endpoints; written by `up`
+    lab/bmc.ready    the daemon's pid, start time and configuration digest, once it listens
+    lab/bmc.log      each request with its source address
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ class Endpoint:
 
 
 def ensure(state: State, endpoints: list[Endpoint], bound: float = 120) -> bool:
-    """Have the daemon serve exactly these; returns whether it had to be started. Raises NinesError.
+    """Ensure that the daemon serves exactly these endpoints; return whether it was started. Raises NinesError.
 
     The caller holds the cloud's lock, and the addresses exist on this machine.
     """
@@ -50,28 +49,28 @@ def ensure(state: State, endpoints: list[Endpoint], bound: float = 120) -> bool:
     if running(state) == digest:
         return False
     stop(state)
-    making = state.lab / ".bmc.json"
-    making.write_text(text)
-    making.rename(state.lab / "bmc.json")
+    temporary = state.lab / ".bmc.json"
+    temporary.write_text(text)
+    temporary.rename(state.lab / "bmc.json")
     serve = [sys.executable, "-m", "fournines.hosts.lab.redfish", state.cloud, digest]
     log = state.lab / "bmc.log"
     with open(log, "ab") as file:
         try:
             _group(state).start(["env", f"NINES_STATE={state.folder.parent}", *serve], output=file)
         except (OSError, subprocess.SubprocessError) as error:
-            raise NinesError(f"cannot start the lab's BMC: {error}", f"see {log}") from error
+            raise NinesError(f"cannot start the lab's BMC: {error}", f"see {log}", code="LAB-BMC-FAILED") from error
     end = time.monotonic() + bound
     while running(state) != digest:
         if not _group(state).populated() or time.monotonic() > end:
             stop(state)
             tail = log.read_text(errors="replace").strip()[-600:]
-            raise NinesError(f"the lab's BMC did not start; {log} ends with:\n{tail}")
+            raise NinesError(f"the lab's BMC did not start; {log} ends with:\n{tail}", code="LAB-BMC-FAILED")
         time.sleep(0.02)
     return True
 
 
 def running(state: State) -> str | None:
-    """Digest of what the daemon serves; None when it does not run."""
+    """The running daemon's configuration digest; None if it is not running."""
     try:
         ready = json.loads((state.lab / "bmc.ready").read_text())
     except (OSError, ValueError):
@@ -81,7 +80,7 @@ def running(state: State) -> str | None:
 
 
 def stop(state: State) -> None:
-    """End the daemon. Safe to repeat."""
+    """Stop the daemon. Idempotent."""
     _group(state).remove()
     (state.lab / "bmc.ready").unlink(missing_ok=True)
 

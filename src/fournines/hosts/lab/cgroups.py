@@ -1,10 +1,10 @@
-"""One cgroup a host: what is in it is the host, so nothing else has to remember its processes.
+"""One cgroup per host. The cgroup defines the host's processes, so no pids need to be stored.
 
-Processes are found and killed through the unified hierarchy, wherever it is mounted. Where the machine still has
-the v1 `cpu`, `cpuacct` and `memory` hierarchies, a host joins those as well: with them, v2 has none of these.
+Processes are found and killed through the unified hierarchy, wherever it is mounted. If the machine still has the v1
+`cpu`, `cpuacct` and `memory` hierarchies, a host joins those as well, because v2 then lacks these controllers.
 
-Hosts share the cores fairly, as hosts: one that starts forty daemons must not starve another's one, which on real
-machines it could not. Who gets more, and who less: `weights.py`.
+CPU is shared per host, not per process: a host that starts forty daemons must not starve another host's single daemon,
+which it could not do on real machines. The weights are in `weights.py`.
 """
 
 from __future__ import annotations
@@ -23,17 +23,16 @@ from typing import IO
 from fournines.errors import NinesError
 
 BOOT = "boot"
-"""Leaf in which a host's systemd-nspawn starts; it keeps itself in `supervisor` and the host in `payload` there."""
+"""Leaf in which a host's systemd-nspawn starts. It moves itself to `supervisor` and the host to `payload` below."""
 EXEC = "exec"
 """Leaf of commands that are run in the host from outside."""
 JOIN = 'while [ "$1" != -- ]; do echo $$ >"$1" || exit 125; shift; done; shift; exec "$@"'
-"""Shell that joins the cgroups of these files, then runs what follows `--`: before anything else, so that every page
-and every second counts."""
+"""Shell script that joins the cgroups of the given files, then runs the command after `--`. Joining first ensures that
+all of the command's memory and CPU time are accounted."""
 _LEGACY = ("cpu", "cpuacct", "memory")
 _RT_PERIOD_US = 100_000
 LAB_RT_US = 45_000
-"""Of each period a lab's daemons of real-time priority may run for so long on each core, where the kernel deals that
-out to cgroups: two labs beside each other have nearly all that there is."""
+"""A lab's real-time runtime per period and core, on kernels with RT group scheduling. Two labs use nearly all of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +41,7 @@ class Hierarchies:
     accounting: dict[str, Path]
     """v1 controller -> mount point; empty where the unified hierarchy has them."""
     legacy: tuple[Path, ...] = ()
-    """Every v1 mount point: systemd-nspawn makes cgroups of the same path in `name=systemd` by itself."""
+    """Every v1 mount point: systemd-nspawn also creates cgroups with the same path in `name=systemd`."""
 
 
 def parse_mounts(mounts: str) -> Hierarchies | None:
@@ -63,12 +62,13 @@ def parse_mounts(mounts: str) -> Hierarchies | None:
 
 @functools.cache
 def hierarchies() -> Hierarchies:
-    """Those of this machine. Raises NinesError without a mounted unified hierarchy."""
+    """This machine's hierarchies. Raises NinesError if no unified hierarchy is mounted."""
     found = parse_mounts(Path("/proc/self/mounts").read_text())
     if found is None:
         raise NinesError(
             "no cgroup2 file system is mounted",
             "mkdir -p /sys/fs/cgroup/unified && mount -t cgroup2 none /sys/fs/cgroup/unified",
+            code="LAB-UNSUPPORTED",
         )
     return found
 
@@ -85,17 +85,17 @@ class Group:
 
     @property
     def folders(self) -> list[Path]:
-        """Those that its processes join, one in each hierarchy, the unified one first."""
+        """The folders that the group's processes join, one per hierarchy, the unified one first."""
         return [self.unified, *(mount / self.path for mount in hierarchies().accounting.values())]
 
     def existing(self) -> list[Path]:
-        """Wherever there is one of its path now."""
+        """The group's folders that exist now, in any hierarchy."""
         mounts = [hierarchies().unified, *hierarchies().legacy]
         return [mount / self.path for mount in mounts if (mount / self.path).is_dir()]
 
     def create(self, leaf: str = "") -> list[Path]:
-        """Make it and return the files that a process writes its pid to. In the unified hierarchy it joins `leaf`:
-        a cgroup with controllers holds no processes itself."""
+        """Create the group and return the files that a process writes its pid to. In the unified hierarchy processes
+        join `leaf`, because a cgroup with controllers cannot hold processes itself."""
         if not hierarchies().accounting:
             self._delegate()
         files: list[Path] = []
@@ -106,7 +106,7 @@ class Group:
         return files
 
     def start(self, command: Sequence[str], leaf: str = "", output: int | IO[bytes] = subprocess.DEVNULL) -> None:
-        """Run a program in it that outlives whoever starts it. Raises OSError and SubprocessError: it did not start."""
+        """Start a detached program in the group. Raises OSError or SubprocessError if it did not start."""
         joined = [str(path) for path in self.create(leaf)]
         subprocess.run(
             # setsid --fork returns once its child runs, which init then inherits.
@@ -121,30 +121,31 @@ class Group:
         )
 
     def weight(self) -> tuple[Path, int] | None:
-        """The file that says how much of the cores it gets beside its siblings, and what is in it by itself;
-        None where the kernel, or a container manager, has none."""
+        """The group's CPU weight file and its default value; None if the cpu controller is unavailable."""
         cpu = hierarchies().accounting.get("cpu")
-        file, usual = (cpu / self.path / "cpu.shares", 1024) if cpu else (self.unified / "cpu.weight", 100)
-        return (file, usual) if file.exists() else None
+        file, default = (cpu / self.path / "cpu.shares", 1024) if cpu else (self.unified / "cpu.weight", 100)
+        return (file, default) if file.exists() else None
 
     def weigh(self, times: float) -> None:
-        """So many times the usual, where there are weights."""
+        """Set the CPU weight to a multiple of the default, if the cpu controller is available."""
         if weight := self.weight():
-            file, usual = weight
-            file.write_text(str(round(usual * times)))
+            file, default = weight
+            file.write_text(str(round(default * times)))
 
-    def give_real_time(self, runtime_us: int) -> None:
-        """Of its lab's `LAB_RT_US`, before it has processes. Without any a host's Corosync, which sends a token around
-        ten times a second, waits for a processor for up to 0.3 s in each of its threads while the machine is full, is
-        taken for dead, and its host is fenced. With 2.5 ms it stood still for 0.7 s whenever somebody asked it for its
-        quorum, which takes 40 ms of a slow core."""
+    def grant_rt_runtime(self, runtime_us: int) -> None:
+        """Grant a share of the lab's `LAB_RT_US`. Call this before the group has processes.
+
+        Corosync passes its token ten times a second. Without real-time runtime each of its threads waits up to 0.3 s on
+        a saturated machine, and the host gets fenced. 2.5 ms is too little: a quorum query takes 40 ms of a slow core
+        and then stalled Corosync for 0.7 s.
+        """
         cpu = hierarchies().accounting.get("cpu")
         if cpu is None or not runtime_us:
             return
         folder = cpu / self.path
         folder.mkdir(parents=True, exist_ok=True)
         for each, runtime in ((folder.parent, LAB_RT_US), (folder, runtime_us)):
-            # Not there without CONFIG_RT_GROUP_SCHED: then everybody may have it. Refused when no more is left.
+            # Absent without CONFIG_RT_GROUP_SCHED, where no grant is needed. The write fails if no runtime is left.
             with contextlib.suppress(OSError):
                 if (each / "cpu.rt_runtime_us").read_text().strip() == "0":
                     (each / "cpu.rt_period_us").write_text(str(_RT_PERIOD_US))
@@ -154,14 +155,14 @@ class Group:
         folder = hierarchies().unified
         for part in Path(self.path).parts:
             for controller in ("cpu", "memory", "pids"):
-                # Missing where a container manager did not delegate it: then memory is PSS alone.
+                # Missing if a container manager did not delegate it; memory is then measured by PSS only.
                 with contextlib.suppress(OSError):
                     (folder / "cgroup.subtree_control").write_text(f"+{controller}")
             folder /= part
             folder.mkdir(exist_ok=True)
 
     def pids(self) -> list[int]:
-        """Every process in it and below, zombies aside."""
+        """Every process in the group and its descendants, except zombies."""
         found: list[int] = []
         for folder, _, _ in os.walk(self.unified):
             with contextlib.suppress(OSError):
@@ -176,17 +177,17 @@ class Group:
         return "populated 1" in events.splitlines()
 
     def leader(self) -> int | None:
-        """Pid of the init inside, as this machine sees it; None only when there is none."""
-        # On its way it moves twice, from `boot` to the payload to its scope, and a look may miss it each time.
-        return next((pid for _ in range(3) if (pid := self._look_for_leader()) is not None), None)
+        """Pid of the host's init in this machine's namespace; None only if there is no init."""
+        # Init moves twice, from `boot` to the payload and on to its scope, and a search may miss it each time.
+        return next((pid for _ in range(3) if (pid := self._find_leader()) is not None), None)
 
-    def _look_for_leader(self) -> int | None:
+    def _find_leader(self) -> int | None:
         payload = self.unified / BOOT / "payload"
         for folder in (payload / "init.scope", payload):
             for pid in self._listed(folder):
                 if _pids_in_namespaces(pid)[1:] == [1]:
                     return pid
-        # Nested below another container, or an init that moved itself elsewhere: the outermost pid 1.
+        # Nested in another container, or init moved itself elsewhere: take the outermost pid 1.
         inits = [(len(seen), pid) for pid in self.pids() if len(seen := _pids_in_namespaces(pid)) > 1 and seen[-1] == 1]
         return min(inits)[1] if inits else None
 
@@ -198,7 +199,7 @@ class Group:
             return []
 
     def kill(self, bound: float = 10) -> None:
-        """SIGKILL everything in it at once and return when nothing is left. Raises NinesError after `bound` s."""
+        """SIGKILL every process at once and return when the group is empty. Raises NinesError after `bound` s."""
         end = time.monotonic() + bound
         while self.populated():
             try:
@@ -213,11 +214,12 @@ class Group:
                     return
                 if time.monotonic() > end:
                     left = ", ".join(f"{pid} ({_state(pid)})" for pid in self.pids()[:8])
-                    raise NinesError(f"{self.path}: processes survive SIGKILL for {bound:g} s: {left}")
+                    message = f"{self.path}: processes survive SIGKILL for {bound:g} s: {left}"
+                    raise NinesError(message, code="LAB-CLEANUP-FAILED")
                 time.sleep(0.002)
 
     def remove(self, bound: float = 10) -> None:
-        """Kill what is in it and remove it from every hierarchy."""
+        """Kill the group's processes and remove it from every hierarchy."""
         self.kill(bound)
         end = time.monotonic() + bound
         for top in self.existing():
@@ -228,17 +230,18 @@ class Group:
                     except FileNotFoundError:
                         pass
                     except OSError as error:
-                        # Dying processes leave a v1 hierarchy a little later than the unified one; and what a killed
-                        # run was just starting joins late.
+                        # Dying processes leave a v1 hierarchy a little later than the unified one, and a process that
+                        # a killed run was starting may join late.
                         if time.monotonic() > end:
-                            raise NinesError(f"cannot remove the cgroup {folder}: {error}") from error
+                            message = f"cannot remove the cgroup {folder}: {error}"
+                            raise NinesError(message, code="LAB-CLEANUP-FAILED") from error
                         self.kill(bound)
                         time.sleep(0.01)
                         continue
                     break
 
     def cpu_seconds(self) -> float:
-        """CPU time used since it was made; 0 when it does not exist."""
+        """CPU time used since the group was created; 0 if it does not exist."""
         try:
             if "cpuacct" in hierarchies().accounting:
                 usage = hierarchies().accounting["cpuacct"] / self.path / "cpuacct.usage"
@@ -248,20 +251,20 @@ class Group:
             return 0.0
 
     def memory_bytes(self) -> tuple[int, int]:
-        """Bytes charged in all, and of these what cannot be dropped (anonymous and shared); 0 when unknown."""
+        """Total bytes charged, and the unreclaimable part (anonymous and shared memory); 0 if unknown."""
         try:
             if "memory" in hierarchies().accounting:
                 folder = hierarchies().accounting["memory"] / self.path
                 stat = counters(folder / "memory.stat")
-                held = stat.get("total_rss", 0) + stat.get("total_shmem", 0)
-                return int((folder / "memory.usage_in_bytes").read_text()), held
+                unreclaimable = stat.get("total_rss", 0) + stat.get("total_shmem", 0)
+                return int((folder / "memory.usage_in_bytes").read_text()), unreclaimable
             stat = counters(self.unified / "memory.stat")
             return int((self.unified / "memory.current").read_text()), stat.get("anon", 0) + stat.get("shmem", 0)
         except OSError:
             return 0, 0
 
     def pss_bytes(self) -> int:
-        """Proportional set size of every process in it."""
+        """Total proportional set size of the group's processes."""
         total = 0
         for pid in self.pids():
             try:
@@ -273,7 +276,7 @@ class Group:
 
 
 def start_time(pid: int) -> str:
-    """In clock ticks since this machine's boot: with the pid, one process and no other."""
+    """Start time in clock ticks since boot. Together with the pid it identifies a process uniquely."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19]
     except OSError:
@@ -300,5 +303,5 @@ def _state(pid: int) -> str:
 
 
 def counters(path: Path) -> dict[str, int]:
-    """Of a file with a name and a number a line, such as `cpu.stat`. Raises OSError."""
+    """Parse a file with a name and a number on each line, such as `cpu.stat`. Raises OSError."""
     return {key: int(value) for key, value in (line.split()[:2] for line in path.read_text().splitlines())}

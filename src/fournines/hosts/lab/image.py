@@ -1,17 +1,17 @@
-"""The image: a Debian root file system with every package of the cloud, built once a recipe.
+"""The lab image: a Debian root file system with every package of the cloud, built once per recipe.
 
-    images/HASH/root          the root file system, never written to again
-    images/HASH/recipe.json   what it was made from; HASH is its digest
-    images/HASH/build.log     what mmdebstrap said
-    images/HASH/layers/       configuration layers over it (`layers.py`)
-    images/.build-HASH/       being built; renamed when complete, removed by the next build when not
-    images/debs/              downloaded packages, reused by the next recipe; may be removed at any time
+    images/HASH/root          the root file system, read-only once built
+    images/HASH/recipe.json   the recipe; HASH is its digest
+    images/HASH/build.log     mmdebstrap's output
+    images/HASH/layers/       configuration layers over the image (`layers.py`)
+    images/.build-HASH/       a build in progress; renamed when complete, else removed by the next build
+    images/debs/              package cache for later builds; safe to delete
 
-It also holds which options its OpenStack packages know (`deploy/agent/oslo.py`).
+The image also caches the oslo.config options of its OpenStack packages (`deploy/agent/oslo.py`).
 
-What makes it fast, in this order: Python is byte-compiled once at the end on all cores and not package by package
-(103 s of CPU become 52 s for 487 packages), dpkg does not sync each file, and neither manuals nor translations are
-unpacked.
+Build optimisations, most effective first: Python is byte-compiled once at the end on all cores instead of per package
+(52 s of CPU instead of 103 s for 487 packages), dpkg does not sync each file, and manuals and translations are skipped.
+The text of the hooks is part of the digest.
 """
 
 from __future__ import annotations
@@ -49,12 +49,12 @@ BASE = (
     "systemd",
     "systemd-sysv",
 )
-"""What every host has, whatever runs on it."""
+"""Packages that every host has, whatever its roles."""
 
 _STAGE = "image"
 _EXCLUDED = ("/usr/share/doc/*", "/usr/share/info/*", "/usr/share/locale/*", "/usr/share/man/*")
 
-# Not by --dpkgopt: mmdebstrap would filter each essential package through a Python program, 25 s in all.
+# Not with --dpkgopt: mmdebstrap would filter each essential package through a Python program, 25 s in total.
 _EXCLUDE = 'printf "path-exclude=%s\\n" {patterns} >"$1/etc/dpkg/dpkg.cfg.d/50nines"'
 _NO_COMPILE = (
     'dpkg-divert --quiet --root "$1" --local --no-rename --divert /usr/bin/py3compile.real --add /usr/bin/py3compile'
@@ -63,19 +63,19 @@ _NO_COMPILE = (
 _COMPILE_ALL = (
     'rm "$1/usr/bin/py3compile"'
     ' && dpkg-divert --quiet --root "$1" --local --rename --remove /usr/bin/py3compile'
-    # Some packages ship files for other Python versions, so its exit status says nothing.
+    # Some packages ship files for other Python versions, so compileall's exit status is ignored.
     ' && { chroot "$1" python3 -m compileall -q -j 0 -x "/tests?/" /usr/lib/python3/dist-packages || true; }'
 )
 _SCHEMA = (
     f'mkdir -p "$1{os.path.dirname(oslo_schema.CACHE)}"'
     ' && chroot "$1" python3 -IB -c ' + shlex.quote(on_host("oslo_schema.py")) + f' >"$1{oslo_schema.CACHE}"'
 )
-"""Asked once here, hosts need not ask for the options that OpenStack's packages know: 6 s of CPU each."""
+"""Caches the oslo.config options in the image, which saves each host 6 s of CPU."""
 
 
 @dataclass(frozen=True, slots=True)
 class Recipe:
-    """What an image is made from."""
+    """The inputs of an image build."""
 
     suite: str
     packages: tuple[str, ...]
@@ -91,16 +91,16 @@ class Recipe:
 
 
 def recipe(packages: Iterable[str]) -> Recipe:
-    """The recipe of an image with those Debian packages besides the base. Raises NinesError for a wrong name."""
+    """The recipe of an image with these Debian packages besides the base. Raises NinesError for an invalid name."""
     wanted = sorted({*BASE, *packages})
-    if wrong := [name for name in wanted if not re.fullmatch(r"[a-z0-9][a-z0-9+.-]+", name)]:
-        raise NinesError(f"not the name of a Debian package: {', '.join(wrong)}")
+    if invalid := [name for name in wanted if not re.fullmatch(r"[a-z0-9][a-z0-9+.-]+", name)]:
+        raise NinesError(f"invalid Debian package name: {', '.join(invalid)}", code="IMAGE-BAD-NAME")
     return Recipe(SUITE, tuple(wanted))
 
 
 def reusable(root: Path, wanted: Recipe) -> Recipe | None:
-    """The recipe of the image at `root`, if that image has the wanted packages. A lab keeps the image that it was made
-    from, also when a later release builds images by other hooks."""
+    """The recipe of the image at `root`, if that image has the wanted suite and packages. This lets a lab keep its
+    image when a later release changes the hooks."""
     try:
         stored = json.loads((root.parent / "recipe.json").read_text())
         found = Recipe(stored["suite"], *(tuple(stored[key]) for key in ("packages", "excluded", "hooks")))
@@ -110,12 +110,12 @@ def reusable(root: Path, wanted: Recipe) -> Recipe | None:
 
 
 def path_of(wanted: Recipe) -> Path:
-    """Where its root file system is, or will be."""
+    """The path of the recipe's root file system, whether or not it is built."""
     return images_folder() / wanted.digest / "root"
 
 
 def ensure(wanted: Recipe, observer: Observer) -> Path:
-    """The root file system of that recipe, built when there is none. Raises NinesError with the end of the log."""
+    """The recipe's root file system, built if necessary. Raises NinesError with the tail of the log."""
     root = path_of(wanted)
     if root.is_dir():
         return root
@@ -128,12 +128,12 @@ def ensure(wanted: Recipe, observer: Observer) -> Path:
 
 
 def locked(observer: Observer) -> AbstractContextManager[None]:
-    """Hold the images: one at a time builds or cleans."""
+    """Lock the images folder for building or cleaning."""
     return mmdebstrap.locked(images_folder(), _STAGE, observer)
 
 
 def command(wanted: Recipe, root: Path, debs: Path) -> list[str]:
-    """The mmdebstrap that builds it."""
+    """The mmdebstrap command that builds the image."""
     return mmdebstrap.command(
         wanted.suite,
         "minbase",
@@ -152,15 +152,15 @@ def command(wanted: Recipe, root: Path, debs: Path) -> list[str]:
 
 def _build(wanted: Recipe, observer: Observer) -> None:
     start = time.monotonic()
-    observer(Event("start", _STAGE, f"Debian {wanted.suite} with {len(wanted.packages)} packages and what they need"))
-    making = images_folder() / f".build-{wanted.digest}"
+    observer(Event("start", _STAGE, f"Debian {wanted.suite} with {len(wanted.packages)} packages and dependencies"))
+    building = images_folder() / f".build-{wanted.digest}"
     debs = images_folder() / "debs"
-    making.mkdir()
+    building.mkdir()
     debs.mkdir(exist_ok=True)
-    log = making / "build.log"
-    (making / "recipe.json").write_text(wanted.text() + "\n")
-    status = mmdebstrap.run(command(wanted, making / "root", debs), log, _STAGE, observer)
-    if status or not (making / "root/usr/lib/systemd/systemd").exists():
+    log = building / "build.log"
+    (building / "recipe.json").write_text(wanted.text() + "\n")
+    status = mmdebstrap.run(command(wanted, building / "root", debs), log, _STAGE, observer)
+    if status or not (building / "root/usr/lib/systemd/systemd").exists():
         raise mmdebstrap.failure("the image", status, log)
-    making.rename(images_folder() / wanted.digest)
+    building.rename(images_folder() / wanted.digest)
     observer(Event("done", _STAGE, wanted.digest, seconds=time.monotonic() - start))

@@ -1,11 +1,11 @@
-"""What lies over the image: one configuration layer for all hosts of a lab, one writable layer a host.
+"""Overlay layers on top of the image: one configuration layer for all hosts of a lab, one writable layer per host.
 
-Both are written straight into the layers, as overlayfs keeps them, so nothing is mounted to prepare a host: a
-whiteout (character device 0:0) hides what a lower layer has.
+Both are written directly in overlayfs's on-disk format, so preparing a host mounts nothing. A whiteout (character
+device 0:0) hides a path of a lower layer.
 
-Hosts keep overlayfs's honest fsync. Its option `volatile` makes them free, but a database that then acknowledges a
-write that is on no disk is not the one under test. Measured, 512 bytes and fdatasync in turn: 1.1 ms a write on two
-busy cores (load 16) without, 0.003 ms with; a plain ext4 fsync of 4 KiB took 0.19 ms at load 5.
+Hosts are not mounted `volatile`. That option makes fsync free, but the database under test would then acknowledge
+writes that are on no disk. Measured for 512 bytes and fdatasync: 1.1 ms per write on two busy cores (load 16) without
+the option, 0.003 ms with it; a plain ext4 fsync of 4 KiB took 0.19 ms at load 5.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from pathlib import Path
 from fournines.errors import NinesError
 
 _FORMAT = 1
-"""Raise it when the layer of the same masked units comes out differently."""
+"""Increment when the same inputs produce a different layer."""
 
 _UNITS = Path("etc/systemd/system")
-_KEPT = frozenset({"ssh.service", "dbus.service", "dbus.socket"})
-"""What the image may enable: everything else starts because a cloud says so."""
+_ENABLED_UNITS = frozenset({"ssh.service", "dbus.service", "dbus.socket"})
+"""The only units that stay enabled from the image. The deployment enables everything else."""
 
 _MASKED = (
     "apt-daily-upgrade.timer",
@@ -68,11 +68,11 @@ _MASKED_GENERATORS = ("systemd-ssh-generator", "systemd-gpt-auto-generator")
 _FILES: Mapping[str, str] = {
     # Six busy hosts share two cores while they boot.
     "etc/systemd/system.conf.d/50-lab.conf": "[Manager]\nDefaultTimeoutStartSec=300s\nDefaultTimeoutStopSec=30s\n",
-    # Logs must outlive a power cut.
+    # Logs must survive a power cut.
     "etc/systemd/journald.conf.d/50-lab.conf": (
         "[Journal]\nStorage=persistent\nSystemMaxUse=64M\nReadKMsg=no\nAudit=no\n"
     ),
-    # No host meets the world, so none needs its authorities: linking all of them took each 1 s of CPU in `nines up`.
+    # Lab hosts reach no outside server and need no public CAs; linking them costs each host 1 s of CPU in `nines up`.
     "etc/ca-certificates.conf": "",
     "etc/ssh/sshd_config.d/50-lab.conf": "UseDNS no\nPermitRootLogin prohibit-password\nPasswordAuthentication no\n",
 }
@@ -96,7 +96,7 @@ def hidden(image: Path) -> list[Path]:
         entry
         for folder in sorted([*units.glob("*.wants"), *units.glob("*.requires")])
         for entry in sorted(folder.iterdir())
-        if entry.name not in _KEPT
+        if entry.name not in _ENABLED_UNITS
     ]
     # systemd makes a unit of each SysV script that is linked to start.
     started += sorted(image.glob("etc/rc[S2345].d/S*"))
@@ -106,43 +106,43 @@ def hidden(image: Path) -> list[Path]:
 
 
 def configuration(image: Path, masked: Iterable[str], folder: Path) -> Path:
-    """The configuration layer over that image, made once a content. `folder` holds such layers."""
+    """The configuration layer for the image, stored in `folder` under the digest of its content and reused."""
     units = sorted({*_MASKED, *masked})
-    if wrong := [unit for unit in units if "/" in unit or "." not in unit]:
-        raise NinesError(f"cannot mask {', '.join(wrong)}: not the name of a unit with its suffix")
+    if invalid := [unit for unit in units if "/" in unit or "." not in unit]:
+        raise NinesError(f"cannot mask {', '.join(invalid)}: not a unit name with a suffix", code="IMAGE-BAD-NAME")
     paths = hidden(image)
     content = [_FORMAT, units, list(_MASKED_GENERATORS), dict(_FILES), [str(path) for path in paths]]
     layer = folder / _digest(content)
     if layer.exists():
         return layer
-    making = folder / f".{layer.name}.{os.getpid()}"
+    temporary = folder / f".{layer.name}.{os.getpid()}"
     folder.mkdir(parents=True, exist_ok=True)
-    _folder(making)
+    _folder(temporary)
     for path in paths:
-        whiteout(making / path)
+        whiteout(temporary / path)
     for unit in units:
-        _link_null(making / _UNITS / unit)
+        _link_null(temporary / _UNITS / unit)
     for generator in _MASKED_GENERATORS:
-        _link_null(making / "etc/systemd/system-generators" / generator)
+        _link_null(temporary / "etc/systemd/system-generators" / generator)
     # Not a first boot: it would enable every unit by preset.
     for name, text in _FILES.items():
-        _write(making / name, text)
-    _link(making / _UNITS / "multi-user.target.wants/ssh.service", "/usr/lib/systemd/system/ssh.service")
-    making.rename(layer)
+        _write(temporary / name, text)
+    _link(temporary / _UNITS / "multi-user.target.wants/ssh.service", "/usr/lib/systemd/system/ssh.service")
+    temporary.rename(layer)
     return layer
 
 
 def clean_configuration(folder: Path) -> None:
-    """Remove layers that a killed run left half made. The caller holds the images' lock."""
+    """Remove incomplete layers of killed runs. The caller holds the images' lock."""
     for path in folder.glob(".*"):
         shutil.rmtree(path, ignore_errors=True)
 
 
 def write_node(upper: Path, host: str, domain: str, addresses: Mapping[str, str], key: str) -> None:
-    """Give a host its own identity: name, machine id, SSH host keys, and who may log in.
+    """Give a host its identity: hostname, machine id, SSH host key and authorized key.
 
-    `addresses` are the lines of /etc/hosts, name -> address; `key` is the public key of the operator. What exists
-    stays: a host keeps its identity over a repeated `up`.
+    `addresses` are the lines of /etc/hosts, name -> address; `key` is the operator's public key. An existing machine id
+    and host key are kept, so that a host keeps its identity over a repeated `up`.
     """
     upper.parent.mkdir(parents=True, exist_ok=True)
     _folder(upper)
@@ -164,12 +164,12 @@ def write_node(upper: Path, host: str, domain: str, addresses: Mapping[str, str]
 
 
 def make_key(path: Path, comment: str) -> None:
-    """Make an SSH key pair at `path` and `path`.pub; never half there."""
-    making = path.with_name(f".{path.name}.{os.getpid()}")
-    for leftover in (making, making.with_name(f"{making.name}.pub")):
+    """Create an SSH key pair at `path` and `path`.pub, atomically."""
+    temporary = path.with_name(f".{path.name}.{os.getpid()}")
+    for leftover in (temporary, temporary.with_name(f"{temporary.name}.pub")):
         leftover.unlink(missing_ok=True)
     done = subprocess.run(
-        ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", str(making)],
+        ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", str(temporary)],
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
@@ -177,28 +177,28 @@ def make_key(path: Path, comment: str) -> None:
         check=False,
     )
     if done.returncode:
-        raise NinesError(f"ssh-keygen: {done.stderr.strip()}")
-    # The public half first: a private key that exists is complete.
-    making.with_name(f"{making.name}.pub").rename(path.with_name(f"{path.name}.pub"))
-    making.rename(path)
+        raise NinesError(f"ssh-keygen: {done.stderr.strip()}", code="LAB-KEYGEN-FAILED")
+    # The public key first, so that an existing private key implies a complete pair.
+    temporary.with_name(f"{temporary.name}.pub").rename(path.with_name(f"{path.name}.pub"))
+    temporary.rename(path)
 
 
 def _folder(path: Path) -> None:
-    """Make folders with mode 0755 whatever the umask: in a layer they lend their mode to the merged folder."""
+    """Create folders with mode 0755 whatever the umask: the merged folder takes its mode from the upper layer."""
     if not path.is_dir():
         _folder(path.parent)
         with contextlib.suppress(FileExistsError):
             path.mkdir()
-            # Only what was made here: something else at that path may be a link out of the layer.
+            # Only after our own mkdir: an existing entry could be a symlink that leads out of the layer.
             path.chmod(0o755)
 
 
 def _write(path: Path, text: str, mode: int = 0o644) -> None:
     _folder(path.parent)
-    making = path.with_name(f".{path.name}.{os.getpid()}")
-    making.write_text(text)
-    making.chmod(mode)
-    making.rename(path)
+    temporary = path.with_name(f".{path.name}.{os.getpid()}")
+    temporary.write_text(text)
+    temporary.chmod(mode)
+    temporary.rename(path)
 
 
 def _link(path: Path, target: str) -> None:

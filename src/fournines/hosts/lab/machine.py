@@ -1,21 +1,21 @@
-"""One host of a lab: a systemd-nspawn container that is switched on and off like a machine.
+"""One lab host: a systemd-nspawn container that is powered on and off like a machine.
 
     lab/hosts/NAME/
-    ├── machine.json   what it is made of; written by `up`
-    ├── upper, work    its writable layer
-    ├── disks          its disks: a sparse file each
-    ├── root           where its root is mounted, inside its own mount namespace only
-    ├── console.log    what its init printed
-    ├── power.lock     held while its power is switched
-    ├── mains-cut      there while a drill holds its mains cut
-    └── links-cut      there while a drill holds its links cut
+    ├── machine.json   the host's `Definition`; written by `up`
+    ├── upper, work    the writable layer
+    ├── disks          one sparse file per disk
+    ├── root           mount point of the root file system, in the host's mount namespace only
+    ├── console.log    init's output
+    ├── power.lock     held while the power is being switched
+    ├── mains-cut      exists while a drill has cut the mains
+    └── links-cut      exists while a drill has cut the links
 
-Nothing remembers a pid: a host is what is in its cgroup, so a reused pid is never mistaken for it, and whoever
-asks, `nines` or the BMC, sees the same. Hosts belong to init: they outlive the command that started them.
+No pid is stored: the cgroup defines the host, so pid reuse is harmless, and `nines` and the BMC see the same state.
+Hosts are detached and outlive the command that started them.
 
-Power-off is silent, as it is on metal: first the fabric's ports go down, so that no FIN or RST of a dying kernel
-socket tells a peer what a lost machine never could; then everything in the cgroup gets SIGKILL at once; then the
-network namespace goes, and with it every address, the VIP among them, that a dead host might still answer for.
+Power-off is silent, as on real hardware. First the fabric's ports go down, so that peers get no FIN or RST from closing
+sockets. Then every process in the cgroup gets SIGKILL at once. Last, the network namespace is removed with all its
+addresses, including the VIP, for which the kernel would otherwise still answer.
 """
 
 from __future__ import annotations
@@ -42,8 +42,8 @@ from fournines.state import State
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 _CLEAN = ("env", "-i", f"PATH={_PATH}", "HOME=/root", "LANG=C.UTF-8")
 
-# `slave`: what this machine unmounts later does not live on in here. Nothing mounted in here is seen outside, nor
-# are the locks and folders that a killed systemd-nspawn would leave in /run.
+# `slave` propagation: later unmounts on this machine reach the host, and the host's mounts stay private. The tmpfs
+# hides the locks and folders that a killed systemd-nspawn would leave in /run.
 _BOOT = """
 mkdir -p /run/systemd/nspawn && mount -t tmpfs -o mode=0755,size=1m nines /run/systemd/nspawn || exit 1
 mount -t overlay "$1" -o "lowerdir=$2,upperdir=$3,workdir=$4" "$5" || exit 1
@@ -53,9 +53,10 @@ exec systemd-nspawn --quiet --register=no --keep-unit --directory="$root" --mach
     --network-namespace-path="/run/netns/$netns" --capability=CAP_NET_ADMIN,CAP_IPC_LOCK \
     --link-journal=no --resolv-conf=off --timezone=off "$@" --boot
 """
-# Ends with the host, whose cgroup it is in; `$4` is the host's init. Bounded by `$5` seconds, for a boot may wait for
-# another host; then it loads for `$6` more at most, until it takes less than a tenth of a core for three.
-_GIVE_WAY = """
+# Lowers the CPU weight during boot. It runs in the host's cgroup and dies with the host; `$4` is the host's init. It
+# waits at most `$5` seconds for the boot, which may depend on another host, then at most `$6` more until the host has
+# used less than a tenth of a core for three seconds.
+_THROTTLE_BOOT = """
 file=$1 less=$2 usual=$3 init=$4 end=$(($(date +%s) + $5)) loads=$6 stat=$7
 shift 7
 echo "$less" >"$file"
@@ -73,8 +74,8 @@ until [ $calm -ge 3 ] || [ "$(date +%s)" -ge "$end" ]; do
 done
 echo "$usual" >"$file"
 """
-# Likewise: from `$5` seconds after the file `$4` has come, for which it waits `$6` at most, until that is gone.
-_GIVE_WAY_WHILE = """
+# Lowers the CPU weight from `$5` seconds after the file `$4` appears until it is removed; waits at most `$6` for it.
+_THROTTLE_WHILE = """
 file=$1 less=$2 usual=$3 flag=$4 end=$(($(date +%s) + $6))
 until [ -e "$flag" ]; do
     [ "$(date +%s)" -lt "$end" ] || exit
@@ -85,8 +86,8 @@ echo "$less" >"$file"
 while [ -e "$flag" ]; do sleep 1; done
 echo "$usual" >"$file"
 """
-_GIVES_WAY_S = 600
-_LOADS_S = 90
+_THROTTLE_TIMEOUT_S = 600
+_SETTLE_TIMEOUT_S = 90
 _NSPAWN = (
     "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1",
     # /proc/sys/net is the host's own; the rest of /proc/sys and /sys would be this machine's.
@@ -99,45 +100,45 @@ class DiskFile:
     """A disk of a host."""
 
     path: str
-    """On the host; all its disks are in one folder."""
+    """Path inside the host. All disks of a host are in one folder."""
     bytes: int
 
 
 @dataclass(frozen=True, slots=True)
 class Definition:
-    """What a host is made of."""
+    """A host's layers, interfaces, disks and CPU settings, as stored in machine.json."""
 
     lower: tuple[str, ...]
-    """Its lower layers, the uppermost first."""
+    """The overlay's lower layers, the uppermost first."""
     nics: tuple[Nic, ...]
     gateway: str | None
     disks: tuple[DiskFile, ...] = ()
     devices: tuple[str, ...] = ()
-    """Of this machine, which the host may use too."""
+    """Device nodes of this machine that are bound into the host."""
     real_time_us: int = 0
-    """For its daemons of real-time priority, as `cgroups.LAB_RT_US`."""
+    """The host's share of `cgroups.LAB_RT_US`, for daemons with real-time priority."""
     cpu_weight: int = 1
-    """Beside the lab's other hosts, where all cores are busy."""
+    """Relative to the lab's other hosts."""
     loads_late: bool = False
-    """As `weights.loads_late`."""
+    """See `weights.loads_late`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """What a host takes of this machine."""
+    """A host's CPU and memory usage on this machine."""
 
     cpu_seconds: float
-    """Since its `up`."""
+    """Since the host was last powered on."""
     pss_bytes: int
     cgroup_bytes: int
     """Everything charged, page cache included."""
-    held_bytes: int
-    """Of these, what the kernel cannot drop: anonymous and shared memory."""
+    unreclaimable_bytes: int
+    """The part of `cgroup_bytes` that the kernel cannot reclaim: anonymous and shared memory."""
 
 
 @dataclass(frozen=True, slots=True)
 class Machine:
-    """A host of a lab, whether it exists or not."""
+    """A handle for a lab host, which need not exist."""
 
     names: Names
     name: str
@@ -151,52 +152,55 @@ class Machine:
     def group(self) -> Group:
         return Group(self.names.group(self.name))
 
-    # What it is made of
+    # Definition
 
     def define(self, definition: Definition) -> None:
-        """Write what the next boot is made of. Disks that it lacks are plugged in, also while it runs."""
+        """Store the definition for the next boot. Missing disks are created, even while the host runs."""
         self.folder.mkdir(parents=True, exist_ok=True)
         for disk in definition.disks:
-            self._plug(disk)
-        making = self.folder / f".machine.json.{os.getpid()}"
-        making.write_text(json.dumps(asdict(definition), indent=1))
-        making.rename(self.folder / "machine.json")
+            self._create_disk(disk)
+        temporary = self.folder / f".machine.json.{os.getpid()}"
+        temporary.write_text(json.dumps(asdict(definition), indent=1))
+        temporary.rename(self.folder / "machine.json")
 
     def definition(self) -> Definition | None:
-        """What it is made of; None when it was never defined."""
+        """The stored definition; None if there is none."""
         try:
             data = json.loads((self.folder / "machine.json").read_text())
         except FileNotFoundError:
             return None
         nics = tuple(Nic(**nic) for nic in data["nics"])
         disks = tuple(DiskFile(**disk) for disk in data["disks"])
-        # One that was made when all hosts had the same.
+        # Older machine.json files lack these keys.
         real_time = data.get("real_time_us", 2_500)
         devices, weight, late = tuple(data["devices"]), data.get("cpu_weight", 1), data.get("loads_late", False)
         return Definition(tuple(data["lower"]), nics, data["gateway"], disks, devices, real_time, weight, late)
 
-    def _plug(self, disk: DiskFile) -> None:
+    def _create_disk(self, disk: DiskFile) -> None:
         file = self.folder / "disks" / os.path.basename(disk.path)
         file.parent.mkdir(exist_ok=True)
         if not file.exists():
-            making = file.with_name(f".{file.name}.{os.getpid()}")
-            with open(making, "wb") as empty:
+            temporary = file.with_name(f".{file.name}.{os.getpid()}")
+            with open(temporary, "wb") as empty:
                 empty.truncate(disk.bytes)
-            making.rename(file)
+            temporary.rename(file)
 
     # Commands
 
     def leader(self) -> int:
-        """Pid of its init on this machine. Raises HostError when it is off or too early in its boot."""
+        """Pid of the host's init on this machine. Raises HostError if the host is off or init has not started yet."""
         pid = self.group.leader()
         if pid is None:
-            raise HostError(self.name, "the host is off", f"nines up starts it again ({self.folder / 'console.log'})")
+            remedy = f"nines up starts it again ({self.folder / 'console.log'})"
+            raise HostError(self.name, "the host is off", remedy, code="LAB-HOST-OFF")
         return pid
 
     def argv(self, command: Sequence[str], sparing: bool = False) -> list[str]:
-        """The local command that runs `command` in the host, counted as the host's, and killed with its caller.
-        `sparing`: counted beside the hosts instead, for no niceness within one makes it yield to the others. It still
-        ends with the host, whose pid namespace it is in."""
+        """The local command that runs `command` in the host's namespaces and cgroup, and dies with its caller.
+
+        `sparing` uses a low-weight cgroup beside the hosts instead, because niceness has no effect across cgroups. The
+        command still dies with the host, whose pid namespace it is in.
+        """
         leader = self.leader()
         group = Group(self.names.sparing_group) if sparing else self.group
         joined = [str(path) for path in group.create(EXEC)]
@@ -208,7 +212,7 @@ class Machine:
     # Power
 
     def power(self) -> Literal["on", "off"]:
-        """`off` only when nothing of it is left: a fence that reads it may rely on it."""
+        """`off` only when no process of the host is left, so that fencing can rely on it."""
         return "on" if self.group.populated() else "off"
 
     @property
@@ -216,17 +220,17 @@ class Machine:
         return (self.folder / "mains-cut").exists()
 
     def cut_mains(self) -> None:
-        """Power off, and stay off: neither its BMC nor `power_on` can start it until the mains are back."""
-        with self._switching():
+        """Power off and stay off: neither the BMC nor `power_on` can start the host until the mains are restored."""
+        with self._power_lock():
             (self.folder / "mains-cut").touch()
             self._off()
 
     def restore_mains(self) -> None:
-        """It can be switched on again; it does not do so by itself."""
+        """Allow power-on again; the host does not start by itself."""
         (self.folder / "mains-cut").unlink(missing_ok=True)
 
     def power_on(self) -> None:
-        """Boot it if it is off, and return when its init answers. One that a fence finds on its way is booted again.
+        """Boot the host if it is off, and return when init responds. Retries if the host is fenced during the boot.
         Raises HostError."""
         for last in (False, False, True):
             self.start()
@@ -239,62 +243,62 @@ class Machine:
                     raise
 
     def power_off(self) -> None:
-        """Cut its power now. Safe to repeat."""
-        with self._switching():
+        """Cut the power now. Idempotent."""
+        with self._power_lock():
             self._off()
 
     # Links
 
     def cut_links(self, healed_after: float, networks: Collection[str] = ()) -> None:
-        """Cut those to these networks, all without any, for `healed_after` seconds at most: restored then, whoever is
-        still there."""
+        """Cut the links to these networks, by default to all, for at most `healed_after` seconds, even if the caller
+        dies."""
         definition = self.definition()
-        with self._switching():
+        with self._power_lock():
             if definition is None or self.power() == "off":
-                raise HostError(self.name, "its links cannot be cut: it is off")
+                raise HostError(self.name, "cannot cut links: the host is off", code="LAB-HOST-OFF")
             try:
                 lock = self.folder / "power.lock"
                 cut = [nic for nic in definition.nics if not networks or nic.network in networks]
                 links.cut(self.names, self.name, cut, lock, self.folder / "links-cut", healed_after)
             except NinesError as error:
-                raise HostError(self.name, f"cutting its links: {error.message}", error.remedy) from error
+                raise self._failed("cutting links", error) from error
 
     def restore_links(self) -> None:
-        """Safe to repeat."""
+        """Idempotent."""
         definition, note = self.definition(), self.folder / "links-cut"
         if definition is None or not note.exists():
             return
-        with self._switching():
+        with self._power_lock():
             try:
                 links.restore(self.names, self.name, definition.nics, note)
             except NinesError as error:
-                raise HostError(self.name, f"restoring its links: {error.message}", error.remedy) from error
+                raise self._failed("restoring links", error) from error
 
     def start(self) -> None:
-        """Boot it if it is off, and return when its init runs; bounded by two minutes. Raises HostError."""
-        with self._switching():
+        """Boot the host if it is off, and return when init runs, within two minutes. Raises HostError."""
+        with self._power_lock():
             if self.mains_cut:
-                raise HostError(self.name, "its mains are cut", "restore the mains first")
+                raise HostError(self.name, "the mains are cut", "restore the mains first", code="LAB-MAINS-CUT")
             group = self.group
             if group.leader() is not None:
                 return
             definition = self.definition()
             if definition is None:
-                raise HostError(self.name, "it was never made", "run nines up")
+                raise HostError(self.name, "the host has not been created", "run nines up", code="LAB-HOST-MISSING")
             self._off()
-            group.give_real_time(definition.real_time_us)
+            group.grant_rt_runtime(definition.real_time_us)
             self._boot(definition)
             self._await_leader()
-            self._give_way(definition)
+            self._throttle_boot(definition)
 
     def await_init(self, bound: float = 300) -> None:
-        """Wait until its init takes commands and its file systems and sockets are ready (`basic.target`).
+        """Wait until init accepts commands and file systems and sockets are ready (`basic.target`).
 
-        Not until every service runs: a Galera member waits, within its boot, for peers that may be off. Raises
-        HostError after `bound` seconds.
+        Does not wait for services: a booting Galera member waits for peers that may be off. Raises HostError after
+        `bound` seconds.
         """
         end = time.monotonic() + bound
-        seen = ""
+        status = ""
         while time.monotonic() < end:
             try:
                 done = subprocess.run(
@@ -305,29 +309,32 @@ class Machine:
                     timeout=10,
                     check=False,
                 )
-                seen = done.stdout.strip() or done.stderr.strip()[-200:]
+                status = done.stdout.strip() or done.stderr.strip()[-200:]
             except subprocess.TimeoutExpired:
-                seen = "no answer for 10 s"
+                status = "no response for 10 s"
             except HostError:
                 if self.power() == "off":
                     raise
-                seen = "no init"
-            if seen == "active":
+                status = "no init"
+            if status == "active":
                 return
             time.sleep(0.1)
-        raise HostError(self.name, f"boot not complete after {bound:g} s, last seen: {seen}")
+        raise HostError(self.name, f"boot timed out after {bound:g} s, last state: {status}", code="LAB-BOOT-FAILED")
 
     def usage(self) -> Usage:
-        total, held = self.group.memory_bytes()
-        return Usage(self.group.cpu_seconds(), self.group.pss_bytes(), total, held)
+        total, unreclaimable = self.group.memory_bytes()
+        return Usage(self.group.cpu_seconds(), self.group.pss_bytes(), total, unreclaimable)
 
-    # How it is done
+    # Internals
+
+    def _failed(self, action: str, error: NinesError) -> HostError:
+        return HostError(self.name, f"{action}: {error.message}", error.remedy, code=error.code)
 
     @contextlib.contextmanager
-    def _switching(self, bound: float = 40) -> Generator[None]:
-        """One at a time switches its power: `nines`, a drill, or its BMC."""
+    def _power_lock(self, bound: float = 40) -> Generator[None]:
+        """Serialise power changes between `nines`, drills and the BMC."""
         if not self.folder.is_dir():
-            raise HostError(self.name, "it was never made", "run nines up")
+            raise HostError(self.name, "the host has not been created", "run nines up", code="LAB-HOST-MISSING")
         with open(self.folder / "power.lock", "a") as file:
             end = time.monotonic() + bound
             while True:
@@ -336,7 +343,8 @@ class Machine:
                     break
                 except BlockingIOError:
                     if time.monotonic() > end:
-                        raise HostError(self.name, f"its power is being switched since {bound:g} s") from None
+                        message = f"timed out after {bound:g} s waiting for the power lock"
+                        raise HostError(self.name, message, code="TIMEOUT") from None
                     time.sleep(0.005)
             yield
 
@@ -346,12 +354,12 @@ class Machine:
         try:
             if self.group.populated():
                 network.silence(self.names, nics)
-            # Its cgroups go too. Linux 6.9 and later compare a cgroup's count of kills between the forking and the
-            # new cgroup: below one that was killed once, systemd's next services would die at birth.
+            # Remove the cgroups too. Linux 6.9 and later compare the kill counts of the parent's and the target cgroup
+            # on fork, so in a cgroup that was killed before, systemd's next services would be killed as they start.
             self.group.remove()
             network.unplug(self.names, self.name, nics)
         except NinesError as error:
-            raise HostError(self.name, f"power off: {error.message}", error.remedy) from error
+            raise self._failed("power off", error) from error
 
     def _boot(self, definition: Definition) -> None:
         for folder in ("upper", "work", "root"):
@@ -359,7 +367,7 @@ class Machine:
         try:
             network.plug(self.names, self.name, definition.nics, definition.gateway)
         except NinesError as error:
-            raise HostError(self.name, f"power on: {error.message}", error.remedy) from error
+            raise self._failed("power on", error) from error
         boot = [
             self.names.machine(self.name),
             ":".join(definition.lower),
@@ -374,44 +382,44 @@ class Machine:
             try:
                 self.group.start(command, BOOT, console)
             except subprocess.SubprocessError as error:
-                raise HostError(self.name, f"power on: {error}{self._console()}") from error
+                raise HostError(self.name, f"power on: {error}{self._console()}", code="LAB-BOOT-FAILED") from error
 
     def _await_leader(self, bound: float = 120) -> None:
         end = time.monotonic() + bound
         while self.group.leader() is None:
             if not self.group.populated():
-                raise HostError(self.name, f"power on: it ended at once{self._console()}")
+                raise HostError(self.name, f"power on: the container exited{self._console()}", code="LAB-BOOT-FAILED")
             if time.monotonic() > end:
-                raise HostError(self.name, f"power on: no init after {bound:g} s{self._console()}")
+                message = f"power on: no init after {bound:g} s{self._console()}"
+                raise HostError(self.name, message, code="LAB-BOOT-FAILED")
             time.sleep(0.01)
 
-    def _give_way(self, definition: Definition) -> None:
-        """While it boots it has a quarter of its weight: a real one brings its own cores, and its starting daemons take
-        nothing from those that serve."""
+    def _throttle_boot(self, definition: Definition) -> None:
+        """Run at a quarter of the CPU weight during boot: a real host's boot takes no CPU from the serving hosts."""
         if lowered := self._weights(definition):
             with contextlib.suppress(HostError, subprocess.SubprocessError):
-                given = [*lowered, str(self.leader()), str(_GIVES_WAY_S)]
-                given += [str(_LOADS_S if definition.loads_late else 0), str(self.group.unified / "cpu.stat")]
-                started = self.argv(["timeout", str(_GIVES_WAY_S), "systemctl", "is-system-running", "--wait"])
-                self.group.start(["sh", "-c", _GIVE_WAY, "nines", *given, *started], EXEC)
+                args = [*lowered, str(self.leader()), str(_THROTTLE_TIMEOUT_S)]
+                args += [str(_SETTLE_TIMEOUT_S if definition.loads_late else 0), str(self.group.unified / "cpu.stat")]
+                started = self.argv(["timeout", str(_THROTTLE_TIMEOUT_S), "systemctl", "is-system-running", "--wait"])
+                self.group.start(["sh", "-c", _THROTTLE_BOOT, "nines", *args, *started], EXEC)
 
     def give_way_while(self, path: str, after: float) -> None:
-        """As one that boots, from so many seconds `after` it has that file, if within ten minutes, until that is
-        gone. Returns at once. Raises HostError when it is off."""
+        """Run at the boot weight from `after` seconds after the file appears (within ten minutes) until it is removed.
+        Returns immediately. Raises HostError if the host is off."""
         flag, definition = f"/proc/{self.leader()}/root{path}", self.definition()
         if definition and (lowered := self._weights(definition)):
-            given = [*lowered, flag, str(after), str(_GIVES_WAY_S)]
-            self.group.start(["sh", "-c", _GIVE_WAY_WHILE, "nines", *given], EXEC)
+            args = [*lowered, flag, str(after), str(_THROTTLE_TIMEOUT_S)]
+            self.group.start(["sh", "-c", _THROTTLE_WHILE, "nines", *args], EXEC)
 
     def _weights(self, definition: Definition) -> list[str]:
-        """The file of its weight, what is in it while it gives way, and else; nothing where there are no weights."""
+        """The CPU weight file, the lowered value and the normal value; empty without the cpu controller."""
         if not (weight := self.group.weight()):
             return []
         full = weight[1] * definition.cpu_weight
         return [str(weight[0]), str(full // 4), str(full)]
 
     def _console(self) -> str:
-        """The end of what it printed, for an error."""
+        """The tail of the console log, for an error message."""
         try:
             text = (self.folder / "console.log").read_text(errors="replace")[-600:]
         except OSError:

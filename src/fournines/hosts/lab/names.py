@@ -1,13 +1,13 @@
-"""What a lab's things are called in the kernel, so that `down` finds all of them without any file.
+"""A lab's names in the kernel. They are derived from the lab's name, so that `down` finds everything without a file.
 
-Each name starts with the lab's scope, `nines.LAB`. Labs of another state folder than root's default one carry
-a digest of that folder too (`nines-1a2b3c.LAB`): two folders may hold labs of one name and never meet.
+Each name starts with the lab's scope, `nines.LAB`. A lab outside root's default state folder also has a digest of its
+folder (`nines-1a2b3c.LAB`), so that labs with the same name in two folders never collide.
 
-    nines.LAB                  network namespace with a bridge a network; cgroup of everything in the lab
+    nines.LAB                  network namespace with one bridge per network; cgroup of the whole lab
     nines.LAB.HOST             network namespace and machine name of a host
     nines.LAB/host.HOST        cgroup of a host
-    nines.LAB/sparing          cgroup of commands in any host that yield to clients
-    n_LAB_NETWORK              this machine's own port into a network (at most 15 characters, else a digest)
+    nines.LAB/sparing          cgroup of low-priority commands in any host
+    n_LAB_NETWORK              this machine's interface on a network (at most 15 characters, else a digest)
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from fournines.errors import NinesError
 from fournines.state import State
 
 SPARING = "sparing"
-"""Cgroup of commands that take what clients leave."""
+"""Name of the cgroup for low-priority commands."""
 
 _DEFAULT_ROOT = Path("/var/lib/fournines")
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?")
@@ -39,16 +39,18 @@ def nic(network: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Names:
-    """Names of one lab. Raises NinesError for a lab name that could not be told from another's things."""
+    """The names of one lab. Raises NinesError for a lab name that could collide with another lab's names."""
 
     lab: str
     root: Path
-    """The folder of all state."""
+    """The state root folder."""
 
     def __post_init__(self) -> None:
         if not _NAME.fullmatch(self.lab):
             raise NinesError(
-                f"{self.lab!r} cannot name a lab", "use at most 32 lower-case letters, digits and inner hyphens"
+                f"invalid lab name {self.lab!r}",
+                "use at most 32 lower-case letters, digits and inner hyphens",
+                code="LAB-BAD-NAME",
             )
 
     @classmethod
@@ -80,7 +82,7 @@ class Names:
         return f"{self.scope}/host.{host}"
 
     def links_group(self, host: str) -> str:
-        """Cgroup of what restores a host's links."""
+        """Cgroup of the timer that restores a host's links."""
         return f"{self.scope}/links.{host}"
 
     @property
@@ -92,8 +94,8 @@ class Names:
         return f"{self.scope}/{SPARING}"
 
     @property
-    def trial_group(self) -> str:
-        """Cgroup that preflight makes and removes."""
+    def preflight_group(self) -> str:
+        """A temporary cgroup for the preflight checks."""
         return f"{self.scope}.preflight"
 
     def owns_netns(self, name: str) -> bool:

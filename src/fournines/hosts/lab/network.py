@@ -1,12 +1,12 @@
-"""The lab's networks: one namespace that holds a bridge a network, one namespace a host, veths between them.
+"""The lab's networks: a fabric namespace with one bridge per network, one namespace per host, and veths between them.
 
       this machine          nines.LAB (fabric)                  nines.LAB.HOST
     n_LAB_management ---- [management] ---- c1_management ---- management  10.71.0.11/24
                           [tunnel]     ---- c1_tunnel     ---- tunnel
 
-This machine has a port, with the gateway's address, in the management and the external network: there its clients,
-probes and ssh reach the hosts. The other networks exist inside the fabric alone, so that labs may share their
-addresses. Nothing is forwarded or translated: a lab cannot reach further than this machine.
+This machine has an interface, with the gateway's address, on the management and external networks; clients, probes and
+ssh reach the hosts through it. The other networks exist only inside the fabric, so labs may share their subnets. There
+is no forwarding or NAT: a lab reaches nothing beyond this machine.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ from fournines.model.cloud import Network
 
 _NETNS = Path("/run/netns")
 _MNT_DETACH = 2
-_BY_LOSS = 'now=/proc/sys/net/ipv4/tcp_congestion_control; grep -qx cubic "$now" || echo reno > "$now"'
-"""A namespace inherits this machine's congestion control, and may choose no other but Reno. Debian's is CUBIC; under
-BBR a connection that loses packets stands still for seconds (`deploy/base.py`)."""
-_REACHED = ("management", "external")
-_SWITCHED = ("tunnel", "external")
-"""Where hosts have an Open vSwitch of their own."""
+_USE_LOSS_BASED_TCP = 'now=/proc/sys/net/ipv4/tcp_congestion_control; grep -qx cubic "$now" || echo reno > "$now"'
+"""Selects loss-based congestion control. A namespace inherits this machine's algorithm and may only switch to Reno.
+Debian's default is CUBIC; under BBR a connection with packet loss stalls for seconds (`deploy/base.py`)."""
+_LOCAL_NETWORKS = ("management", "external")
+_OVS_NETWORKS = ("tunnel", "external")
+"""Networks that hosts attach to their own Open vSwitch."""
 _BRIDGE = "mcast_snooping 0 stp_state 0 forward_delay 0"
 
 
@@ -75,9 +75,9 @@ def _ip(*argv: str, stdin: str | None = None) -> str:
             ["ip", *argv], input=stdin, capture_output=True, text=True, timeout=30, check=False, errors="replace"
         )
     except subprocess.TimeoutExpired:
-        raise NinesError(f"no end after 30 s: ip {' '.join(argv)}") from None
+        raise NinesError(f"timed out after 30 s: ip {' '.join(argv)}", code="LAB-NETWORK-FAILED") from None
     if done.returncode:
-        raise NinesError(f"ip {' '.join(argv)}: {done.stderr.strip()[-500:]}")
+        raise NinesError(f"ip {' '.join(argv)}: {done.stderr.strip()[-500:]}", code="LAB-NETWORK-FAILED")
     return done.stdout
 
 
@@ -89,20 +89,20 @@ def _batch(netns: str, lines: Iterable[str]) -> None:
 
 
 def _links(netns: str | None = None) -> dict[str, dict[str, Any]]:
-    """Interfaces by name, as ip(8) tells them in JSON, with `addr_info`."""
+    """Interfaces by name, from ip(8)'s JSON output, with `addr_info`."""
     found = json.loads(_ip(*(("-netns", netns) if netns else ()), "-json", "-details", "addr", "show") or "[]")
     return {link["ifname"]: link for link in found if link}
 
 
-def _is_reached(network: Network) -> bool:
-    return network.gateway is not None and network.name in _REACHED
+def _has_local_port(network: Network) -> bool:
+    return network.gateway is not None and network.name in _LOCAL_NETWORKS
 
 
 # Namespaces
 
 
 def _is_netns(name: str) -> bool:
-    """Whether it can be entered; a run killed in between leaves an empty file that looks like one."""
+    """Whether the namespace can be entered. A killed run can leave an empty file that only looks like one."""
     try:
         return os.stat(_NETNS / name).st_dev != os.stat(_NETNS).st_dev
     except OSError:
@@ -112,7 +112,7 @@ def _is_netns(name: str) -> bool:
 def _remove_netns(name: str) -> None:
     path = _NETNS / name
     libc = ctypes.CDLL(None, use_errno=True)
-    # More than once when two runs raced to make it; EINVAL: nothing is mounted there.
+    # Mounted more than once if two runs raced to create it. EINVAL ends the loop: nothing is mounted.
     while libc.umount2(os.fsencode(path), _MNT_DETACH) == 0:
         pass
     path.unlink(missing_ok=True)
@@ -133,9 +133,9 @@ def _netns_names(names: Names) -> list[str]:
 
 
 def conflicts(names: Names, networks: Iterable[Network]) -> list[str]:
-    """What of these networks would hide an address that this machine already reaches otherwise."""
+    """One message for each of these networks that would shadow an existing route of this machine."""
     found: list[str] = []
-    wanted = [network for network in networks if _is_reached(network)]
+    wanted = [network for network in networks if _has_local_port(network)]
     routes = json.loads(_ip("-json", "route", "show", "table", "all", "type", "unicast") or "[]")
     for route in routes:
         device, text = route.get("dev", ""), route["dst"]
@@ -156,7 +156,7 @@ def conflicts(names: Names, networks: Iterable[Network]) -> list[str]:
 
 
 def ensure_fabric(names: Names, networks: Iterable[Network]) -> None:
-    """Make what is missing of the fabric and of this machine's ports; hosts that are attached stay so."""
+    """Create the missing parts of the fabric and of this machine's interfaces. Attached hosts stay attached."""
     networks = tuple(networks)
     _ensure_netns(names.fabric)
     here, fabric = _links(), _links(names.fabric)
@@ -166,17 +166,17 @@ def ensure_fabric(names: Names, networks: Iterable[Network]) -> None:
         if bridge not in fabric:
             lines.append(f"link add {bridge} type bridge {_BRIDGE}")
         lines.append(f"link set {bridge} mtu {network.mtu} addrgenmode none up")
-        if _is_reached(network):
+        if _has_local_port(network):
             link, port = names.link(network.name), names.port("", network.name)
             if link not in here:
                 if port in fabric:
                     lines.append(f"link del {port}")
-                # Made in the fabric with its far end here, so no half of it is ever left behind.
+                # Created in the fabric with its peer here, in one step, so that no half is ever left behind.
                 lines.append(f"link add {port} mtu {network.mtu} type veth peer name {link} netns {os.getpid()}")
             lines.append(f"link set {port} mtu {network.mtu} addrgenmode none master {bridge} up")
     _batch(names.fabric, lines)
     for network in networks:
-        if _is_reached(network):
+        if _has_local_port(network):
             link = names.link(network.name)
             address = IPv4Interface(f"{network.gateway}/{network.cidr.prefixlen}")
             _ip("link", "set", link, "mtu", str(network.mtu), "addrgenmode", "none", "up")
@@ -184,7 +184,7 @@ def ensure_fabric(names: Names, networks: Iterable[Network]) -> None:
 
 
 def remove(names: Names) -> None:
-    """Remove every link and namespace of the lab. Safe to repeat; its hosts must be off."""
+    """Remove every link and namespace of the lab. Idempotent; the hosts must be off."""
     for name in _netns_names(names):
         if _is_netns(name):
             with contextlib.suppress(NinesError):
@@ -195,7 +195,7 @@ def remove(names: Names) -> None:
             with contextlib.suppress(NinesError):
                 _ip("link", "del", link)
     if left := [link for link in _links() if names.owns_link(link)] + _netns_names(names):
-        raise NinesError(f"cannot remove from this machine: {', '.join(left)}")
+        raise NinesError(f"cannot remove these links and namespaces: {', '.join(left)}", code="LAB-CLEANUP-FAILED")
 
 
 def leftovers(names: Names) -> list[str]:
@@ -207,11 +207,11 @@ def leftovers(names: Names) -> list[str]:
 
 
 def plug(names: Names, host: str, interfaces: Sequence[Nic], gateway: str | None) -> None:
-    """Make a host's namespace from nothing, with its interfaces up, addressed and on their bridges."""
+    """Recreate a host's namespace, with its interfaces up, addressed and attached to their bridges."""
     unplug(names, host, interfaces)
     netns = names.netns(host)
     _ensure_netns(netns)
-    _ip("netns", "exec", netns, "sh", "-c", _BY_LOSS)
+    _ip("netns", "exec", netns, "sh", "-c", _USE_LOSS_BASED_TCP)
     inside: list[str] = []
     fabric: list[str] = []
     for one in interfaces:
@@ -227,26 +227,26 @@ def plug(names: Names, host: str, interfaces: Sequence[Nic], gateway: str | None
     _batch(netns, inside)
     _batch(names.fabric, fabric)
     for one in interfaces:
-        if one.network in _SWITCHED:
-            # A veth leaves checksums to its far end. A switch that forwards by itself would pass them on as wrong.
+        if one.network in _OVS_NETWORKS:
+            # A veth offloads checksums to its peer, and a userspace switch would forward them uncomputed.
             _ip("netns", "exec", names.fabric, "ethtool", "--offload", one.port, "tx", "off")
 
 
 def silence(names: Names, interfaces: Sequence[Nic]) -> None:
-    """Take the fabric's end of a host's interfaces down: from now on nothing that it sends is heard."""
+    """Take the fabric's end of a host's interfaces down, so that none of its packets get out."""
     if _is_netns(names.fabric):
-        # A port that is missing is as silent.
+        # A missing port is just as silent.
         with contextlib.suppress(NinesError):
             _batch(names.fabric, [f"link set {one.port} down" for one in interfaces])
 
 
 def cut(names: Names, interfaces: Sequence[Nic]) -> None:
-    """As `silence`, of a host that lives on: raises NinesError when a port of it could still be heard."""
+    """Like `silence`, for a host that keeps running: raises NinesError if any port could not be taken down."""
     _batch(names.fabric, [f"link set {one.port} down" for one in interfaces])
 
 
 def join(names: Names, interfaces: Sequence[Nic]) -> None:
-    """Have the ports of a host up, those that it has: one that is off has none, and gets them when it boots."""
+    """Bring a host's existing ports up. A host that is off has none, and gets them when it boots."""
     if _is_netns(names.fabric):
         ports = _links(names.fabric)
         _batch(names.fabric, [f"link set {one.port} up" for one in interfaces if one.port in ports])

@@ -1,7 +1,7 @@
-"""Can this machine carry the lab? Asked before anything is made, and answered all at once.
+"""Checks that this machine can run the lab, before anything is created, and reports all problems at once.
 
-What can be tried is tried, in namespaces that vanish with the trial: an overlay with a whiteout on the file system
-of the state folder, a bridge, a veth. The rest is compared: memory, disk, programs, capabilities, routes.
+Kernel features are tested for real, in throwaway namespaces: an overlay with a whiteout on the state folder's file
+system, a bridge and a veth. Memory, disk, programs, capabilities and routes are compared with the requirements.
 """
 
 from __future__ import annotations
@@ -22,11 +22,11 @@ from fournines.model.cloud import Cloud, Host
 from fournines.state import State, state_root
 
 Smaller = Callable[[], Cloud | None]
-"""A cloud to propose where memory is too small for the one that is wanted; None: there is none."""
+"""Returns a smaller cloud to suggest if memory is short, or None."""
 
 _MB = 2**20
-# By role, as PSS on labs: a controller 2.2 to 2.5 GB, a network host with one router 0.7 to 1.1, a storage host of two
-# disks 0.28 to 0.44, a compute host 0.53 and 0.17 more for a guest, a host without services 15 MiB (30 MiB of cgroup).
+# PSS measured in labs: controller 2.2 to 2.5 GB, network host with one router 0.7 to 1.1, storage host with two disks
+# 0.28 to 0.44, compute host 0.53 plus 0.17 per guest, host without services 15 MiB (30 MiB charged to its cgroup).
 _ROLE_MB = {"control": 2500, "network": 1100, "compute": 700, "storage": 100}
 _BARE_MB = 60
 _DISK_MB = 150
@@ -59,7 +59,7 @@ _CAPABILITIES = {
     31: "CAP_SETFCAP",
 }
 
-_TRIAL = """
+_KERNEL_TESTS = """
 cd "$1" || exit 1
 try() { name=$1; shift; "$@" >out 2>&1 || echo "$name: $(tail -n 1 out)"; }
 mkdir -p lower upper work merged; : >lower/file
@@ -82,7 +82,7 @@ class Problem:
 
 
 def memory_mb(cloud: Cloud, hosts: Iterable[Host]) -> int:
-    """What these hosts of the cloud are expected to take, in MiB: an estimate by their roles."""
+    """The estimated memory use of these hosts, in MiB, by their roles."""
     serving = {host.name for placement in cloud.services.values() for host in placement.hosts}
     return _SPARE_MB + sum(_host_mb(host) if host.name in serving else _BARE_MB for host in hosts)
 
@@ -92,7 +92,7 @@ def _host_mb(host: Host) -> int:
 
 
 def check(cloud: Cloud, state: State, wanted: image.Recipe, smaller: Smaller = lambda: None) -> list[Problem]:
-    """Everything that this machine lacks for that cloud's lab, given what of it runs already. Changes nothing."""
+    """Everything that this machine lacks for the lab, allowing for hosts that already run. Changes nothing."""
     built = image.path_of(wanted).is_dir()
     off = [host for host in cloud.hosts if not _runs(state, host.name)]
     missing = [
@@ -104,36 +104,37 @@ def check(cloud: Cloud, state: State, wanted: image.Recipe, smaller: Smaller = l
         missing.append(
             Problem(
                 "the management network has no gateway: this machine needs an address there to reach the hosts",
-                "give networks.management a gateway",
+                "set networks.management.gateway",
             )
         )
     if os.geteuid() != 0:
-        return [Problem("it needs root", "run it as root"), *missing]
+        return [Problem("root privileges are required", "run it as root"), *missing]
     if lacking := missing_capabilities(Path("/proc/self/status").read_text()):
         missing.append(
             Problem(
                 f"root lacks the capabilities {', '.join(lacking)}",
-                "run it on a machine, or in a container that is given them (docker run --privileged)",
+                "run it outside a container, or in a privileged one (docker run --privileged)",
             )
         )
-    missing += _trial(state.lab / ".preflight")
+    missing += _kernel_features(state.lab / ".preflight")
     missing += _cgroups(state)
     if shutil.which("ip"):
         missing += [
-            Problem(text, "give the network another cidr, or take the other one down")
+            Problem(text, "change the network's cidr, or remove the conflicting network")
             for text in network.conflicts(Names.of(state), cloud.networks.values())
         ]
     return missing
 
 
 def require(cloud: Cloud, state: State, wanted: image.Recipe, smaller: Smaller = lambda: None) -> None:
-    """Raises PreflightError that names every problem at once, and what works without a lab."""
+    """Raises PreflightError that lists every problem, and the commands that work without a lab."""
     if problems := check(cloud, state, wanted, smaller):
         lines = [f"  - {problem.what}\n      {problem.remedy}" for problem in problems]
         raise PreflightError(
-            f"this machine cannot carry the lab {cloud.name}:\n" + "\n".join(lines),
+            f"this machine cannot run the lab {cloud.name}:\n" + "\n".join(lines),
             "without a lab these still work: nines schema, nines plan and apply on hosts of the ssh provider, "
             "and the tests that need no root",
+            code="LAB-UNSUPPORTED",
         )
 
 
@@ -149,11 +150,11 @@ def _memory(cloud: Cloud, off: Sequence[Host], free: int, smaller: Smaller) -> I
         return
     remedy = f"free {need - free} MiB, or declare fewer hosts"
     other = smaller()
-    if other and other.name != cloud.name and (its := memory_mb(other, other.hosts)) < need:
+    if other and other.name != cloud.name and (other_need := memory_mb(other, other.hosts)) < need:
         remedy = (
-            f"nines up {other.name}: its {len(other.hosts)} hosts need about {its} MiB"
-            if its <= free
-            else f"free {need - free} MiB, or {its - free} MiB for the smaller one: nines up {other.name}"
+            f"nines up {other.name}: its {len(other.hosts)} hosts need about {other_need} MiB"
+            if other_need <= free
+            else f"free {need - free} MiB, or {other_need - free} MiB for the smaller one: nines up {other.name}"
         )
     yield Problem(f"{len(off)} hosts need about {need} MiB of memory, {free} MiB are available", remedy)
 
@@ -165,7 +166,7 @@ def _disk(cloud: Cloud, off: Iterable[Host], state: State, built: bool) -> Itera
     if free < need:
         yield Problem(
             f"{state_root()} needs about {need} MiB of disk, {free} MiB are free",
-            "free some, or set NINES_STATE to a folder on a larger disk",
+            "free disk space, or set NINES_STATE to a folder on a larger disk",
         )
 
 
@@ -191,20 +192,21 @@ def _existing(path: Path) -> Path:
 
 
 def missing_capabilities(status: str) -> list[str]:
-    """Those that a lab needs and the process of that /proc/PID/status has not."""
-    held = int(next(line.split()[1] for line in status.splitlines() if line.startswith("CapEff:")), 16)
-    return [name for bit, name in sorted(_CAPABILITIES.items()) if not held >> bit & 1]
+    """The capabilities that a lab needs and that the given /proc/PID/status text lacks."""
+    effective = int(next(line.split()[1] for line in status.splitlines() if line.startswith("CapEff:")), 16)
+    return [name for bit, name in sorted(_CAPABILITIES.items()) if not effective >> bit & 1]
 
 
-def _trial(folder: Path) -> Iterable[Problem]:
-    """Where the hosts' layers will be. The caller holds the cloud's lock: what a killed trial left is removed."""
+def _kernel_features(folder: Path) -> Iterable[Problem]:
+    """Test kernel features in `folder`, on the file system of the hosts' layers. The caller holds the cloud's lock, so
+    the leftovers of a killed run can be removed."""
     try:
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
         done = subprocess.run(
             [
                 *("unshare", "--mount", "--propagation", "private", "--net", "--pid", "--ipc", "--uts", "--cgroup"),
-                *("--fork", "--kill-child", "sh", "-c", _TRIAL, "nines", str(folder)),
+                *("--fork", "--kill-child", "sh", "-c", _KERNEL_TESTS, "nines", str(folder)),
             ],
             stdin=subprocess.DEVNULL,
             capture_output=True,
@@ -214,30 +216,30 @@ def _trial(folder: Path) -> Iterable[Problem]:
             check=False,
         )
     except (OSError, subprocess.TimeoutExpired) as error:
-        yield Problem(f"cannot try out namespaces and mounts in {folder}: {error}", "see the message")
+        yield Problem(f"cannot test namespaces and mounts in {folder}: {error}", "see the message")
         return
     finally:
         shutil.rmtree(folder, ignore_errors=True)
     if done.returncode:
         yield Problem(
-            f"cannot make namespaces: {done.stderr.strip()[-300:]}",
-            "the kernel needs mount, network, pid, ipc, uts and cgroup namespaces, and root the right to make them",
+            f"cannot create namespaces: {done.stderr.strip()[-300:]}",
+            "the kernel must support mount, network, pid, ipc, uts and cgroup namespaces, and allow root to use them",
         )
     for line in done.stdout.splitlines():
-        yield Problem(f"does not work here: {line}", "the kernel needs it, and root the right to use it")
+        yield Problem(f"unavailable: {line}", "the kernel must support it, and allow root to use it")
 
 
 def _cgroups(state: State) -> Iterable[Problem]:
     try:
-        trial = Group(Names.of(state).trial_group)
-        trial.create()
-        has_events = (hierarchies().unified / trial.path / "cgroup.events").exists()
-        trial.remove()
+        group = Group(Names.of(state).preflight_group)
+        group.create()
+        has_events = (hierarchies().unified / group.path / "cgroup.events").exists()
+        group.remove()
     except NinesError as error:
         yield Problem(error.message, error.remedy)
         return
     except OSError as error:
-        yield Problem(f"cannot make a cgroup: {error}", "remount the cgroup file systems writable")
+        yield Problem(f"cannot create a cgroup: {error}", "remount the cgroup file systems writable")
         return
     if not has_events:
-        yield Problem("the unified cgroup hierarchy has no cgroup.events", "run a kernel of Debian 12 or newer")
+        yield Problem("the unified cgroup hierarchy has no cgroup.events", "use the kernel of Debian 12 or newer")

@@ -1,14 +1,14 @@
-"""The Redfish service of a lab's hosts: what a fence agent and an operator need of a BMC, and no more.
+"""The Redfish daemon of a lab: the subset of a BMC that fence agents and operators need.
 
-    GET  /redfish/v1/                              the service; needs no password
+    GET  /redfish/v1/                              the service root; needs no password
     GET  /redfish/v1/Systems                       the one system behind this port
-    GET  SYSTEM                                    PowerState, and what Reset allows
-    POST SYSTEM/Actions/ComputerSystem.Reset       On, ForceOff, ForceRestart; 204 when it is so
-    GET  /redfish/v1/AccountService/...            the one account, and its role Operator
+    GET  SYSTEM                                    PowerState and the allowed reset types
+    POST SYSTEM/Actions/ComputerSystem.Reset       On, ForceOff, ForceRestart; 204 once it is done
+    GET  /redfish/v1/AccountService/...            the one account and its role, Operator
 
-Why not sushy-tools, the usual Redfish emulator: its choice of drivers (libvirt, Nova, Ironic, fake) is written into
-its application and has no way in for another, it serves all systems from one port with one password file, runs on
-Flask's development server, and calls itself unfit for anything but development.
+sushy-tools, the usual Redfish emulator, does not fit: its drivers (libvirt, Nova, Ironic, fake) are hard-coded, it
+serves all systems from one port with one password file, and it runs on Flask's development server and is documented as
+for development only.
 
 Run by `bmc.py` as `python -m fournines.hosts.lab.redfish CLOUD DIGEST`.
 """
@@ -146,11 +146,11 @@ def application(endpoint: Endpoint, machine: Machine, password: str) -> web.Appl
 
 
 def _accounts(username: str) -> dict[str, dict[str, Any]]:
-    """Path -> resource, of the account service."""
-    every, one, role = f"{_ACCOUNTS}/Accounts", f"{_ACCOUNTS}/Accounts/1", f"{_ACCOUNTS}/Roles/Operator"
+    """The resources of the account service, by path."""
+    collection, one, role = f"{_ACCOUNTS}/Accounts", f"{_ACCOUNTS}/Accounts/1", f"{_ACCOUNTS}/Roles/Operator"
     return {
-        _ACCOUNTS: {"Id": "AccountService", "Accounts": {"@odata.id": every}},
-        every: {"Members@odata.count": 1, "Members": [{"@odata.id": one}]},
+        _ACCOUNTS: {"Id": "AccountService", "Accounts": {"@odata.id": collection}},
+        collection: {"Members@odata.count": 1, "Members": [{"@odata.id": one}]},
         one: {"Id": "1", "UserName": username, "RoleId": "Operator", "Links": {"Role": {"@odata.id": role}}},
         role: {"Id": "Operator", "AssignedPrivileges": ["Login", "ConfigureSelf", "ConfigureComponents"]},
     }
@@ -162,7 +162,7 @@ def _error(status: int, message: str) -> web.Response:
 
 
 def _log(host: str, request: web.Request, body: str, status: int, seconds: float) -> None:
-    """One line a request: never a header, which holds the password."""
+    """Log one line per request. Never log headers: they hold the password."""
     at = dt.datetime.now(dt.UTC).isoformat(timespec="milliseconds")
     what = f"{request.method} {request.path} {body!r}"
     print(f"{at} {host} from {request.remote}: {what} -> {status} in {seconds:.3f} s", flush=True)
@@ -170,7 +170,7 @@ def _log(host: str, request: web.Request, body: str, status: int, seconds: float
 
 def _tls(chain: str, key: str) -> ssl.SSLContext:
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
-    # OpenSSL only reads files: one that exists in memory alone.
+    # OpenSSL loads keys only from files, so use an in-memory one.
     descriptor = os.memfd_create("bmc")
     try:
         os.write(descriptor, (key + chain).encode())
@@ -190,9 +190,9 @@ async def _serve(state: State, digest: str) -> None:
         runner = web.AppRunner(app, access_log=None, handle_signals=False)
         await runner.setup()
         await web.TCPSite(runner, one.address, one.port, ssl_context=tls).start()
-    making = state.lab / ".bmc.ready"
-    making.write_text(json.dumps({"pid": os.getpid(), "start": start_time(os.getpid()), "digest": digest}))
-    making.rename(state.lab / "bmc.ready")
+    temporary = state.lab / ".bmc.ready"
+    temporary.write_text(json.dumps({"pid": os.getpid(), "start": start_time(os.getpid()), "digest": digest}))
+    temporary.rename(state.lab / "bmc.ready")
     await asyncio.Event().wait()
 
 

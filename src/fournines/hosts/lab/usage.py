@@ -1,5 +1,7 @@
-"""How much processor time each daemon of a lab has had, from its cgroups: no host is asked, so a host that hangs is
-seen as well as any. Not by `Group.cpu_seconds`, which prefers the v1 hierarchy: units are read in the unified one."""
+"""CPU time of each daemon of a lab, read from its cgroups, which also works for a hung host.
+
+`Group.cpu_seconds` is not used because it prefers the v1 hierarchy, and units are read from the unified one.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +17,11 @@ _IDLE = (".mount", ".socket")
 
 
 def cpu_seconds(lab: Path) -> dict[str, float]:
-    """Of the lab with that folder in the unified hierarchy: `HOST` and `HOST/UNIT` of each host, and each other part
-    (`sparing`, `bmc`) by its name. A host's include its units'. Each begins anew with its daemon or host; what is not
-    there now is left out. Source: `usage_usec` of `cpu.stat`, the kernel's "Control Group v2"."""
+    """CPU seconds by `HOST`, `HOST/UNIT` and other part (`sparing`, `bmc`) of the lab with that unified cgroup folder.
+
+    A host's time includes its units'. A counter resets when its daemon or host restarts, and cgroups that do not exist
+    now are omitted. The source is `usage_usec` in `cpu.stat`.
+    """
     return dict(_parts(lab))
 
 
@@ -26,7 +30,7 @@ def _parts(lab: Path) -> Iterator[tuple[str, float]]:
         name = part.name.removeprefix("host.")
         yield from _seconds(name, part)
         for unit in _folders(part / _UNITS):
-            # All of a template, such as a host's OSDs, are one slice.
+            # All instances of a template unit, such as a host's OSDs, share one slice.
             plain = re.sub(r"^system-|\.(service|slice|scope)$", "", unit.name).replace(r"\x2d", "-")
             yield from _seconds(f"{name}/{plain}", unit)
 
@@ -41,7 +45,7 @@ def _folders(folder: Path) -> list[Path]:
 
 def _seconds(name: str, folder: Path) -> Iterator[tuple[str, float]]:
     try:
-        had = counters(folder / "cpu.stat")
+        stat = counters(folder / "cpu.stat")
     except OSError:
         return
-    yield name, had["usage_usec"] / 1e6
+    yield name, stat["usage_usec"] / 1e6

@@ -1,13 +1,15 @@
-"""Which options the installed OpenStack packages know: their own word, kept on the host once it was asked for.
+"""Lists the oslo.config options of the installed OpenStack packages. The result is cached on the host.
 
-Also a program by itself, of the host's own python3 with all its libraries, because to ask takes seconds of CPU (an
-import of Nova): `python3 -I -c SOURCE [NAMESPACE...]` prints one JSON object; without namespaces, of all there are.
+Listing costs seconds of CPU (it imports Nova), so it runs as a separate program in the host's python3:
+`python3 -I -c SOURCE [NAMESPACE...]` prints one JSON object, by default for all namespaces.
 
     {"made_of": {distribution: ns}, "namespaces": {namespace: {group: [name]}}, "auth": {plugin: [name]},
-     "broken": {namespace: why}}
+     "broken": {namespace: reason}}
 
-Names are those that oslo.config takes in a file, deprecated ones too; `made_of` is `distributions()` at that time.
-What no distribution offers is nowhere in the answer.
+The names are all that oslo.config accepts in a file, including deprecated ones. `made_of` is `distributions()` at that
+time. A namespace that no distribution provides is omitted.
+
+This code, without comments and docstrings, is part of the lab image's digest: any change to it rebuilds the image.
 """
 
 from __future__ import annotations
@@ -24,8 +26,8 @@ LIBRARIES = "/usr/lib/python3/dist-packages"
 
 
 def distributions(folder: str) -> dict[str, int]:
-    """Python distribution, with its version -> when dpkg last changed it, in ns. Packages that differ, differ here:
-    dpkg renames new files into the folder also where only Debian's revision is another."""
+    """Python distribution with its version -> modification time in ns. This detects every package change, even of the
+    Debian revision alone, because dpkg renames new files into the folder."""
     with os.scandir(folder) as entries:
         found = [entry for entry in entries if entry.name.endswith((".egg-info", ".dist-info"))]
         return {entry.name: entry.stat().st_mtime_ns for entry in found}
@@ -36,7 +38,7 @@ def names_of(options: Iterable[Any]) -> set[str]:
 
 
 def groups_of(namespace: str) -> dict[str, list[str]]:
-    """From what oslo-config-generator and oslo-config-validator work from."""
+    """Section -> option names, from the same source as oslo-config-generator and oslo-config-validator."""
     from oslo_config import generator  # pyright: ignore
 
     module: Any = generator
@@ -53,7 +55,7 @@ def groups_of(namespace: str) -> dict[str, list[str]]:
 
 
 def auth_plugins() -> dict[str, list[str]]:
-    """Options that a section takes by its `auth_type`: keystoneauth registers them when it reads the file."""
+    """`auth_type` -> the options that keystoneauth registers for a section with that plugin."""
     from keystoneauth1 import loading  # pyright: ignore
 
     module: Any = loading
@@ -66,8 +68,8 @@ def auth_plugins() -> dict[str, list[str]]:
 
 
 def asked(namespaces: list[str]) -> dict[str, Any]:
-    """Each distribution in a process of its own, as many at once as there are CPUs: two services in one process clash
-    in what they register."""
+    """List each distribution's options in a process of its own, one per CPU at a time: two services in one process
+    would register conflicting options."""
     from importlib.metadata import distributions as installed
 
     answer: dict[str, Any] = {"made_of": distributions(LIBRARIES), "namespaces": {}, "auth": {}, "broken": {}}
@@ -78,12 +80,12 @@ def asked(namespaces: list[str]) -> dict[str, Any]:
             works.append(wanted)
     if not works:
         return answer
-    # Here and not in each child, for all of which their imports are much of the work.
+    # Import before forking, since imports are much of each child's work.
     import oslo_config.generator  # noqa: F401  # pyright: ignore
 
     with contextlib.suppress(ImportError):
         answer["auth"] = auth_plugins()
-    # What takes longest first: a service has more dependencies, and more namespaces, than a library.
+    # Slowest first: a service has more dependencies, and more namespaces, than a library.
     works.sort(key=len)
     running: dict[int, int] = {}
     while works or running:
@@ -102,13 +104,13 @@ def asked(namespaces: list[str]) -> dict[str, Any]:
 
 
 def tell(sink: int, namespaces: list[str]) -> None:
-    """In a child: the answer about these into the file, and the end."""
+    """In a child process: write these namespaces' options to `sink`, and exit."""
     found: dict[str, dict[str, Any]] = {"namespaces": {}, "broken": {}}
     for name in namespaces:
         try:
             found["namespaces"][name] = groups_of(name)
         except BaseException as error:
-            # It is other people's code, and some namespaces are those of test suites that Debian does not ship.
+            # Upstream code may raise anything, and some namespaces belong to test suites that Debian does not ship.
             found["broken"][name] = f"{type(error).__name__}: {error}"[:300]
     os.write(sink, json.dumps(found).encode())
     os._exit(0)

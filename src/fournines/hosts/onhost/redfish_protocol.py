@@ -1,6 +1,6 @@
-"""Redfish error messages and privileges, for the operator's client (`hosts/redfish.py`) and the fence agent alike.
+"""Redfish error messages and privilege checks, shared by `hosts/redfish.py` and the fence agent `fence_checked.py`.
 
-Joined before `fence_checked.py` on the hosts. Makes no connection itself.
+This module makes no connections itself.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any, cast
 
 Send = Callable[[str, str, "dict[str, str] | None"], "tuple[int, object]"]
-"""Method, path, JSON body -> HTTP status and decoded body. Status 0: no answer."""
+"""Method, path, JSON body -> HTTP status and decoded body. Status 0: no response."""
 
 BUSY = frozenset({409, 429, 500, 502, 503, 504})
 """HTTP statuses after which the same request may succeed a moment later."""
@@ -19,7 +19,7 @@ RESET_PRIVILEGE = "ConfigureComponents"
 INVALID_RESET = "PrivilegeCheckOnly"
 """Not a ResetType of any BMC."""
 _LOOKUP_S = 15.0
-"""For finding the account's role: some BMCs list 16 account slots and take a second for each."""
+"""Time limit for finding the account's role: some BMCs list 16 account slots and take a second for each."""
 
 
 def member(document: object, *keys: str) -> Any:
@@ -34,7 +34,7 @@ def _items(value: object) -> list[object]:
 
 
 def _path(value: object) -> str:
-    """Only a path on the same BMC is followed: the password is sent along."""
+    """Accept only a path on the same BMC, because every request carries the password."""
     return value if isinstance(value, str) and value.startswith("/") else ""
 
 
@@ -58,7 +58,7 @@ def error_text(body: object) -> str:
 
 
 def reset_denied(send: Send, username: str, system: object) -> str:
-    """Why this account may not reset that system; empty if it may, or if the BMC does not tell. Never changes power.
+    """Why the account may not reset the system; empty if it may, or if that cannot be determined. Never changes power.
 
     The account's role decides where it can be read. Otherwise a Reset with an invalid ResetType is sent: a BMC that
     checks privileges first answers 403 to an account without them, and 400 to any other.

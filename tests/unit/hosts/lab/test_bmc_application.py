@@ -1,4 +1,4 @@
-"""The Redfish service over HTTP, with a machine that remembers what was done to it."""
+"""The lab's Redfish daemon over HTTP, with a fake machine that records power changes."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ RESET = f"{SYSTEM}/Actions/ComputerSystem.Reset"
 
 
 @dataclass
-class Switch:
+class FakeMachine:
     state: str = "on"
     mains_cut: bool = False
-    done: list[str] = field(default_factory=list[str])
+    actions: list[str] = field(default_factory=list[str])
 
     def power(self) -> str:
         return self.state
 
     def power_off(self) -> None:
-        self.done.append("off")
+        self.actions.append("off")
         self.state = "off"
 
     def start(self) -> None:
         if self.mains_cut:
-            raise HostError("c1", "its mains are cut")
-        self.done.append("on")
+            raise HostError("c1", "the mains are cut", code="LAB-MAINS-CUT")
+        self.actions.append("on")
         self.state = "on"
 
 
@@ -46,10 +46,10 @@ Answer = tuple[int, dict[str, Any]]
 Call = Callable[..., Awaitable[Answer]]
 
 
-def talk(switch: Switch, conversation: Callable[[Call], Awaitable[None]], password: str = "secret") -> None:
+def run_session(machine: FakeMachine, scenario: Callable[[Call], Awaitable[None]], password: str = "secret") -> None:
     async def main() -> None:
         endpoint = Endpoint("c1", "127.0.0.1", 0, SYSTEM, "nines")
-        server = TestServer(application(endpoint, cast(Machine, switch), "secret"))
+        server = TestServer(application(endpoint, cast(Machine, machine), "secret"))
         await server.start_server()
         credentials = base64.b64encode(f"nines:{password}".encode()).decode()
         headers = {"Authorization": f"Basic {credentials}"}
@@ -60,14 +60,14 @@ def talk(switch: Switch, conversation: Callable[[Call], Awaitable[None]], passwo
                     body: Any = await response.json() if response.content_length else {}
                     return response.status, body
 
-            await conversation(call)
+            await scenario(call)
         await server.close()
 
     asyncio.run(main())
 
 
 def test_a_client_finds_the_system_and_its_reset() -> None:
-    async def conversation(call: Call) -> None:
+    async def scenario(call: Call) -> None:
         _, root = await call("GET", "/redfish/v1/")
         _, systems = await call("GET", root["Systems"]["@odata.id"])
         status, system = await call("GET", systems["Members"][0]["@odata.id"])
@@ -75,76 +75,76 @@ def test_a_client_finds_the_system_and_its_reset() -> None:
         assert (status, system["PowerState"], action["target"]) == (200, "On", RESET)
         assert action["ResetType@Redfish.AllowableValues"] == ["On", "ForceOff", "ForceRestart"]
 
-    talk(Switch(), conversation)
+    run_session(FakeMachine(), scenario)
 
 
-def test_resets_switch_the_machine_and_answer_when_it_is_so() -> None:
-    switch = Switch()
+def test_a_reset_returns_once_the_power_has_changed() -> None:
+    machine = FakeMachine()
 
-    async def conversation(call: Call) -> None:
+    async def scenario(call: Call) -> None:
         assert await call("POST", RESET, {"ResetType": "ForceOff"}) == (204, {})
         assert (await call("GET", SYSTEM))[1]["PowerState"] == "Off"
         await call("POST", RESET, {"ResetType": "On"})
         assert (await call("GET", SYSTEM))[1]["PowerState"] == "On"
         await call("POST", RESET, {"ResetType": "ForceRestart"})
-        assert switch.done == ["off", "on", "off", "on"]
+        assert machine.actions == ["off", "on", "off", "on"]
 
-    talk(switch, conversation)
+    run_session(machine, scenario)
 
 
 @pytest.mark.parametrize("body", [{"ResetType": "Nmi"}, {}, [], "x", None])
-def test_a_reset_that_is_not_offered_is_refused(body: object) -> None:
-    switch = Switch()
+def test_an_unsupported_reset_is_refused(body: object) -> None:
+    machine = FakeMachine()
 
-    async def conversation(call: Call) -> None:
+    async def scenario(call: Call) -> None:
         status, answer = await call("POST", RESET, body)
         assert status == 400
         assert answer["error"]["message"]
 
-    talk(switch, conversation)
-    assert switch.done == []
+    run_session(machine, scenario)
+    assert machine.actions == []
 
 
-def test_while_the_mains_are_cut_it_stays_off() -> None:
-    switch = Switch(state="off", mains_cut=True)
+def test_the_host_stays_off_while_the_mains_are_cut() -> None:
+    machine = FakeMachine(state="off", mains_cut=True)
 
-    async def conversation(call: Call) -> None:
+    async def scenario(call: Call) -> None:
         status, answer = await call("POST", RESET, {"ResetType": "On"})
         assert status == 503
         assert "mains" in answer["error"]["message"]
         assert (await call("POST", RESET, {"ResetType": "ForceOff"}))[0] == 204
 
-    talk(switch, conversation)
-    assert switch.state == "off"
+    run_session(machine, scenario)
+    assert machine.state == "off"
 
 
 def test_a_wrong_password_does_nothing(capsys: pytest.CaptureFixture[str]) -> None:
-    switch = Switch()
+    machine = FakeMachine()
 
-    async def conversation(call: Call) -> None:
+    async def scenario(call: Call) -> None:
         assert (await call("GET", "/redfish/v1/"))[0] == 200
         for method, path in (("GET", SYSTEM), ("POST", RESET), ("GET", "/redfish/v1/Systems"), ("GET", "/nothing")):
             assert (await call(method, path, {"ResetType": "ForceOff"}))[0] == 401
 
-    talk(switch, conversation, password="guess")
-    assert switch.done == []
+    run_session(machine, scenario, password="guess")
+    assert machine.actions == []
     log = capsys.readouterr().out
     assert "-> 401" in log
     assert "guess" not in log
     assert base64.b64encode(b"nines:guess").decode() not in log
 
 
-def test_what_is_not_there_is_404() -> None:
-    async def conversation(call: Call) -> None:
+def test_an_unknown_path_is_404() -> None:
+    async def scenario(call: Call) -> None:
         status, answer = await call("GET", "/redfish/v1/Systems/c2")
         assert status == 404
         assert answer["error"]["message"]
 
-    talk(Switch(), conversation)
+    run_session(FakeMachine(), scenario)
 
 
-def test_its_account_has_a_role_that_may_reset() -> None:
-    async def conversation(call: Call) -> None:
+def test_the_account_has_a_role_that_may_reset() -> None:
+    async def scenario(call: Call) -> None:
         loop = asyncio.get_running_loop()
         methods: list[str] = []
 
@@ -156,4 +156,4 @@ def test_its_account_has_a_role_that_may_reset() -> None:
         assert await asyncio.to_thread(reset_denied, send, "nines", system) == ""
         assert methods == ["GET"] * 5
 
-    talk(Switch(), conversation)
+    run_session(FakeMachine(), scenario)

@@ -28,7 +28,7 @@ def image(tmp_path: Path) -> Path:
     return root
 
 
-def test_what_would_start_by_itself_is_hidden_and_ssh_stays(image: Path) -> None:
+def test_enabled_units_are_hidden_except_ssh(image: Path) -> None:
     assert {str(path) for path in layers.hidden(image)} == {
         "etc/systemd/system/multi-user.target.wants/mariadb.service",
         "etc/systemd/system/timers.target.wants/apt-daily.timer",
@@ -44,7 +44,7 @@ def fake_whiteout(path: Path) -> None:
     path.write_text("whiteout")
 
 
-def test_the_layer_masks_and_is_made_once_a_content(
+def test_the_layer_masks_units_and_is_reused_by_content(
     image: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(layers, "whiteout", fake_whiteout)
@@ -62,7 +62,7 @@ def test_the_layer_masks_and_is_made_once_a_content(
     assert sorted(path.name for path in folder.glob(".*")) == []
 
 
-def test_a_half_made_layer_is_removed(tmp_path: Path) -> None:
+def test_an_incomplete_layer_is_removed(tmp_path: Path) -> None:
     (tmp_path / ".0123.77/etc").mkdir(parents=True)
     (tmp_path / "4567").mkdir()
     layers.clean_configuration(tmp_path)
@@ -70,12 +70,13 @@ def test_a_half_made_layer_is_removed(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("unit", ["../x.service", "mariadb", "a/b.service"])
-def test_only_a_units_name_can_be_masked(image: Path, tmp_path: Path, unit: str) -> None:
-    with pytest.raises(NinesError, match="cannot mask"):
+def test_an_invalid_unit_name_cannot_be_masked(image: Path, tmp_path: Path, unit: str) -> None:
+    with pytest.raises(NinesError, match=unit) as caught:
         layers.configuration(image, [unit], tmp_path / "layers")
+    assert caught.value.code == "IMAGE-BAD-NAME"
 
 
-def test_a_host_keeps_its_identity_and_no_two_share_it(tmp_path: Path) -> None:
+def test_host_identities_are_stable_and_unique(tmp_path: Path) -> None:
     addresses = {"c1": "10.0.0.11", "c2": "10.0.0.12"}
     previous = os.umask(0o077)
     try:
@@ -87,7 +88,7 @@ def test_a_host_keeps_its_identity_and_no_two_share_it(tmp_path: Path) -> None:
     for path in ("etc/machine-id", "etc/ssh/ssh_host_ed25519_key"):
         assert (one / path).read_text() != (two / path).read_text()
     assert "10.0.0.12 c2 c2.lab\n" in (one / "etc/hosts").read_text()
-    # In an overlay an upper folder lends its mode to the merged one: 0700 on /etc would lock every daemon out.
+    # The merged folder takes the upper folder's mode: 0700 on /etc would lock every daemon out.
     assert stat.S_IMODE((one / "etc").stat().st_mode) == 0o755
     assert stat.S_IMODE(one.stat().st_mode) == 0o755
     assert stat.S_IMODE((one / "root/.ssh").stat().st_mode) == 0o700

@@ -34,9 +34,7 @@ def test_interface_names_fit_the_kernel_and_machine_names_systemd(lab: str, root
 
 
 @given(labs, roots, labs, roots, words, words)
-def test_a_lab_owns_its_own_things_and_no_other_labs(
-    lab: str, root: Path, other: str, other_root: Path, host: str, net: str
-) -> None:
+def test_a_lab_owns_only_its_own_names(lab: str, root: Path, other: str, other_root: Path, host: str, net: str) -> None:
     mine, theirs = Names(lab, root), Names(other, other_root)
     assert mine.owns_netns(mine.fabric)
     assert mine.owns_netns(mine.netns(host))
@@ -58,6 +56,7 @@ def test_macs_are_stable_unicast_and_locally_administered(lab: str, host: str, n
 
 
 @pytest.mark.parametrize("lab", ["", "a.b", "a_b", "../x", "A", "-a", "a-", "a" * 33, "a/b", "a b"])
-def test_a_name_that_could_be_mistaken_is_refused(lab: str) -> None:
-    with pytest.raises(NinesError, match="cannot name a lab"):
+def test_an_ambiguous_lab_name_is_refused(lab: str) -> None:
+    with pytest.raises(NinesError) as caught:
         Names(lab, DEFAULT)
+    assert caught.value.code == "LAB-BAD-NAME"

@@ -40,24 +40,25 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> State:
     return State("pre")
 
 
-def test_memory_is_what_is_available_not_what_is_free() -> None:
+def test_memory_is_read_from_mem_available() -> None:
     assert preflight.available_memory_mb(MEMINFO.format(2048000)) == 2000
 
 
-def test_everything_that_is_missing_is_told_at_once(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_all_problems_are_reported_at_once(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("os.geteuid", lambda: 1000)
     monkeypatch.setattr("shutil.which", lambda name: None if name in ("mmdebstrap", "systemd-nspawn") else name)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
     monkeypatch.setattr(preflight, "available_memory_mb", lambda text: 10)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
     with pytest.raises(PreflightError) as caught:
         preflight.require(cloud(), state, image.recipe([]))
+    assert caught.value.code == "LAB-UNSUPPORTED"
     text = str(caught.value)
-    for part in ("root", "mmdebstrap, systemd-nspawn", "MiB of memory, 10 MiB", "has no gateway"):
+    for part in ("root", "mmdebstrap, systemd-nspawn", "MiB of memory, 10 MiB", "management.gateway"):
         assert part in text
     assert "apt-get install mmdebstrap systemd-container" in text
     assert "nines schema" in caught.value.remedy
 
 
-# Without services a host is taken for 60 MiB, and 400 are to spare: 580 for three hosts, 460 for one, 640 for four.
+# A host without services counts 60 MiB, plus 400 in reserve: 580 for three hosts, 460 for one, 640 for four.
 @pytest.mark.parametrize(
     ("free", "smaller", "remedy"),
     [
@@ -70,18 +71,18 @@ def test_everything_that_is_missing_is_told_at_once(state: State, monkeypatch: p
         (579, None, "free 1 MiB, or declare fewer hosts"),
     ],
 )
-def test_a_machine_with_too_little_memory_is_told_what_would_fit(
+def test_a_smaller_cloud_is_suggested_when_memory_is_short(
     state: State, monkeypatch: pytest.MonkeyPatch, free: int, smaller: Cloud | None, remedy: str | None
 ) -> None:
     monkeypatch.setattr("os.geteuid", lambda: 1000)
     monkeypatch.setattr(preflight, "available_memory_mb", lambda text: free)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
     problems = preflight.check(cloud(IPv4Address("10.99.0.1")), state, image.recipe([]), lambda: smaller)
-    told = [problem for problem in problems if "MiB of memory" in problem.what]
-    assert [problem.remedy for problem in told] == ([remedy] if remedy else [])
-    assert all(f"3 hosts need about 580 MiB of memory, {free} MiB" in problem.what for problem in told)
+    memory = [problem for problem in problems if "MiB of memory" in problem.what]
+    assert [problem.remedy for problem in memory] == ([remedy] if remedy else [])
+    assert all(f"3 hosts need about 580 MiB of memory, {free} MiB" in problem.what for problem in memory)
 
 
-def test_what_the_default_lab_takes() -> None:
+def test_memory_estimate_of_the_default_lab() -> None:
     """As measured: three controllers of 2.5 GB take most of it."""
     lab = load("lab")
     assert 12_000 < preflight.memory_mb(lab, lab.hosts) < 14_000

@@ -12,14 +12,14 @@ def test_a_lab_weighs_more_where_the_scheduler_has_a_single_runqueue(kernel: str
     assert weights.of_lab(kernel) == weight
 
 
-def test_packets_come_before_apis_and_disks_after() -> None:
+def test_network_hosts_outweigh_controllers_which_outweigh_storage() -> None:
     controller = weights.of_host({"control"})
     assert weights.of_host({"network"}) > controller
     assert weights.of_host({"compute", "storage"}) == weights.of_host({"control", "network"}) == controller
-    assert 3 * weights.of_host({"storage"}) <= controller, "disks that recover take it all"
+    assert 3 * weights.of_host({"storage"}) <= controller, "Ceph recovery would take all CPU"
 
 
-def test_agents_are_waited_for_and_a_controller_which_is_never_calm_is_not() -> None:
+def test_agent_hosts_load_late_unless_they_are_controllers() -> None:
     late = [
         roles for roles in ("network", "compute", "storage", "control compute") if weights.loads_late(roles.split())
     ]
