@@ -1,4 +1,4 @@
-"""Block storage that can be broken on purpose, and a client host of it: a real python3, librbd's stand-in."""
+"""Fake block storage with fault injection, and a client host that runs a real Python with a fake librbd."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class LittleCeph:
         (folder / POOL).mkdir(parents=True)
 
     def become(self, mode: str) -> float:
-        """`up`, `blocked`, `fails` or `loses`. Returns when, on our clock."""
+        """Set the mode: `up`, `blocked`, `fails` or `loses`. Returns the time of the change."""
         for each in ("blocked", "fails", "loses"):
             (self.folder / each).unlink(missing_ok=True)
         if mode != "up":
@@ -30,7 +30,7 @@ class LittleCeph:
 
 
 class ClientHost:
-    """`clock`: seconds by which its clock is ahead of ours, where that can be done."""
+    """`clock` offsets the host's monotonic clock by that many seconds, which needs a time namespace."""
 
     def __init__(self, name: str, ceph: LittleCeph, clock: int = 0) -> None:
         self.name = name

@@ -1,6 +1,6 @@
-"""A small HTTPS server that speaks the part of each API which the probes use, and can be broken on purpose.
+"""A small HTTPS server with fault injection that fakes the parts of each API which the probes use.
 
-What it is given lies in a database, a SQLite file for each schema, which its members read as the real ones read theirs.
+Writes go to one SQLite file per schema, which `Member` reads as an audit reads a real database member.
 """
 
 from __future__ import annotations
@@ -39,9 +39,9 @@ for part in ("auth", "awsrequest", "credentials"):
 Mode = Literal["up", "refuse", "dark", "hang", "error", "drop", "wrong"]
 PASSWORD = "a-secret-of-this-test"
 SERVER = "d8e02d56-57a8-4d21-a5f4-3a0f0b0e8a55"
-"""Id of the one guest."""
+"""The id of the demo guest."""
 FIXED = "192.168.172.17"
-"""The address that DHCP gives it."""
+"""The demo guest's fixed IP."""
 SECRET = "a-secret-of-an-s3-key"
 
 LISTS = {
@@ -62,7 +62,7 @@ LISTS = {
 }
 """Path -> key of the list."""
 _NAMES = ("id", "uuid")
-"""By which a page's last entry is told to where the next one begins."""
+"""The fields that a pagination marker may refer to."""
 MAKES = {
     "/v3/credentials": ("write", "credential", 201),
     "/v2/images": ("image-write", "", 201),
@@ -83,7 +83,7 @@ for line in sys.stdin:
             for row in database.execute(statement):
                 print(*row, sep=chr(9))
 """
-_HOLDS = """
+_TABLE_SUMMARY = """
 import json, pathlib, sqlite3, sys
 held = {}
 for path in pathlib.Path(sys.argv[1]).glob("*.db"):
@@ -96,7 +96,7 @@ print(json.dumps(held))
 
 @dataclass
 class Member:
-    """A host whose SQL client reads a folder of SQLite files, as does the program that says what its tables hold."""
+    """A fake database member, whose SQL client and table summary program read a folder of SQLite files."""
 
     name: str
     folder: Path
@@ -105,7 +105,7 @@ class Member:
         if command[0] == "true":
             return ["true"]
         assert command[0] == "mariadb" or command[0] == "python3"
-        return [sys.executable, "-c", _MEMBER if command[0] == "mariadb" else _HOLDS, str(self.folder)]
+        return [sys.executable, "-c", _MEMBER if command[0] == "mariadb" else _TABLE_SUMMARY, str(self.folder)]
 
 
 class Tables:
@@ -135,8 +135,8 @@ class Tables:
 
 
 class LittleCloud:
-    """Modes: `up`; `refuse` no listener; `hang` never answers; `error` 503; `drop` closes without an answer;
-    `wrong` right status, wrong body."""
+    """Modes: `up`; `refuse` has no listener; `dark` drops SYNs; `hang` never responds; `error` returns 503; `drop`
+    closes without a response; `wrong` returns the right status with a wrong body."""
 
     def __init__(self, vault: Vault) -> None:
         self.tables = Tables(vault.ca_file.parent / "database")
@@ -154,17 +154,17 @@ class LittleCloud:
         self.keys: dict[str, dict[str, str]] = {}
         """Id of a credential -> S3 key."""
         self.objects: dict[str, bytes] | None = None
-        """Key -> content, of the one bucket there can be."""
+        """Key -> content for the only bucket; None while it does not exist."""
         self.lists: dict[str, list[dict[str, Any]]] = {}
-        """Path -> what is listed there."""
+        """Path -> the entries that it lists."""
         self.allocations: dict[str, dict[str, Any]] = {}
-        """Id of a resource provider -> consumer -> what it holds of it."""
+        """Resource provider id -> consumer -> allocation."""
         self.guests = LittleGuests()
         self.volumes = LittleVolumes()
         self.leased = FIXED
-        """What a DHCP server acknowledges."""
+        """The address that the DHCP server acknowledges."""
         self.guest_lacks: set[str] = set()
-        """Paths that a guest of an older image has nothing at."""
+        """Paths that return 404, as in a guest with an older image."""
         self.changes: list[tuple[float, Mode]] = []
         self._loop = asyncio.new_event_loop()
         self._ready = threading.Event()
@@ -189,7 +189,7 @@ class LittleCloud:
         return Api(**(known | changed))
 
     def show(self, vault: Vault) -> None:
-        """From the next connection on, a certificate of that vault's authority."""
+        """Serve a certificate from this vault's CA on new connections."""
         vault.certificate("api", ["127.0.0.1"])
         folder = vault.ca_file.parent
         self._tls.load_cert_chain(folder / "api.pem", folder / "api.key")
@@ -205,7 +205,7 @@ class LittleCloud:
             self._thread.join(10)
 
     def become(self, mode: Mode) -> tuple[float, float]:
-        """Change the mode; the change happened between the two times given back."""
+        """Change the mode. The change takes effect between the two returned times."""
         began = time.monotonic()
         asyncio.run_coroutine_threadsafe(self._become(mode), self._loop).result(10)
         ended = time.monotonic()
@@ -213,17 +213,17 @@ class LittleCloud:
         return began, ended
 
     def on_connections(self, do: Callable[[asyncio.Transport], None], *, last: bool = False) -> int:
-        """Do that to each open connection; how many there were. `last`: and wait until none is left."""
+        """Apply `do` to each open connection and return their number. With `last`, wait until all are closed."""
 
         async def run() -> int:
-            there = [each.transport for each in self._runner.server.connections] if self._runner.server else []
-            for transport in filter(None, there):
+            transports = [each.transport for each in self._runner.server.connections] if self._runner.server else []
+            for transport in filter(None, transports):
                 do(transport)
             until = time.monotonic() + 10
             while last and self._runner.server and self._runner.server.connections:
                 assert time.monotonic() < until
                 await asyncio.sleep(0.01)
-            return len(there)
+            return len(transports)
 
         return asyncio.run_coroutine_threadsafe(run(), self._loop).result(20)
 
@@ -234,7 +234,7 @@ class LittleCloud:
             await self._site.stop()
             self._site = None
         if mode == "dark":
-            # Who listens and never accepts: when one waits, the kernel does not answer the next.
+            # Fill the accept queue of a listener that never accepts, so that the kernel drops further SYNs.
             self._full = [socket.create_server(("127.0.0.1", self.port), backlog=0), socket.socket(), socket.socket()]
             for client in self._full[1:]:
                 client.setblocking(False)
@@ -252,10 +252,10 @@ class LittleCloud:
         app.router.add_get("/", self._guest)
         app.router.add_get("/cgi-bin/write", self._written)
         app.router.add_get("/cgi-bin/renew", self._renewed)
-        app.router.add_delete("/v3/credentials/{id}", self._forget)
+        app.router.add_delete("/v3/credentials/{id}", self._delete_key)
         app.router.add_route("*", f"/{MARK}", self._bucket)
         app.router.add_route("*", f"/{MARK}/{{key}}", self._object)
-        app.router.add_get("/resource_providers/{id}/allocations", self._held)
+        app.router.add_get("/resource_providers/{id}/allocations", self._allocations)
         for path in LISTS:
             app.router.add_get(path, self._list)
         self.guests.add_routes(app.router)
@@ -311,7 +311,7 @@ class LittleCloud:
         return await handler(request) if good else web.json_response({"error": {"code": 401}}, status=401)
 
     async def _signed(self, request: web.Request) -> bool:
-        """Whether a key that Keystone holds signed it, body and all."""
+        """Whether the request, including its body, is signed with a known key."""
         data, sent = await request.read(), request.headers
         seen = botocore.awsrequest.AWSRequest(
             method=request.method,
@@ -365,7 +365,7 @@ class LittleCloud:
     async def _login(self, request: web.Request) -> web.Response:
         return web.Response(text='<form><input name="password"></form>', content_type="text/html")
 
-    async def _forget(self, request: web.Request) -> web.Response:
+    async def _delete_key(self, request: web.Request) -> web.Response:
         return web.Response(status=204 if self.keys.pop(request.match_info["id"], None) else 404)
 
     async def _bucket(self, request: web.Request) -> web.Response:
@@ -405,7 +405,7 @@ class LittleCloud:
             listed = listed[1 + next(n for n, each in enumerate(listed) if marker in map(each.get, _NAMES)) :]
         return web.json_response({LISTS[request.path]: listed[: int(request.query.get("limit", 1000))]})
 
-    async def _held(self, request: web.Request) -> web.Response:
+    async def _allocations(self, request: web.Request) -> web.Response:
         held = self.allocations.get(request.match_info["id"])
         return web.Response(status=404) if held is None else web.json_response({"allocations": held})
 
@@ -426,7 +426,7 @@ class LittleCloud:
 
 
 def within(keystone: LittleCloud, do: Callable[[Session], Coroutine[Any, Any, Any]], deadline: float = 30) -> Any:
-    """What comes of that as a client with a token."""
+    """Run `do` in an authenticated session and return its result."""
 
     async def run() -> Any:
         async with Session(keystone.api()) as session:

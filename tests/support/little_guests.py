@@ -1,4 +1,4 @@
-"""The part of Nova and Neutron that makes guests reachable, and the guests: each has an address of this machine."""
+"""Fakes of Nova's servers, Neutron's floating IPs and the guests behind them, each on a loopback port."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ OF = {
     "/v2.0/networks": {"nines-demo": "n1", "external": "o1"},
     "/v2.0/security-groups": {"default": "g0", "nines-demo": "g1"},
 }
-"""What guests are made of: path of the list -> name -> id."""
+"""The resources that guests need: path of the list -> name -> id."""
 
 
 @dataclass
 class Guest:
     name: str
     asked: dict[str, Any]
-    """As Nova was asked for it."""
+    """The body of the create request."""
     id: str = field(default_factory=lambda: str(uuid.uuid4()))
     since: float = field(default_factory=time.monotonic)
 
@@ -38,46 +38,46 @@ class FloatingIp:
 
 
 class LittleGuests:
-    """A guest has its port 0.1 s after it was asked for, and answers `boots_s` after that."""
+    """A guest gets its port 0.1 s after the create request, and responds `boots_s` later."""
 
     def __init__(self) -> None:
         self.boots_s = 0.3
         self.refuses = 0
-        """Status with which a guest is refused; 0: none is."""
+        """The status that rejects create requests; 0 accepts them."""
         self.fails = ""
-        """Why guests end in ERROR; empty: none does."""
+        """If set, guests end in ERROR with this fault message."""
         self.stays = False
-        """A guest that is deleted does not go."""
+        """Deleting a guest has no effect."""
         self.servers: dict[str, Guest] = {}
         self.addresses: dict[str, FloatingIp] = {}
         self.of = {path: dict(names) for path, names in OF.items()}
         self.asked = 0
-        """How often for a guest."""
+        """The number of create requests."""
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         router.add_post("/v2.1/servers", self._create)
         router.add_get("/v2.1/servers/{id}", self._show)
         router.add_delete("/v2.1/servers/{id}", self._delete)
-        router.add_post("/v2.0/floatingips", self._lead)
-        router.add_delete("/v2.0/floatingips/{id}", self._unlead)
+        router.add_post("/v2.0/floatingips", self._create_floating_ip)
+        router.add_delete("/v2.0/floatingips/{id}", self._delete_floating_ip)
 
     async def start(self) -> None:
-        """Within a running loop."""
+        """Call inside a running event loop."""
         app = web.Application()
         app.router.add_get("/", self._answer)
         self.runner = web.AppRunner(app, access_log=None, shutdown_timeout=0.1)
         await self.runner.setup()
 
     def listed(self, path: str, query: Any) -> list[dict[str, Any]]:
-        """As the service lists them by that query."""
+        """The entries that the service lists for this query."""
         match path:
             case "/v2.1/servers":
                 found = [one for one in self.servers.values() if re.search(query.get("name", ""), one.name)]
                 return [{"id": one.id, "name": one.name} for one in found]
             case "/v2.0/ports" if "device_id" in query:
                 guest = self.servers.get(query["device_id"])
-                there = guest is not None and time.monotonic() > guest.since + 0.1
-                return [{"id": f"port of {guest.id}"}] if guest and there else []
+                ready = guest is not None and time.monotonic() > guest.since + 0.1
+                return [{"id": f"port of {guest.id}"}] if guest and ready else []
             case "/v2.0/floatingips":
                 return [{"id": one.id, "description": one.description} for one in self.addresses.values()]
             case _:
@@ -87,7 +87,7 @@ class LittleGuests:
 
     @property
     def names(self) -> set[str]:
-        """Of all that is there."""
+        """The names of all guests and floating IPs."""
         return {each.name for each in self.servers.values()} | {each.description for each in self.addresses.values()}
 
     async def _create(self, request: web.Request) -> web.Response:
@@ -117,7 +117,7 @@ class LittleGuests:
             del self.servers[request.match_info["id"]]
         return web.Response(status=204)
 
-    async def _lead(self, request: web.Request) -> web.Response:
+    async def _create_floating_ip(self, request: web.Request) -> web.Response:
         asked = (await request.json())["floatingip"]
         assert asked["floating_network_id"] == "o1"
         site = web.TCPSite(self.runner, "127.0.0.1", 0)
@@ -125,19 +125,19 @@ class LittleGuests:
         port = self.runner.addresses[-1][1]
         made = FloatingIp(asked["description"], asked["port_id"], f"127.0.0.1:{port}", site)
         self.addresses[made.id] = made
-        told = {"id": made.id, "floating_ip_address": made.address, "port_id": made.port_id}
-        return web.json_response({"floatingip": told}, status=201)
+        body = {"id": made.id, "floating_ip_address": made.address, "port_id": made.port_id}
+        return web.json_response({"floatingip": body}, status=201)
 
-    async def _unlead(self, request: web.Request) -> web.Response:
+    async def _delete_floating_ip(self, request: web.Request) -> web.Response:
         gone = self.addresses.pop(request.match_info["id"], None)
         if gone and gone.site:
             await gone.site.stop()
         return web.Response(status=204 if gone else 404)
 
     async def _answer(self, request: web.Request) -> web.Response:
-        """Of the guest that the address leads to; before it has booted the connection is cut."""
-        leads = next(one for one in self.addresses.values() if one.address == request.host)
-        guest = next((one for one in self.servers.values() if leads.port_id == f"port of {one.id}"), None)
+        """The response of the guest behind this address. Until it has booted, the connection is dropped."""
+        floating_ip = next(one for one in self.addresses.values() if one.address == request.host)
+        guest = next((one for one in self.servers.values() if floating_ip.port_id == f"port of {one.id}"), None)
         if guest is None or not self._up(guest):
             if request.transport:
                 request.transport.close()

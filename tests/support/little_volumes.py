@@ -1,4 +1,4 @@
-"""The part of Cinder and Nova that makes volumes and attaches them, and the guest that has them."""
+"""Fakes of Cinder's volumes, Nova's attachments and the guest's list of disks."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any
 from aiohttp import web
 
 OWN = "b2f0f3aa-8a1c-4be8-8"
-"""Serial of the disk that the guest boots from."""
+"""The serial of the guest's boot disk."""
 
 
 @dataclass
@@ -21,22 +21,22 @@ class Volume:
     id: str = field(default_factory=lambda: str(uuid.uuid4()))
     since: float = field(default_factory=time.monotonic)
     server: str = ""
-    """That it is attached to."""
+    """The server that it is attached to."""
 
 
 class LittleVolumes:
-    """A volume is available 0.1 s after it was asked for; the guest has it as soon as it is attached."""
+    """A volume is available 0.1 s after the create request, and visible in the guest as soon as it is attached."""
 
     def __init__(self) -> None:
         self.refuses = 0
-        """Status with which attaching is refused; 0: it is not."""
+        """The status that rejects attach requests; 0 accepts them."""
         self.fails = False
         """Volumes end in error."""
         self.unseen = False
-        """The guest does not see what is attached."""
+        """The guest does not see attached volumes."""
         self.all: dict[str, Volume] = {}
         self.deleted: list[str] = []
-        """Paths, in order."""
+        """The paths of DELETE requests, in order."""
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         router.add_post("/v3/volumes", self._create)
@@ -61,9 +61,9 @@ class LittleVolumes:
         return {"id": volume.id, "name": volume.name, "status": status, "attachments": attached}
 
     async def _create(self, request: web.Request) -> web.Response:
-        asked = (await request.json())["volume"]
-        assert asked["size"] == 1
-        made = Volume(asked["name"], asked["metadata"])
+        body = (await request.json())["volume"]
+        assert body["size"] == 1
+        made = Volume(body["name"], body["metadata"])
         self.all[made.id] = made
         return web.json_response({"volume": self._shown(made)}, status=202)
 
@@ -92,5 +92,5 @@ class LittleVolumes:
         return web.Response(status=202)
 
     async def _disks(self, request: web.Request) -> web.Response:
-        there = [each.id[:20] for each in self.all.values() if each.server and not self.unseen]
-        return web.json_response({"disks": [OWN, *there]})
+        serials = [each.id[:20] for each in self.all.values() if each.server and not self.unseen]
+        return web.json_response({"disks": [OWN, *serials]})

@@ -1,4 +1,4 @@
-"""As much of python3-rados as the programs on hosts use. The cluster is a folder, named by STAND_IN_CEPH."""
+"""A fake of the part of python3-rados that on-host programs use. The cluster is the folder $STAND_IN_CEPH."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""As much of python3-rbd as the programs on hosts use: an image is a sparse file.
+"""A fake of the part of python3-rbd that on-host programs use. An image is a sparse file.
 
-While a file `blocked` lies beside the pools nothing is answered, as with too few copies alive; it is done as soon as
-that is gone. `fails` lets requests fail; `loses` acknowledges writes and forgets them.
+Marker files next to the pools inject faults. `blocked` holds all requests until it is removed, as Ceph does below
+`min_size`. `fails` fails them. `loses` acknowledges writes and discards them.
 """
 
 from __future__ import annotations

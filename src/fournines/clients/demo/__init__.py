@@ -1,7 +1,7 @@
-"""What a cloud is for, once: a guest with a volume, on a network of its own behind a router, reached by a floating IP.
+"""The demo: a guest that boots from a volume, on its own network behind a router, with a floating IP.
 
-`build.build` makes what is missing of it and waits until the guest answers, `ensure.ensure` leaves one that answers as
-it is, `remove.remove` leaves nothing. They find things by their names alone, so each may be killed and run again.
+`build.build` creates the missing resources and waits until the guest responds, `ensure.ensure` skips that if it already
+responds, and `remove.remove` deletes everything. All find resources by name, so each can be killed and rerun.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from typing import Final
 from fournines.model.cloud import Cloud, Role
 
 ROLES: Final[tuple[Role, ...]] = ("compute", "network", "storage")
-"""Whose hosts a guest needs: it runs, is reached, and has its disk."""
+"""The host roles that a guest needs."""
 
 
 def possible(cloud: Cloud) -> bool:
-    """Whether the cloud can have the demo's guest."""
+    """Whether the cloud can run the demo guest."""
     return all(cloud.having(role) for role in ROLES)

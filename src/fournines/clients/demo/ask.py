@@ -1,4 +1,4 @@
-"""What the demo's guest says of itself, over TCP."""
+"""Fetches the demo guest's status over HTTP."""
 
 from __future__ import annotations
 
@@ -10,22 +10,22 @@ from fournines.clients.demo.guest.status import GuestStatus, parse
 from fournines.errors import NinesError
 
 TIMEOUT = 2.0
-"""Seconds of one request."""
+"""The timeout of one request, in seconds."""
 
 
 def ask(address: IPv4Address, timeout: float = TIMEOUT) -> GuestStatus:
-    """What a demo's guest says of itself. Raises OSError; NinesError for an answer that is none of its."""
-    # A proxy in the environment must not come between us and the guest.
+    """The status of the guest at this address. Raises OSError, or NinesError for an invalid response."""
+    # Ignore proxy settings in the environment.
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
-        with opener.open(f"http://{address}/", timeout=timeout) as heard:
-            return parse(heard.read(65536))
+        with opener.open(f"http://{address}/", timeout=timeout) as response:
+            return parse(response.read(65536))
     except http.client.HTTPException as error:
-        raise NinesError(f"no answer in HTTP from {address}: {error!r}") from error
+        raise NinesError(f"invalid HTTP response from {address}: {error!r}", code="DEMO-BAD-RESPONSE") from error
 
 
 def answer(address: str, server: str) -> GuestStatus | None:
-    """The answer of that very guest; None: there is none now. That of another guest is none."""
+    """The status of the guest with the id `server`; None if there is no valid response, or another guest responds."""
     try:
         found = ask(IPv4Address(address))
     except (OSError, NinesError):

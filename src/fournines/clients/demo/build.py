@@ -1,4 +1,4 @@
-"""Makes what is missing of the demo, and waits until its guest answers."""
+"""Creates the demo's missing resources and waits until its guest responds."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.clients.demo.find import Guest
 from fournines.clients.demo.guest import image as guest_image
 from fournines.clients.demo.guest.status import GuestStatus
 from fournines.clients.demo.pool import floating
-from fournines.clients.demo.retry import ANSWER_S, BOUND, Patience
+from fournines.clients.demo.retry import ANSWER_S, BOUND, Retry
 from fournines.clients.verify.client import Client, TripError, clients, failures
 from fournines.clients.verify.s3 import keys, new_key, s3
 from fournines.errors import NinesError, WaitError
@@ -30,62 +30,63 @@ _STAGE = "demo"
 
 @dataclass(frozen=True, slots=True)
 class Demo(Guest):
-    """What stands."""
+    """The running demo."""
 
     bucket: str
     status: GuestStatus
     seconds: float
-    """From the start of this run to the guest's answer."""
+    """From the start of this run to the guest's response."""
 
 
 def build(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND) -> Demo:
-    """Raises NinesError where the cloud can have no guest, or says no; WaitError when it takes longer."""
+    """Raises NinesError if the cloud cannot run guests, and WaitError on an API error or a timeout."""
     if not possible(cloud):
         raise NinesError(
-            f"the cloud {cloud.name} has no guests: they need hosts of the roles {', '.join(ROLES)}",
-            "take a cloud that has them, such as clouds/lab.yaml",
+            f"the cloud {cloud.name} cannot run guests: that needs hosts with the roles {', '.join(ROLES)}",
+            "use a cloud file that has them, such as clouds/lab.yaml",
+            code="DEMO-UNSUPPORTED",
         )
     began = time.monotonic()
     file = guest_image.ensure(observer)
     observer(Event("start", _STAGE, "a guest with a volume, a network, a router and a floating IP"))
     at = clients(cloud, state.vault(), began + bound, ANSWER_S)()
     try:
-        demo = _Building(at, state, Patience(observer, began, at.until)).all(file)
+        demo = _Builder(at, state, Retry(observer, began, at.until)).all(file)
     except failures() as error:
         text = " ".join(str(error).split())[:400]
-        remedy = "nines status; nines logs HOST SERVICE; then run it again, or from nothing after nines demo --delete"
-        raise WaitError(f"the demo: {text}", remedy) from error
-    observer(Event("done", _STAGE, f"{demo.url} answers", seconds=demo.seconds))
+        remedy = "see nines status and nines logs HOST SERVICE; run it again, or start over with nines demo --delete"
+        raise WaitError(f"creating the demo failed: {text}", remedy, code="DEMO-CREATE-FAILED") from error
+    observer(Event("done", _STAGE, f"{demo.url} responds", seconds=demo.seconds))
     return demo
 
 
 @dataclass(frozen=True, slots=True)
-class _Building:
+class _Builder:
     at: Client
     state: State
-    patience: Patience
+    retry: Retry
 
     def all(self, file: Path) -> Demo:
-        sdk, make, wait = self.at.sdk, self.patience.make, self.patience.wait
+        sdk, make, wait = self.at.sdk, self.retry.make, self.retry.wait
         image = make("an image", lambda: self._image(file))
-        volume = make("a volume of the image", lambda: self._volume(image))
-        inside, subnet = make("a network", self._inside)
+        volume = make("a boot volume", lambda: self._volume(image))
+        network_id, subnet = make("a network", self._tenant_network)
         group = make("a security group", self._group)
-        make("a key", self._key)
+        make("a keypair", self._key)
         flavor = make("a flavor", self._flavor)
-        port = make("a port", lambda: self._port(inside, group))
-        wait("the volume", lambda: self._filled(volume))
+        port = make("a port", lambda: self._port(network_id, group))
+        wait("the volume", lambda: self._volume_ready(volume))
         server = make("a guest", lambda: self._server(flavor, volume, port))
-        # Its way out is made while it boots.
-        outside = make("the network outside", self._outside)
-        make("a router", lambda: self._router(outside, subnet))
-        address, fixed = make("a floating IP", lambda: self._floating(outside, port))
+        # Set up external connectivity while the guest boots.
+        external = make("the external network", self._external_network)
+        make("a router", lambda: self._router(external, subnet))
+        address, fixed = make("a floating IP", lambda: self._floating(external, port))
         bucket = make("a bucket", self._bucket)
-        wait("the guest to run", lambda: self._active(server))
-        status = wait(f"an answer from http://{address}/", lambda: answer(address, server))
+        wait("the guest to be ACTIVE", lambda: self._active(server))
+        status = wait(f"a response from http://{address}/", lambda: answer(address, server))
         shown = sdk.compute.get_server(server)
         return Demo(
-            address, fixed, server, str(shown.compute_host), bucket, status, time.monotonic() - self.patience.began
+            address, fixed, server, str(shown.compute_host), bucket, status, time.monotonic() - self.retry.began
         )
 
     def _image(self, file: Path) -> str:
@@ -93,7 +94,7 @@ class _Building:
         for image in sdk.image.images(name=DEMO):
             if image.properties.get("nines_recipe") == digest and image.status == "active":
                 return image.id
-            # An older one may be what the standing guest's volume is a clone of: it goes with them.
+            # Keep an older active image: the existing guest's volume may be a clone of it.
             if image.status != "active":
                 sdk.image.delete_image(image)
         return sdk.image.create_image(
@@ -105,11 +106,11 @@ class _Building:
             allow_duplicates=True,
             nines_recipe=digest,
             hw_rng_model="virtio",
-            # Else USB, whose controller wakes qemu a thousand times a second: this guest has no driver to suspend it.
+            # The default USB controller wakes qemu 1,000 times a second, and this guest has no driver to suspend it.
             hw_input_bus="virtio",
         ).id
 
-    def _outside(self) -> str:
+    def _external_network(self) -> str:
         sdk, cloud = self.at.sdk, self.at.cloud
         network = sdk.network.find_network(EXTERNAL) or sdk.network.create_network(
             name=EXTERNAL,
@@ -132,7 +133,7 @@ class _Building:
             )
         return network.id
 
-    def _inside(self) -> tuple[str, str]:
+    def _tenant_network(self) -> tuple[str, str]:
         sdk = self.at.sdk
         network = sdk.network.find_network(DEMO) or sdk.network.create_network(name=DEMO)
         subnet = sdk.network.find_subnet(DEMO, network_id=network.id) or sdk.network.create_subnet(
@@ -140,10 +141,10 @@ class _Building:
         )
         return network.id, subnet.id
 
-    def _router(self, outside: str, subnet: str) -> None:
+    def _router(self, external: str, subnet: str) -> None:
         network = self.at.sdk.network
         router = network.find_router(DEMO) or network.create_router(
-            name=DEMO, external_gateway_info={"network_id": outside}
+            name=DEMO, external_gateway_info={"network_id": external}
         )
         linked = {ip["subnet_id"] for port in network.ports(device_id=router.id) for ip in port.fixed_ips}
         if subnet not in linked:
@@ -165,7 +166,7 @@ class _Building:
         return group.id
 
     def _key(self) -> None:
-        """Its private half is in the state folder; one without the other is made anew."""
+        """The private key is in the state folder. If either half is missing, a new pair is created."""
         compute, file = self.at.sdk.compute, self.state.folder / DEMO
         if compute.find_keypair(DEMO) and file.exists():
             return
@@ -185,23 +186,23 @@ class _Building:
         found = next((each for each in storage.volumes(name=DEMO) if each.status not in ("error", "deleting")), None)
         return (found or storage.create_volume(name=DEMO, size=_DISK_GB, image_id=image)).id
 
-    def _filled(self, volume: str) -> bool | None:
+    def _volume_ready(self, volume: str) -> bool | None:
         status = self.at.sdk.block_storage.get_volume(volume).status
         if status == "error":
-            raise TripError("the volume could not be made: see cinder-volume's log")
+            raise TripError("the volume is in error state: see the cinder-volume log")
         return True if status in ("available", "in-use") else None
 
-    def _port(self, inside: str, group: str) -> str:
-        """The guest's, where a try that was cut off has left a second one: a floating IP on that leads nowhere."""
+    def _port(self, network_id: str, group: str) -> str:
+        """If an interrupted attempt left a second port, prefer the guest's: a floating IP on the other is useless."""
         network = self.at.sdk.network
         found = max(network.ports(name=DEMO), key=lambda port: bool(port.device_id), default=None)
-        return (found or network.create_port(name=DEMO, network_id=inside, security_groups=[group])).id
+        return (found or network.create_port(name=DEMO, network_id=network_id, security_groups=[group])).id
 
-    def _floating(self, outside: str, port: str) -> tuple[str, str]:
-        """It, and the fixed one that it leads to."""
+    def _floating(self, external: str, port: str) -> tuple[str, str]:
+        """(floating IP, fixed IP)."""
         network = self.at.sdk.network
         found = next(iter(network.ips(port_id=port)), None) or network.create_ip(
-            floating_network_id=outside, port_id=port, description=DEMO
+            floating_network_id=external, port_id=port, description=DEMO
         )
         return found.floating_ip_address, found.fixed_ip_address
 
@@ -220,8 +221,8 @@ class _Building:
             if found.status != "ERROR":
                 return found.id
             compute.delete_server(found)
-            self.patience.wait(
-                "a bad guest to go", lambda: True if not list(compute.servers(name=f"^{DEMO}$")) else None
+            self.retry.wait(
+                "the failed guest to be deleted", lambda: True if not list(compute.servers(name=f"^{DEMO}$")) else None
             )
         disk: dict[str, Any] = {"boot_index": 0, "uuid": volume, "source_type": "volume", "destination_type": "volume"}
         return compute.create_server(
@@ -232,12 +233,12 @@ class _Building:
         shown = self.at.sdk.compute.get_server(server)
         if shown.status == "ERROR":
             fault: dict[str, str] = shown.fault or {}
-            raise TripError(f"the guest could not be started: {fault.get('message', 'nobody says why')}")
+            raise TripError(f"the guest failed to start: {fault.get('message', 'no fault message')}")
         return True if shown.status == "ACTIVE" else None
 
 
 def _key_pair() -> tuple[bytes, str]:
-    """Both as OpenSSH has them."""
+    """(private key, public key) in OpenSSH format."""
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
     from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 

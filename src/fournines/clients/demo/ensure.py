@@ -1,4 +1,4 @@
-"""The demo's guest as `up` has it: one that answers is left as it is."""
+"""The demo guest for `nines up`: a guest that responds is left unchanged."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from fournines.state import State
 
 
 def ensure(cloud: Cloud, state: State, observer: Observer) -> Guest:
-    """Two requests and an answer where it is well; else what is missing is made. Raises what `build` raises."""
+    """Return the guest if it responds, which takes a few requests; otherwise `build` it. Raises as `build`."""
     began = time.monotonic()
     guest = find(cloud, state.vault())
     if guest is None or answer(guest.address, guest.server) is None:
         return build(cloud, state, observer)
-    observer(Event("done", "demo", f"{guest.url} answers", seconds=time.monotonic() - began))
+    observer(Event("done", "demo", f"{guest.url} responds", seconds=time.monotonic() - began))
     return guest

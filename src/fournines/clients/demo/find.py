@@ -1,4 +1,4 @@
-"""The demo's guest, where there is one."""
+"""Looks up the demo guest."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ _BOUND = 20.0
 
 @dataclass(frozen=True, slots=True)
 class Guest:
-    """Which one it is, and how to reach it."""
+    """The identity and addresses of the demo guest."""
 
     address: str
     """The floating IP."""
     fixed: str
-    """The address that DHCP gives it."""
+    """The fixed IP, assigned by DHCP."""
     server: str
-    """Id of the guest."""
+    """The Nova server id."""
     host: str
-    """Where it runs."""
+    """The compute host."""
 
     @property
     def url(self) -> str:
@@ -35,7 +35,7 @@ class Guest:
 
 
 def find(cloud: Cloud, vault: Vault) -> Guest | None:
-    """The guest that runs and can be reached; None: there is none, or nobody could say within 20 s."""
+    """The active guest with a floating IP; None if there is none, or the lookup fails or exceeds 20 s."""
     if not possible(cloud):
         return None
     try:

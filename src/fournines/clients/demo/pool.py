@@ -1,4 +1,4 @@
-"""Which addresses of the external network floating IPs may take."""
+"""The allocation pool for floating IPs on the external network."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fournines.model.names import EXTERNAL
 
 
 def floating(cloud: Cloud) -> tuple[IPv4Address, IPv4Address]:
-    """First and last of them: those of the cloud file, else the most on end that nobody has who stands in it."""
+    """The first and last floating IP: from the cloud file, else the longest range that no host or gateway uses."""
     network = cloud.networks[EXTERNAL]
     taken = [host.addresses[EXTERNAL] for host in cloud.hosts if EXTERNAL in host.addresses]
     taken += [network.gateway] if network.gateway else []
@@ -18,10 +18,7 @@ def floating(cloud: Cloud) -> tuple[IPv4Address, IPv4Address]:
 
 
 def free_range(network: IPv4Network, taken: Iterable[IPv4Address]) -> tuple[IPv4Address, IPv4Address]:
-    """First and last address of the longest run that nobody has, within the network's hosts.
-
-    Raises ValueError when all are taken.
-    """
+    """The first and last address of the longest free range of host addresses. Raises ValueError if none is free."""
     first, last = int(network.network_address) + 1, int(network.broadcast_address) - 1
     used = sorted({int(address) for address in taken if address in network})
     runs = [

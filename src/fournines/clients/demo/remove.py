@@ -1,4 +1,4 @@
-"""Removes all that the demo has made, in the order in which things let go of each other."""
+"""Deletes the demo's resources in dependency order."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from fournines.state import State
 
 _STAGE = "demo"
 _NAMES = f"^({DEMO}$|({MARK}|{WATCHES})-)"
-"""Of guests and volumes, and how floating IPs are described. A prober that was killed leaves such in the demo's network
-and on its guest."""
+"""Matches guest and volume names and floating IP descriptions. It includes those of probes, since a killed prober
+leaves them on the demo's network and guest."""
 
 
 def remove(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND) -> None:
-    """Safe to repeat. Raises WaitError naming what would not go."""
+    """Idempotent. Raises WaitError naming the resource that could not be deleted."""
     began = time.monotonic()
-    observer(Event("start", _STAGE, "removing it"))
+    observer(Event("start", _STAGE, "deleting its resources"))
     at = clients(cloud, state.vault(), began + bound, ANSWER_S)()
     steps: tuple[Callable[[Client], None], ...] = (_guests, _volumes, _networks, _images, _bucket)
     try:
@@ -33,16 +33,18 @@ def remove(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND)
             step(at)
     except failures() as error:
         text = " ".join(str(error).split())[:400]
-        raise WaitError(f"the demo is not gone: {text}", "nines status; then run it again") from error
+        raise WaitError(
+            f"deleting the demo failed: {text}", "nines status; then run it again", code="DEMO-DELETE-FAILED"
+        ) from error
     (state.folder / DEMO).unlink(missing_ok=True)
-    observer(Event("done", _STAGE, "nothing of it is left", seconds=time.monotonic() - began))
+    observer(Event("done", _STAGE, "deleted", seconds=time.monotonic() - began))
 
 
 def _guests(at: Client) -> None:
     compute = at.sdk.compute
 
     def left() -> list[Any]:
-        # Nova escapes `|` in a name that it is asked for.
+        # Filter here, because Nova escapes `|` in a name filter.
         return [server for server in compute.servers(details=False) if re.search(_NAMES, server.name)]
 
     for server in left():
@@ -60,7 +62,7 @@ def _volumes(at: Client) -> None:
     def gone() -> bool:
         left = [volume for volume in storage.volumes() if re.search(_NAMES, volume.name or "")]
         for volume in left:
-            # What is on its way into another state is asked for again when it is there.
+            # A volume in a transitional state is retried on a later poll.
             if volume.status == "available" or volume.status.startswith("error"):
                 storage.delete_volume(volume)
         return not left
@@ -75,28 +77,28 @@ def _networks(at: Client) -> None:
             network.delete_ip(address)
     for port in network.ports(name=DEMO):
         network.delete_port(port)
-    # Each of that name: a try that was cut off may have left a second one.
+    # An interrupted attempt may have left a second router with this name.
     for router in network.routers(name=DEMO):
         for port in network.ports(device_id=router.id):
-            # Those of VRRP and of the gateway go with the router.
+            # VRRP and gateway ports are deleted with the router.
             if port.device_owner in ("network:router_interface", "network:ha_router_replicated_interface"):
                 network.remove_interface_from_router(router, port_id=port.id)
         network.delete_router(router)
-    for inside in network.networks(name=DEMO):
-        network.delete_network(inside)
+    for tenant in network.networks(name=DEMO):
+        network.delete_network(tenant)
     for group in network.security_groups(name=DEMO):
         network.delete_security_group(group)
-    for outside in network.networks(name=EXTERNAL):
-        # What the operator made has another description, or none.
-        if outside.description == DEMO and not _used(network, outside.id):
-            network.delete_network(outside)
+    for external in network.networks(name=EXTERNAL):
+        # An external network that the operator created has a different description, or none.
+        if external.description == DEMO and not _used(network, external.id):
+            network.delete_network(external)
 
 
-def _used(network: Any, outside: str) -> bool:
-    """Whether another router or floating IP is on the network outside, which then stays."""
+def _used(network: Any, external: str) -> bool:
+    """Whether another router or floating IP uses the external network."""
     gateways: list[dict[str, str]] = [router.external_gateway_info or {} for router in network.routers()]
-    addresses = list(network.ips(floating_network_id=outside))
-    return bool(addresses) or outside in [each.get("network_id") for each in gateways]
+    addresses = list(network.ips(floating_network_id=external))
+    return bool(addresses) or external in [each.get("network_id") for each in gateways]
 
 
 def _images(at: Client) -> None:

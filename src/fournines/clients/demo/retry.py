@@ -1,4 +1,4 @@
-"""With a cloud that is busy, as a young one is: what it did not answer well is asked again, within a bound."""
+"""Retries with a deadline, for API calls to a busy cloud such as a newly built one."""
 
 from __future__ import annotations
 
@@ -11,29 +11,29 @@ from fournines.clients.verify.client import TripError, failures
 from fournines.events import Event, Observer
 
 BOUND = 600.0
-"""Seconds until the guest must answer, or all be gone. On cores at a third of their usual speed a cloud's first guest
-took over 300."""
+"""Seconds to create or delete the demo. On cores at a third of their usual speed, a cloud's first guest took over
+300."""
 ANSWER_S = 65.0
-"""For one request: longer than the load balancer waits for Neutron, Nova and Cinder. A write that its client gave up
-goes on, and the next try, which does not see it yet, makes a second thing of that name."""
+"""The timeout of one request: longer than the load balancer's for Neutron, Nova and Cinder. A write continues after its
+client times out, and a retry that does not see it yet would create a duplicate."""
 _STAGE = "demo"
 _POLL = 0.5
 _TRIES = 4
-"""To make a thing."""
+"""Attempts to create one resource."""
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
-class Patience:
-    """Both methods raise what the cloud answered last, and at once what a TripError says."""
+class Retry:
+    """Both methods raise the last error when they give up. A TripError is raised at once, without a retry."""
 
     observer: Observer
     began: float
     until: float
-    """As `time.monotonic` counts."""
+    """The deadline, on `time.monotonic`."""
 
     def make(self, what: str, make: Callable[[], T]) -> T:
-        """Whatever a failed try did is for `make` to find the next time."""
+        """`make` must be idempotent: it has to find whatever a failed attempt created."""
         left = _TRIES
         while True:
             left -= 1
@@ -42,35 +42,35 @@ class Patience:
             except TripError:
                 raise
             except failures() as error:
-                if not left or self._late():
+                if not left or self._expired():
                     raise
-                self.observer(Event("note", _STAGE, f"{what}: again, for {' '.join(str(error).split())[:120]}"))
+                self.observer(Event("note", _STAGE, f"{what}: retrying after {' '.join(str(error).split())[:120]}"))
             else:
                 self.observer(Event("note", _STAGE, f"{what}, after {time.monotonic() - self.began:.1f} s"))
                 return made
 
-    def wait(self, what: str, seen: Callable[[], T | None]) -> T:
-        """Until that is not None. Raises TripError when the bound is over."""
-        told = time.monotonic()
-        while (found := self._look(seen)) is None:
-            if self._late():
-                raise TripError(f"waited in vain for {what}")
+    def wait(self, what: str, poll: Callable[[], T | None]) -> T:
+        """Poll until the result is not None. Raises TripError at the deadline."""
+        reported = time.monotonic()
+        while (found := self._try(poll)) is None:
+            if self._expired():
+                raise TripError(f"timed out waiting for {what}")
             now = time.monotonic()
-            if now - told > 2:
-                told = now
+            if now - reported > 2:
+                reported = now
                 self.observer(Event("wait", _STAGE, what, seconds=now - self.began))
             time.sleep(_POLL)
         return found
 
-    def _look(self, seen: Callable[[], T | None]) -> T | None:
+    def _try(self, poll: Callable[[], T | None]) -> T | None:
         try:
-            return seen()
+            return poll()
         except TripError:
             raise
         except failures():
-            if self._late():
+            if self._expired():
                 raise
             return None
 
-    def _late(self) -> bool:
+    def _expired(self) -> bool:
         return time.monotonic() + _POLL > self.until

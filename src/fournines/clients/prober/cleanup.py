@@ -1,5 +1,4 @@
-"""Guests, floating IPs and volumes that probes have made, removed by their names: those of a prober that was killed, or
-that could not."""
+"""Deletes the guests, floating IPs and volumes that a killed or failed prober left behind."""
 
 from __future__ import annotations
 
@@ -9,5 +8,5 @@ from fournines.clients.probes._cleanup import remove as removed
 
 
 def remove(api: Api) -> int:
-    """All whose names begin as `Api.names` says; how many there were. Raises DrillError."""
-    return as_client(api, lambda session: removed(session, f"^{api.names}-"), "remove what probes made")
+    """Delete all whose names start with `Api.names`, and return their number. Raises DrillError."""
+    return as_client(api, lambda session: removed(session, f"^{api.names}-"), "delete the probes' resources")

@@ -1,13 +1,13 @@
-"""When a probe that asks seldom asks between its regular starts. Pure.
+"""Decides when an infrequent probe sends extra requests between its regular ones. Pure.
 
-An outage ends with the next good answer. Without these requests one that was lost would look like an outage of two
-intervals; with one more for each that waited, two busy cores answered nobody for a minute. So:
+An outage ends with the next success, so without follow-ups one lost request would look like an outage of two intervals.
+Unlimited follow-ups overload a slow cloud: on two busy cores they caused a minute without any response. The rules:
 
-1. An error is followed up, once for each.
-2. A request that waits is followed up once, if the probe was prompt before.
-3. While that gets no answer either, up to `MORE` follow, each only while no request to another service's API
-   waits. That some API is prompt is not enough: on full cores the cheapest still is.
-4. What 2 and 3 allow is renewed by a regular request that ends promptly, and by nothing else.
+1. Each error gets one follow-up.
+2. A pending request gets one follow-up, if the probe responded promptly before.
+3. While that is pending too, up to `MORE` follow, each only if no request to another service's API is overdue. One
+   prompt API is not enough evidence, since the cheapest API stays prompt under CPU saturation.
+4. Only a regular request that completes promptly renews the allowance of rules 2 and 3.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from dataclasses import dataclass
 
 from fournines.clients.prober.samples import Sample
 
-AGAIN_S = 1.0
-"""How often a probe considers it, and within what an answer is prompt. So long a guest may take to connect, too."""
+FOLLOW_UP_S = 1.0
+"""The interval between follow-up decisions, and the latency limit for a prompt response or a guest connection."""
 MORE = 2
-"""A server that hangs is passed over within three seconds (`Timers.api_hung`); three requests may be lost by then."""
+"""A hung server is ejected within three seconds (`Timers.api_hung`), so three requests may be lost until then."""
 
 
 @dataclass(slots=True)
@@ -32,18 +32,19 @@ class _Latest:
     answered: bool = False
 
 
-class Again:
-    """Of all probes of APIs that one prober makes. Times are seconds of the samples' clock."""
+class FollowUp:
+    """The follow-up state of all API probes of one prober. Times are seconds on the samples' clock."""
 
     def __init__(self, services: Mapping[str, str]) -> None:
-        """`services`: whose API each probe asks. Who is not named asks a guest, and follows up errors alone."""
+        """`services` maps each probe to its API. Probes that are not listed target a guest and follow up errors
+        only."""
         self._services = services
         self._latest: dict[str, _Latest] = {}
         self._failed: set[str] = set()
         self._left: dict[str, int] = {}
         self._open: set[tuple[str, float]] = set()
 
-    def asked(self, probe: str, intended: float, regular: bool) -> None:
+    def started(self, probe: str, intended: float, regular: bool) -> None:
         self._latest[probe] = _Latest(intended, regular)
         if probe in self._services:
             self._open.add((probe, intended))
@@ -57,11 +58,12 @@ class Again:
         latest = self._latest.get(sample.probe)
         if latest and latest.intended == sample.intended:
             latest.answered = not sample.slow
-            if latest.regular and sample.latency <= AGAIN_S and sample.probe in self._services:
+            if latest.regular and sample.latency <= FOLLOW_UP_S and sample.probe in self._services:
                 self._left[sample.probe] = 1 + MORE
 
     def due(self, probe: str, now: float) -> bool:
-        """Whether it asks now, `AGAIN_S` or more after it last did. Who is told so must."""
+        """Whether to send a follow-up now, at least `FOLLOW_UP_S` after the last request. True consumes the
+        allowance."""
         latest, left = self._latest.get(probe), self._left.get(probe, 0)
         if latest and not latest.answered and left and (left > MORE or self._alone(probe, now)):
             self._left[probe] -= 1
@@ -71,6 +73,6 @@ class Again:
         return failed
 
     def _alone(self, probe: str, now: float) -> bool:
-        """Whether no other service keeps anybody waiting."""
-        late = {self._services[other] for other, since in self._open if now - since > AGAIN_S}
+        """Whether no other service has an overdue request."""
+        late = {self._services[other] for other, since in self._open if now - since > FOLLOW_UP_S}
         return late <= {self._services[probe]}

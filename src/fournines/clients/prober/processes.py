@@ -1,4 +1,4 @@
-"""The prober's processes: one, or several that share the starts of one plan."""
+"""Starts and controls the prober's processes: one, or several shards of one plan."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ from fournines.clients.probes import Connections
 from fournines.errors import DrillError
 
 READY_S = 90
-"""45 were too few on two slow cores that others kept busy."""
+"""The startup timeout. 45 s is too short on two slow, busy cores."""
 LEAD_S = 0.2
-"""From the moment when all are ready to the first start."""
+"""The delay between all shards being ready and the first request."""
 RATE: Mapping[Connections, int] = {"fresh": 100, "kept": 500}
-"""Starts a second that are given to one process: they took 26 and 31 % of a core."""
+"""Requests per second for one process. These rates use 26 % and 31 % of a core."""
 
 
 class Processes:
-    """A running prober. Whoever started it ends it."""
+    """A running prober. The caller must call `end`."""
 
     def __init__(self, plan: Plan) -> None:
-        """Starts it. Raises DrillError when it does not get ready (the cloud refuses the user, no such CA)."""
+        """Start the processes. Raises DrillError if they do not become ready (login refused, CA file missing)."""
         self._all: list[_Process] = []
         try:
             self._all.extend(_Process(shard) for shard in _shards(plan))
             for process in self._all:
-                process.hear("ready", READY_S)
+                process.receive("ready", READY_S)
         except BaseException:
             self.end()
             raise
@@ -45,25 +45,25 @@ class Processes:
         return [process.pid for process in self._all]
 
     def begin(self) -> float:
-        """The instant of the first start, which is near."""
+        """Start probing shortly, and return the time of the first request."""
         t0 = round(time.monotonic() + LEAD_S, 6)
         for process in self._all:
-            process.say({"t0": t0})
+            process.send({"t0": t0})
         return t0
 
     def check(self) -> None:
-        """Raises DrillError when one is dead."""
+        """Raises DrillError if a process has died."""
         for process in self._all:
             process.check()
 
     def no_more(self) -> None:
-        """No more starts."""
+        """Stop starting new requests."""
         for process in self._all:
             process.no_more()
 
     def ended(self, bound: float) -> Sequence[Any]:
-        """What each says at its end. Raises DrillError when one does not end within `bound` seconds."""
-        return [process.hear("ended", bound) for process in self._all]
+        """Each process's final report. Raises DrillError if one does not finish within `bound` seconds."""
+        return [process.receive("ended", bound) for process in self._all]
 
     def end(self) -> None:
         for process in self._all:
@@ -71,7 +71,7 @@ class Processes:
 
 
 def _shards(plan: Plan) -> list[Plan]:
-    """The plan of each process that it takes: as many as the rate needs, no more than there are cores for us."""
+    """One plan per process: as many as the rate needs, at most one per available core."""
     rate = sum(1 / beat.interval_s for beat in plan.beats)
     shards = max(1, min(math.ceil(rate / RATE[plan.connections]), len(os.sched_getaffinity(0))))
     return [replace(plan, shard=shard, shards=shards) for shard in range(shards)]
@@ -81,16 +81,16 @@ class _Process:
     """One shard: a running `fournines.clients.prober.run`."""
 
     def __init__(self, plan: Plan) -> None:
-        """Starts it; what it complains of goes to `prober.err` beside the samples."""
+        """Start the process. Its standard error goes to `prober.err`, next to the samples."""
         self._errors = plan.samples.with_name("prober.err")
-        self._said = b""
+        self._buffer = b""
         with self._errors.open("ab") as errors:
             self._process = subprocess.Popen(
                 [sys.executable, "-m", "fournines.clients.prober.run"],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=errors,
-                # Out of the terminal's reach: on Ctrl-C the drill heals first.
+                # Keep Ctrl-C away from the prober: the drill must heal its fault first.
                 start_new_session=True,
             )
         self._write(plan.as_line())
@@ -99,7 +99,7 @@ class _Process:
     def pid(self) -> int:
         return self._process.pid
 
-    def say(self, data: dict[str, Any]) -> None:
+    def send(self, data: dict[str, Any]) -> None:
         self._write(json.dumps(data) + "\n")
 
     def no_more(self) -> None:
@@ -109,22 +109,26 @@ class _Process:
         if self._process.poll() is not None:
             raise self._died()
 
-    def hear(self, key: str, bound: float) -> Any:
-        """The value of that key in the next line that it says, within `bound` seconds."""
+    def receive(self, key: str, bound: float) -> Any:
+        """The value of `key` in the process's next output line, within `bound` seconds."""
         until, out = time.monotonic() + bound, _pipe(self._process.stdout).fileno()
-        while b"\n" not in self._said:
+        while b"\n" not in self._buffer:
             left = until - time.monotonic()
             if left <= 0 or not select.select([out], [], [], left)[0]:
-                raise DrillError(f"the prober was not {key} within {bound:g} s", f"see {self._errors}")
+                raise DrillError(
+                    f"the prober did not report {key!r} within {bound:g} s", f"see {self._errors}", code="PROBER-STUCK"
+                )
             more = os.read(out, 65536)
             if not more:
                 raise self._died()
-            self._said += more
-        line, _, self._said = self._said.partition(b"\n")
+            self._buffer += more
+        line, _, self._buffer = self._buffer.partition(b"\n")
         data: dict[str, Any] = json.loads(line)
         if key not in data:
             raise DrillError(
-                f"the prober could not start: {data.get('failed', data)}", "is the cloud up? see nines status"
+                f"the prober could not start: {data.get('failed', data)}",
+                "see nines status",
+                code="PROBER-START-FAILED",
             )
         return data[key]
 
@@ -137,7 +141,7 @@ class _Process:
                 _pipe(pipe).close()
 
     def _write(self, line: str) -> None:
-        with contextlib.suppress(BrokenPipeError):  # hear() says why
+        with contextlib.suppress(BrokenPipeError):  # receive() reports the cause
             pipe = _pipe(self._process.stdin)
             pipe.write(line.encode())
             pipe.flush()
@@ -145,8 +149,10 @@ class _Process:
     def _died(self) -> DrillError:
         code = self._process.wait(5)
         text = self._errors.read_text(errors="replace").strip()
-        last = text.splitlines()[-1] if text else "it said nothing"
-        return DrillError(f"the prober ended by itself (exit {code}): {last}", f"see {self._errors}")
+        last = text.splitlines()[-1] if text else "no error output"
+        return DrillError(
+            f"the prober exited unexpectedly (exit {code}): {last}", f"see {self._errors}", code="PROBER-DIED"
+        )
 
 
 def _pipe(stream: IO[bytes] | None) -> IO[bytes]:

@@ -1,22 +1,21 @@
-"""The open-loop prober of APIs, processes of their own: `python -m fournines.clients.prober.run`.
+"""The open-loop API prober, run as its own process: `python -m fournines.clients.prober.run`.
 
-Talks JSON, an object a line. Standard input: a `Plan` (it holds a password: hence not an argument); later
-`{"t0": T0}`; then nothing, and its end, also by the death of whoever holds it, means stop. Standard output:
-`{"ready": true}` when there is a token (who stands for days begins without one, too); after the stop
-`{"ended": {...}}`; or `{"failed": "why"}`. Samples go to the plan's file as they complete.
+The protocol is JSON lines. Standard input carries a `Plan` (not an argument, since it has a password), then
+`{"t0": T0}`. EOF means stop, so the prober also stops when its parent dies. Standard output carries `{"ready": true}`
+once there is a token (a continuous prober also starts without one) and `{"ended": {...}}` after the stop; or
+`{"failed": "why"}`. Samples are appended to the plan's file as they complete.
 
-Start k of a probe is at T0 + offset + k * interval, fixed ahead. Each request is its own task, and none is left out
-because earlier ones are still under way; a late start is made at once and its lateness counts into the request's
-latency, for a client that arrives does not care why it waited. What a request of some probes has made is removed once
-its sample is written, and a stop waits for that too.
+Request k of a probe is scheduled at T0 + offset + k * interval. Each request is its own task, and none is skipped
+because earlier ones are pending. A late request starts at once and the delay counts as latency, as it would for a real
+client. Resources that a request created are deleted after its sample is written, and a stop waits for that too.
 
-Who asks seldom would learn late that an outage is over, and so asks between those starts as `again.py` says. One that
-waits for a guest asks again while nobody gets a connection to it: a guest that thinks would have even more to do. A
-standing prober never does, for shares of its requests are counted.
+An infrequent probe would detect the end of an outage late, so it sends extra requests as `follow_up.py` decides. A
+guest probe does so only while connections to the guest fail, since more requests would overload a guest that is merely
+slow. A continuous prober never does, because they would skew its error ratios.
 
-At 100 requests a second one on a fresh connection costs 2.6 ms of a core, on a kept one 1.2 ms; at 1,000 a second
-0.5 ms, for then one turn of the loop serves several (as `scripts/bench prober` measures; more on a loaded machine).
-More are more processes: of n shards, number i makes the starts k with k % n == i.
+At 100 requests a second, a request costs 2.6 ms of CPU on a fresh connection and 1.2 ms on a keep-alive one. At 1,000 a
+second it costs 0.5 ms, since one loop iteration serves several (`scripts/bench prober`; more on a loaded machine).
+Higher rates use more processes: of n shards, shard i sends the requests with k % n == i.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ from typing import Any
 
 import aiohttp
 
-from fournines.clients.prober.follow_up import AGAIN_S, Again
+from fournines.clients.prober.follow_up import FOLLOW_UP_S, FollowUp
 from fournines.clients.prober.samples import Sample
 from fournines.clients.probes import (
     Api,
@@ -57,21 +56,21 @@ from fournines.clients.probes._cleanup import undo
 HEARTBEAT_S = 0.02
 STALL_S = 0.1
 _WARM = 6
-"""Requests of each reading probe before the run: two for each of three controllers."""
+"""Warm-up requests per read probe: two for each of three controllers."""
 _WARM_S = 20
 _REFRESH_S = 1.0
 UNDO_S = 60
-"""For a probe to remove what a request of it has made."""
+"""The timeout for deleting the resources that one request created."""
 _SPREAD_S = 10
-"""Over which first starts are spread at most: who asks rarely shall not begin late. With much less than their intervals
-they ask all at once, each time again, and on slow cores their answers wait for each other."""
+"""The probes' first requests are staggered over at most this long, so that infrequent probes do not start late. With a
+spread far below their intervals they would always fire together, and queue on slow cores."""
 _STALLS = 10_000
-"""So many are remembered: who runs for months must not grow."""
+"""The most stalls that are recorded, which bounds the memory of a continuous prober."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Beat:
-    """One probe and its rhythm."""
+    """One probe and its schedule."""
 
     probe: str
     interval_s: float
@@ -79,8 +78,10 @@ class Beat:
 
     @classmethod
     def of(cls, probe: Probe, speed: float = 1) -> Beat:
-        """The probe's own rhythm, or `speed` times as many starts a second. A disk is never asked less: one that may
-        stand still for 2 s is not measured by a look each 1.4 s."""
+        """The probe's schedule, at `speed` times its default rate.
+
+        Disk probes are never slowed down: a 2 s stall budget cannot be measured with a sample every 1.4 s.
+        """
         if isinstance(probe, HostProbe):
             speed = max(1, speed)
         return cls(probe=probe.name, interval_s=probe.interval_s / speed, deadline_s=probe.deadline_s)
@@ -88,7 +89,7 @@ class Beat:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
-    """What a prober is told."""
+    """The configuration of a prober."""
 
     api: Api
     beats: tuple[Beat, ...]
@@ -97,8 +98,8 @@ class Plan:
     connections: Connections = "fresh"
     shard: int = 0
     shards: int = 1
-    standing: bool = False
-    """It runs for days, and a cloud that gives no token is what it measures."""
+    continuous: bool = False
+    """The prober runs indefinitely, and a failure to get a token is a measurement instead of an error."""
 
     def as_line(self) -> str:
         return json.dumps(asdict(self) | {"samples": str(self.samples)}) + "\n"
@@ -112,24 +113,24 @@ class Plan:
             connections=data["connections"],
             shard=data["shard"],
             shards=data["shards"],
-            standing=data["standing"],
+            continuous=data["continuous"],
         )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Ended:
-    """What one process says of itself at its end."""
+    """The final report of one process."""
 
     stalls: tuple[tuple[float, float], ...]
-    """(when, how long) its event loop did not run for more than 0.1 s."""
+    """(start, duration) of each event loop stall over 0.1 s."""
     open_max: int
-    """Most requests under way at one time."""
+    """The peak number of concurrent requests."""
     cpu_s: float
-    """Processor time that it used."""
+    """CPU time used."""
 
 
 class _Writer:
-    """Appends lines from a thread of its own: a slow disk must not delay a start."""
+    """Appends lines from its own thread, so that a slow disk cannot delay a request."""
 
     def __init__(self, path: Path) -> None:
         self._file = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
@@ -147,14 +148,14 @@ class _Writer:
 
     def _run(self) -> None:
         while (line := self._lines.get()) is not None:
-            # One write a line: shards share the file, and the kernel keeps appended writes whole.
+            # One write per line: shards share the file, and appends are atomic.
             data = line.encode() + b"\n"
             while data:
                 data = data[os.write(self._file, data) :]
 
 
 class Prober:
-    """Runs beats until told to stop. All times are the event loop's, which is CLOCK_MONOTONIC."""
+    """Runs the probes until stopped. All times are the event loop's, which is CLOCK_MONOTONIC."""
 
     def __init__(self, session: Session, plan: Plan, writer: _Writer) -> None:
         self._session = session
@@ -164,30 +165,30 @@ class Prober:
         self._open: set[asyncio.Task[None]] = set()
         self._open_max = 0
         probes = [api_probe(beat.probe) for beat in plan.beats]
-        self._again = Again({probe.name: probe.service for probe in probes if not probe.guest_path})
+        self._follow_up = FollowUp({probe.name: probe.service for probe in probes if not probe.guest_path})
         self._stalls: deque[tuple[float, float]] = deque(maxlen=_STALLS)
 
     def stop(self) -> None:
         self._stop.set()
 
     async def run(self, t0: float) -> Ended:
-        """Probe from `t0` until `stop`, then let open requests end (each within its deadline) and what they made go."""
+        """Probe from `t0` until `stop`, then wait for pending requests and their cleanup."""
         beats = self._plan.beats
         loops = [
             asyncio.create_task(self._beat(beat, t0 + min(beat.interval_s, _SPREAD_S) * index / len(beats)))
             for index, beat in enumerate(beats)
         ]
-        if self._plan.standing:
+        if self._plan.continuous:
             loops.append(asyncio.create_task(self._refresh()))
-        heart = asyncio.create_task(self._heart())
+        heartbeat = asyncio.create_task(self._heartbeat())
         stopped = asyncio.create_task(self._stop.wait())
-        # A loop ends by itself only with a defect, which must not look like a quiet cloud.
-        done, _ = await asyncio.wait([stopped, heart, *loops], return_when=asyncio.FIRST_COMPLETED)
+        # A loop only ends on its own because of a bug, which must not look like an absence of failures.
+        done, _ = await asyncio.wait([stopped, heartbeat, *loops], return_when=asyncio.FIRST_COMPLETED)
         for task in [stopped, *loops]:
             task.cancel()
         while self._open:
             await asyncio.wait(self._open)
-        heart.cancel()
+        heartbeat.cancel()
         for task in done:
             task.result()
         usage = resource.getrusage(resource.RUSAGE_SELF)
@@ -198,15 +199,15 @@ class Prober:
         loop, probe, shards = asyncio.get_running_loop(), api_probe(beat.probe), self._plan.shards
         seq = turn = self._plan.shard
         task: asyncio.Task[None] | None = None
-        # Not what costs much, nor where shares of bad requests are counted; and shards ask more often anyway.
-        again = not (probe.lasting or self._plan.standing or shards > 1)
+        # No follow-ups for costly probes, or where error ratios are counted. Shards already probe often enough.
+        follows_up = not (probe.lasting or self._plan.continuous or shards > 1)
         while True:
             due = first + turn * beat.interval_s
-            intended = await self._next(probe, due, task) if again else due
+            intended = await self._next(probe, due, task) if follows_up else due
             if (early := intended - loop.time()) > 0:
                 await asyncio.sleep(early)
             regular = intended == due
-            self._again.asked(beat.probe, intended, regular)
+            self._follow_up.started(beat.probe, intended, regular)
             turn += shards if regular else 0
             task = asyncio.create_task(self._attempt(probe, beat, seq, intended))
             self._open.add(task)
@@ -215,14 +216,14 @@ class Prober:
             seq += shards
 
     async def _next(self, probe: ApiProbe, due: float, latest: asyncio.Task[None] | None) -> float:
-        """The next start: `due`, or earlier."""
+        """The time of the next request: `due`, or earlier for a follow-up."""
         loop = asyncio.get_running_loop()
-        asked = loop.time()
-        while due - loop.time() > AGAIN_S:
-            await asyncio.sleep(AGAIN_S)
-            waits = latest is not None and not latest.done()
-            unreached = probe.guest_path and waits and self._session.guest_reached < asked
-            if unreached or self._again.due(probe.name, loop.time()):
+        began = loop.time()
+        while due - loop.time() > FOLLOW_UP_S:
+            await asyncio.sleep(FOLLOW_UP_S)
+            pending = latest is not None and not latest.done()
+            unreached = probe.guest_path and pending and self._session.guest_reached < began
+            if unreached or self._follow_up.due(probe.name, loop.time()):
                 return loop.time()
         return due
 
@@ -237,7 +238,7 @@ class Prober:
             error, detail = describe(caught)
         end = loop.time()
         if error is None and end - intended > beat.deadline_s:
-            error, detail = "deadline", "answered, but too late"
+            error, detail = "deadline", "responded after the deadline"
         sample = Sample(
             probe=beat.probe,
             seq=seq,
@@ -250,9 +251,9 @@ class Prober:
             ack=ack,
         )
         self._writer.put(sample.as_line())
-        self._again.ended(sample)
+        self._follow_up.ended(sample)
         if probe.lasting:
-            # What is left the drill removes, or says so.
+            # The drill deletes or reports any leftovers.
             with contextlib.suppress(ProbeError, aiohttp.ClientError, OSError):
                 async with asyncio.timeout(UNDO_S):
                     await undo(self._session, seq)
@@ -262,8 +263,8 @@ class Prober:
             self._session.refresh()
             await asyncio.sleep(_REFRESH_S)
 
-    async def _heart(self) -> None:
-        """Notice standing still also between starts."""
+    async def _heartbeat(self) -> None:
+        """Detect event loop stalls, also between requests."""
         loop = asyncio.get_running_loop()
         while True:
             due = loop.time() + HEARTBEAT_S
@@ -272,33 +273,33 @@ class Prober:
                 self._stalls.append((due, late))
 
 
-def _prefer_me() -> None:
-    """Run before the cloud that shares this machine's cores, as far as this user may. An instrument comes first."""
+def _raise_priority() -> None:
+    """Raise the file limit and the CPU priority as far as permitted, since a lab shares this machine's cores."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft != hard:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with contextlib.suppress(OSError):
         os.setpriority(os.PRIO_PROCESS, 0, -15)
-    # With autogroup the kernel compares sessions first, and nice values only inside one.
+    # With autogroup scheduling, nice values only apply within a session.
     with contextlib.suppress(OSError):
         Path("/proc/self/autogroup").write_text("-15")
 
 
 @contextlib.contextmanager
-def _quiet_memory() -> Generator[None]:
-    """No long collections of what was imported."""
+def _frozen_gc() -> Generator[None]:
+    """Avoid long GC pauses by freezing the objects created so far."""
     gc.collect()
     gc.freeze()
     yield
     gc.unfreeze()
 
 
-def _say(**data: object) -> None:
+def _send(**data: object) -> None:
     print(json.dumps(data), flush=True)
 
 
 class _Input:
-    """Standard input, a line at a time, read without a buffer: what comes later is for whoever asks later."""
+    """Reads lines from standard input without Python's buffered reader."""
 
     def __init__(self) -> None:
         self._rest = b""
@@ -314,52 +315,52 @@ class _Input:
         return line
 
 
-async def _main(plan: Plan, given: _Input) -> None:
+async def _main(plan: Plan, stdin: _Input) -> None:
     try:
         session = Session(plan.api, plan.connections)
     except OSError as error:
-        _cannot(error)
+        _report_failure(error)
         return
     async with session:
         try:
             await session.prepare(deadline_s=10)
             await _warm(session, plan)
         except Exception as error:
-            if not plan.standing:
-                _cannot(error)
+            if not plan.continuous:
+                _report_failure(error)
                 return
-        await _probe(session, plan, given)
+        await _probe(session, plan, stdin)
 
 
-def _cannot(error: Exception) -> None:
+def _report_failure(error: Exception) -> None:
     kind, detail = describe(error)
-    _say(failed=f"no token before the run: {kind} {detail or error}".strip())
+    _send(failed=f"authentication failed: {kind} {detail or error}".strip())
 
 
-async def _probe(session: Session, plan: Plan, given: _Input) -> None:
-    _say(ready=True)
-    line = await asyncio.to_thread(given.line)
+async def _probe(session: Session, plan: Plan, stdin: _Input) -> None:
+    _send(ready=True)
+    line = await asyncio.to_thread(stdin.line)
     if not line:
         return
     loop = asyncio.get_running_loop()
     writer = _Writer(plan.samples)
     try:
         prober = Prober(session, plan, writer)
-        threading.Thread(target=_until_end, args=(given, loop, prober), daemon=True).start()
-        with _quiet_memory():
+        threading.Thread(target=_stop_at_eof, args=(stdin, loop, prober), daemon=True).start()
+        with _frozen_gc():
             ended = await prober.run(float(json.loads(line)["t0"]))
     finally:
         writer.close()
-    _say(ended=asdict(ended))
+    _send(ended=asdict(ended))
 
 
 async def _warm(session: Session, plan: Plan) -> None:
-    """Let every API meet the token before the run: a service asks Keystone about one that it has not seen.
+    """Warm the token caches before the run: a service validates an unseen token with Keystone.
 
-    Only by reading, for a write leaves something that no sample knows. Whatever goes wrong shows in the baseline.
+    Only read probes are used, since a write would have no sample to account for it. Failures show up in the baseline.
     """
 
-    async def meet(probe: ApiProbe) -> None:
+    async def warm_up(probe: ApiProbe) -> None:
         for seq in range(_WARM):
             await probe.once(session, seq)
 
@@ -367,23 +368,23 @@ async def _warm(session: Session, plan: Plan) -> None:
     reads = [probe for probe in every if not (probe.writes or probe.lasting)]
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(_WARM_S):
-            await asyncio.gather(*(meet(probe) for probe in reads), return_exceptions=True)
+            await asyncio.gather(*(warm_up(probe) for probe in reads), return_exceptions=True)
 
 
-def _until_end(given: _Input, loop: asyncio.AbstractEventLoop, prober: Prober) -> None:
-    while given.line():
+def _stop_at_eof(stdin: _Input, loop: asyncio.AbstractEventLoop, prober: Prober) -> None:
+    while stdin.line():
         pass
-    with contextlib.suppress(RuntimeError):  # the loop has ended by itself
+    with contextlib.suppress(RuntimeError):  # the loop is already closed
         loop.call_soon_threadsafe(prober.stop)
 
 
 def main() -> int:
-    # The drill decides about signals from a terminal, and stops us when it has healed.
+    # The drill handles terminal signals, and stops the prober after healing its fault.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    _prefer_me()
-    given = _Input()
-    plan = Plan.from_data(json.loads(given.line()))
-    asyncio.run(_main(plan, given))
+    _raise_priority()
+    stdin = _Input()
+    plan = Plan.from_data(json.loads(stdin.line()))
+    asyncio.run(_main(plan, stdin))
     return 0
 
 

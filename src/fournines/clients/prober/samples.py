@@ -1,10 +1,10 @@
-"""What the prober writes: one JSON object a line, times in seconds of this machine's CLOCK_MONOTONIC.
+"""The prober's output: JSON lines, with times in seconds of this machine's CLOCK_MONOTONIC.
 
-That clock is one for all processes of a kernel, so a drill's own times and the prober's compare. Times of another
-host are converted before they are written (`fournines.drills.clock`).
+All processes of a kernel share that clock, so a drill's times are comparable with the prober's. Times from another host
+are converted before they are written (`fournines.drills.clock`).
 
-A request that was not answered within its deadline has its line then; when it is answered after all, the line comes
-again with `late`, and the later line holds.
+A request that misses its deadline is written at the deadline. If a response arrives later, the line is written again
+with `late`, and supersedes the first.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 
 DEADLINE = "deadline"
-"""The error of a request that was neither answered nor refused in time: slowness, not a wrong answer."""
+"""The error kind of a request that timed out, as opposed to one that got a wrong response."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -25,18 +25,18 @@ class Sample:
     probe: str
     seq: int
     intended: float
-    """When it had to start; latency counts from here."""
+    """The scheduled start. Latency counts from here."""
     start: float
-    """When it did."""
+    """The actual start."""
     end: float
     ok: bool
     error: str | None = None
-    """What kind of failure, such as `refused`, `status 503`, `deadline`."""
+    """The kind of failure, such as `refused`, `status 503` or `deadline`."""
     detail: str | None = None
     ack: str | None = None
-    """Id that the cloud acknowledged."""
+    """The id of the write that the cloud acknowledged."""
     late: float | None = None
-    """When it was rightly answered after all, its deadline long past."""
+    """When a correct response arrived, if that was after the deadline."""
 
     @property
     def latency(self) -> float:
@@ -44,7 +44,7 @@ class Sample:
 
     @property
     def waited(self) -> float:
-        """As `latency`, to the answer that came too late."""
+        """Like `latency`, but up to the late response if there was one."""
         return (self.late or self.end) - self.intended
 
     @property
@@ -52,7 +52,7 @@ class Sample:
         return self.error == DEADLINE
 
     def as_line(self) -> str:
-        # asdict copies deeply, and took three times as long.
+        # asdict makes a deep copy, and takes three times as long.
         data = {key: value for key in _KEYS if (value := getattr(self, key)) is not None}
         for key in ("intended", "start", "end", "late"):
             if key in data:
@@ -65,24 +65,24 @@ _KEYS = tuple(field.name for field in fields(Sample))
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Noise:
-    """The prober's own error: how late it was with what it had to start, and where it stood still."""
+    """The prober's own measurement error: scheduling delay, stalls and clock uncertainty."""
 
     starts: int
     p99_s: float
     max_s: float
     stalls: tuple[tuple[float, float], ...] = ()
-    """(when, how long) one of its event loops did not run for more than 0.1 s."""
+    """(start, duration) of each event loop stall over 0.1 s."""
     open_max: int = 0
-    """Most requests under way at one time."""
+    """The peak number of concurrent requests."""
     cpu_s: float = 0.0
-    """Processor time that it used."""
+    """CPU time used."""
     clock_s: float = 0.0
-    """How far times of another host's clock may be off."""
+    """The uncertainty of times converted from another host's clock."""
 
     CLOCK_LIMIT_S = 0.1
     P99_LIMIT_S = 0.5
-    """The shortest distance between two requests of a probe: what is known of an outage anyway. Latency counts from the
-    intended start, so being late makes outages look longer, never shorter."""
+    """The shortest probe interval, which already limits the resolution of an outage. Latency counts from the scheduled
+    start, so a late prober overstates outages and never understates them."""
 
     @classmethod
     def of(
@@ -93,7 +93,7 @@ class Noise:
         cpu_s: float = 0.0,
         clock_s: float = 0.0,
     ) -> Noise:
-        """From what was started when, and what the prober's processes say of themselves."""
+        """Computed from the samples' start times and the processes' final reports."""
         late = sorted(sample.start - sample.intended for sample in samples) or [0.0]
         return cls(
             starts=len(late),
@@ -106,7 +106,7 @@ class Noise:
         )
 
     def void(self, limit_s: float) -> list[str]:
-        """Why nothing measured by this prober counts; empty when it does. `limit_s` bounds any single stall."""
+        """The reasons why the measurements are invalid; empty if they are valid. `limit_s` bounds any single stall."""
         reasons: list[str] = []
         if self.p99_s > self.P99_LIMIT_S:
             reasons.append(f"the prober was {self.p99_s:.2f} s late (99th percentile; limit {self.P99_LIMIT_S:g} s)")
@@ -114,18 +114,18 @@ class Noise:
             reasons.append(f"the clocks may be {self.clock_s:.2f} s apart (limit {self.CLOCK_LIMIT_S:g} s)")
         worst = max([self.max_s, *(length for _, length in self.stalls)])
         if worst > limit_s:
-            reasons.append(f"the prober stood still for {worst:.2f} s (limit {limit_s:g} s)")
+            reasons.append(f"the prober stalled for {worst:.2f} s (limit {limit_s:g} s)")
         return reasons
 
 
 def parse(lines: Iterable[str]) -> Iterator[Sample]:
-    """Samples of JSON lines. Raises ValueError or TypeError for a line that is none."""
+    """Parse JSON lines. Raises ValueError or TypeError for an invalid line."""
     for line in lines:
         yield Sample(**json.loads(line))
 
 
 def read(path: Path) -> list[Sample]:
-    """All samples of a file, in the order of their intended starts; of each, the line that holds."""
+    """All samples of a file by scheduled start, with the last line of each request."""
     with path.open(encoding="utf-8") as file:
         latest = {(sample.probe, sample.seq): sample for sample in parse(file)}
     return sorted(latest.values(), key=lambda sample: sample.intended)

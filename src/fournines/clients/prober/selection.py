@@ -1,4 +1,4 @@
-"""Whom the probes of a cloud ask, which probes there are for it, and asking the same besides them."""
+"""Selects the probes and credentials for a cloud, and makes one-off requests with the probes' client."""
 
 from __future__ import annotations
 
@@ -19,22 +19,25 @@ from fournines.state import Vault
 
 _BOUND_S = 60
 _GUEST_S = 10
-"""For one answer of a guest, on a machine that is busy with other things."""
+"""The timeout of one guest request, allowing for a busy machine."""
 T = TypeVar("T")
 
 
 def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
-    """Those whose service the cloud has: in deployment order; of each service its reads first. Of those that are made
-    on request alone, the requested ones.
+    """The probes for the cloud's services, in deployment order, with each service's reads first.
 
-    Raises DrillError for a request of something else.
+    Optional probes are included only if requested. Raises DrillError if any other name is requested.
     """
     order = list(cloud.services)
     probes = [probe for probe in catalogue().values() if probe.service in cloud.services]
     choice = [probe.name for probe in probes if probe.on_request and (possible(cloud) or not probe.lasting)]
     if wrong := [name for name in requested if name not in choice]:
-        there = ", ".join(choice) or "none"
-        raise DrillError(f"no probe that is made on request: {', '.join(wrong)}", f"of {cloud.name} there is {there}")
+        available = ", ".join(choice) or "none"
+        raise DrillError(
+            f"no such optional probe: {', '.join(wrong)}",
+            f"optional probes of {cloud.name}: {available}",
+            code="PROBE-UNKNOWN",
+        )
     probes = [probe for probe in probes if not probe.on_request or probe.name in requested]
     return sorted(
         probes,
@@ -43,12 +46,12 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
 
 
 def api_of(cloud: Cloud, vault: Vault) -> Api:
-    """Where probes ask, as the cloud's admin, with a key for objects."""
+    """The endpoints and admin credentials for probes, including an S3 key."""
     return replace(admin_of(cloud, vault), access=MARK, secret=vault.password("s3 key of probes"))
 
 
 def admin_of(cloud: Cloud, vault: Vault) -> Api:
-    """The same without that key: it makes no secret that a built cloud has not."""
+    """Like `api_of` without the S3 key, so it adds no secret to the vault of a built cloud."""
     endpoints = {name: f"https://{cloud.vip}:{each.vip_port}" for name, each in cloud.endpoints.items()}
     return Api(
         endpoints=endpoints,
@@ -61,37 +64,39 @@ def admin_of(cloud: Cloud, vault: Vault) -> Api:
 
 
 def answerable(api: Api, probes: Sequence[Probe]) -> tuple[list[Probe], list[str]]:
-    """(these without those that ask a guest what it cannot answer, notes on them). Of a guest that an older nines has
-    made they are those whose path it does not know; without a guest all, and no note."""
+    """(the probes that the demo guest supports, a note for each skipped one).
+
+    A guest from an older image lacks some paths. Without a guest, all guest probes are skipped without a note.
+    """
     paths = {probe.guest_path for probe in probes if probe.guest_path}
     if not api.guest:
         return [probe for probe in probes if not probe.guest_path], []
-    unknown = asyncio.run(_unknown(api, paths))
+    unknown = asyncio.run(_missing_paths(api, paths))
     notes = [
-        f"{probe.name} was not made: the demo's guest is of an older image; nines demo --delete, then nines demo"
+        f"{probe.name} was skipped: the demo guest runs an older image; nines demo --delete, then nines demo"
         for probe in probes
         if probe.guest_path in unknown
     ]
     return [probe for probe in probes if probe.guest_path not in unknown], notes
 
 
-async def _unknown(api: Api, paths: Collection[str]) -> set[str]:
-    """Those of these paths that the guest has nothing at."""
+async def _missing_paths(api: Api, paths: Collection[str]) -> set[str]:
+    """The paths for which the guest returns 404."""
 
-    async def asked(path: str) -> int:
+    async def status_of(path: str) -> int:
         try:
             async with asyncio.timeout(_GUEST_S):
                 return (await session.request("GET", GUEST, path)).status
         except (ProbeError, aiohttp.ClientError, OSError):
-            return 0  # the baseline says what is wrong
+            return 0  # the baseline reports the failure
 
     async with Session(api) as session:
-        statuses = await asyncio.gather(*map(asked, paths))
+        statuses = await asyncio.gather(*map(status_of, paths))
     return {path for path, status in zip(paths, statuses, strict=True) if status == 404}
 
 
 def as_client(api: Api, work: Callable[[Session], Awaitable[T]], what: str) -> T:
-    """What comes of some requests with a token, 60 s at most. Raises DrillError that says what could not be done."""
+    """Run `work` in an authenticated session for at most 60 s. Raises DrillError: could not `what`."""
 
     async def run() -> T:
         async with asyncio.timeout(_BOUND_S), Session(api) as session:
@@ -102,4 +107,6 @@ def as_client(api: Api, work: Callable[[Session], Awaitable[T]], what: str) -> T
         return asyncio.run(run())
     except (ProbeError, aiohttp.ClientError, OSError, ParseError) as error:
         kind, detail = describe(error)
-        raise DrillError(f"could not {what}: {kind} {detail}".rstrip(), "see nines status") from error
+        raise DrillError(
+            f"could not {what}: {kind} {detail}".rstrip(), "see nines status", code="PROBE-REQUEST-FAILED"
+        ) from error

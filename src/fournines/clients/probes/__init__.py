@@ -1,24 +1,24 @@
-"""A client's view of the cloud. One file a probe, found by module name: there is no list to edit.
+"""Probes: the requests that measure the cloud as a client sees it. Each module here is one probe, found automatically.
 
-    ApiProbe    ONE request from this machine, and never a second try: retries hide outages. On a connection of its own,
-                or on one that was kept open, as the drill's clients do (`_connections`). What is made on request may
-                take several, each of them once, and looks for what they bring about
-    HostProbe   a program on a host of the cloud, for what only its hosts reach: disks that wait instead of failing
+    ApiProbe    one request from this machine, never retried, since retries hide outages. The connection is fresh or
+                keep-alive (`_connections`). An optional probe may send several requests, each once, and poll for their
+                effect
+    HostProbe   a program on a cloud host, for storage that only hosts can reach, where I/O stalls instead of failing
 
-When to start, how long to wait and what to write down is the prober's business: `fournines.clients.prober.run` for the
-one, `clients/probes/onhost/rhythm.py` for the other.
+Scheduling, deadlines and samples belong to the prober: `fournines.clients.prober.run` for an ApiProbe, and
+`onhost/rhythm.py` for a HostProbe.
 
-Of an API, good is the right status with the right body. Everything else raises ProbeError. Deadlines are applied
-from outside, by cancelling.
+An API request succeeds only with the expected status and body; anything else raises ProbeError. The prober enforces
+deadlines by cancelling.
 
-Rhythm
-------
-A drill shares its cores with the lab that it measures, so what probes cost there is bounded: Keystone, on which all
-else stands, is asked six times a second; each other API is read every second (the dashboard every two) and written
-every two. A request costs the cloud 10 to 40 ms of a core (measured, load balancer and database included). The prober
-spreads their starts. A token and a read of Keystone have 2 s; the other APIs, of which some answer one request at a
-time, 5 s, as a dashboard has. A disk is written twice a second and read once. The demo's guest, whose
-processor may be emulated, is asked seven times in two seconds.
+Rates
+-----
+A drill shares its cores with the lab that it measures, so the probes' load is limited. Keystone, which everything else
+depends on, gets six requests a second. Every other API is read every second (the dashboard every two) and written every
+two. A request costs the cloud 10 to 40 ms of CPU (measured, including load balancer and database), and the prober
+staggers the starts. A Keystone token or read has a deadline of 2 s. The dashboard and the other APIs, some of which
+serve one request at a time, have 5 s. Disks are written and read twice a second. The demo guest, whose CPU may be
+emulated, gets seven requests in two seconds.
 """
 
 from __future__ import annotations
@@ -55,37 +55,38 @@ __all__ = [
 
 
 class Probe(ABC):
-    """One kind of request that a client makes. Instances hold no state."""
+    """One kind of client request. Instances are stateless."""
 
     name: ClassVar[str]
     service: ClassVar[str]
-    """The service that it asks, and so must be in the cloud."""
+    """The service that it targets. The probe runs only if the cloud has this service."""
     column: ClassVar[Column]
-    """What it may cost."""
+    """The budget column that applies to it."""
     title: ClassVar[str] = ""
-    """What it stands for, where it has its column's budgets alone: not what the column is named after."""
+    """A label for reports, where the probe borrows a column's budgets but the column's name does not describe it."""
     through: ClassVar[tuple[Column, ...]] = ()
-    """What its requests pass on their way: what that may cost, it may cost too."""
+    """The columns that its requests depend on. Their budgets apply as well."""
     interval_s: ClassVar[float]
-    """Seconds between two intended starts."""
+    """Seconds between two scheduled starts."""
     deadline_s: ClassVar[float]
-    """Seconds from the intended start after which even a right answer is too late."""
+    """Seconds from the scheduled start after which even a correct response is a failure."""
     stall_s: ClassVar[float | None] = None
-    """Its requests wait and do not fail: one that took longer than this met a stall. None: the deadline says it all."""
+    """For requests that block instead of failing: the latency that counts as a stall. None: only the deadline
+    counts."""
     all_copies: ClassVar[bool] = False
-    """It writes to disks, and every copy must have it before the answer."""
+    """It writes to disks, and is acknowledged only when all replicas have the write."""
     rows: ClassVar[Rows | None] = None
-    """Where its writes lie: it needs the database to commit, and its ids are acknowledged writes."""
+    """The database rows that it writes. The ids that it returns are acknowledged writes."""
     stores: ClassVar[bool] = False
-    """Its writes are objects in the probes' bucket (`_objects`): the keys are acknowledged writes."""
+    """It writes objects to the probes' bucket (`_objects`). The keys that it returns are acknowledged writes."""
     guest_path: ClassVar[str] = ""
-    """It asks the demo's guest (`Api.guest`) for that, and is made only where there is one that knows it."""
+    """The path that it requests from the demo guest (`Api.guest`). It runs only if there is a guest with that path."""
     fetches: ClassVar[str | None] = None
-    """Key of the object that it reads, there before its first request."""
+    """The key of the object that it reads, which is stored before its first request."""
     lasting: ClassVar[bool] = False
-    """It makes guests, floating IPs or volumes, named by `_lasting.name_of`. They are removed when it has ended."""
+    """It creates guests, floating IPs or volumes, named by `_cleanup.name_of` and deleted after each request."""
     on_request: ClassVar[bool] = False
-    """It is made only where somebody names it: it costs the cloud more than others may."""
+    """It is optional: it runs only when requested by name, because it is costly for the cloud."""
 
     @property
     def columns(self) -> tuple[Column, ...]:
@@ -93,40 +94,40 @@ class Probe(ABC):
 
     @property
     def writes(self) -> bool:
-        """Its acknowledged writes are looked for afterwards."""
+        """Whether an audit checks its acknowledged writes."""
         return self.rows is not None or self.stores
 
     @property
     def commits(self) -> bool:
-        """It needs the database to commit."""
+        """Whether it needs a database commit."""
         return self.rows is not None or self.lasting
 
 
 class ApiProbe(Probe):
-    """Made by this machine, over HTTPS."""
+    """Runs on this machine, over HTTPS."""
 
     @abstractmethod
     async def once(self, session: Session, seq: int) -> str | None:
-        """One request. `seq` counts from 0 and is unique in a run.
+        """Send one request. `seq` counts from 0 and is unique within a run.
 
-        Returns the id of what the cloud acknowledged, for the audits, or None. Raises ProbeError, or
-        aiohttp.ClientError and OSError as the connection gave them.
+        Returns the id of the acknowledged write, for the audits, or None. Raises ProbeError, and passes on
+        aiohttp.ClientError and OSError.
         """
 
 
 class HostProbe(Probe):
-    """Made by a host of the cloud: a program in `probes/onhost/` with the host's own libraries."""
+    """Runs on a cloud host, as a program from `probes/onhost/` that uses the host's libraries."""
 
     program: ClassVar[str]
-    """Its module there."""
+    """The program's module name."""
 
     @abstractmethod
     def clients(self, cloud: Cloud) -> Sequence[Host]:
-        """The hosts that can make it, the preferred ones first."""
+        """The hosts that can run it, in order of preference."""
 
     @abstractmethod
     def request(self) -> Mapping[str, Any]:
-        """What the program is told besides the rhythm."""
+        """The program's parameters, apart from the schedule."""
 
 
 @cache
@@ -136,8 +137,8 @@ def catalogue() -> Mapping[str, Probe]:
 
 
 def api_probe(name: str) -> ApiProbe:
-    """The probe of that name, which this machine makes. Raises TypeError when a host must."""
+    """The ApiProbe with this name. Raises TypeError for a HostProbe."""
     probe = catalogue()[name]
     if not isinstance(probe, ApiProbe):
-        raise TypeError(f"{name} is not made by this machine")
+        raise TypeError(f"{name} is not an API probe")
     return probe

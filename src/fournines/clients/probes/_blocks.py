@@ -1,4 +1,4 @@
-"""What both probes of block storage have in common: who makes them, and on what."""
+"""The base of both block storage probes."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from fournines.model.names import MARK
 
 USER, POOL = "cinder", "volumes"
 LANES = 4
-"""Objects, and so placement groups at most, that a round meets."""
+"""The RADOS objects, and so at most the placement groups, that one round touches."""
 DEPTH = 512
-"""Slots of each: how many writes may wait before no slot is left, four minutes' worth."""
+"""Slots per lane: the writes that can be pending before none is free, four minutes' worth."""
 
 
 class BlockProbe(HostProbe):
@@ -24,8 +24,8 @@ class BlockProbe(HostProbe):
     service = "ceph-osd"
     column = "volume-io"
     deadline_s = 2
-    # Ten times what nine of ten writes take at most in a lab on slow cores: with half of it a host that booted looked
-    # like a disk that stood still.
+    # Ten times the highest p90 write latency of a lab on slow cores. At half of this, a booting host looks like a
+    # stall.
     stall_s = 1
 
     def clients(self, cloud: Cloud) -> Sequence[Host]:
@@ -33,12 +33,12 @@ class BlockProbe(HostProbe):
 
 
 def on_pool(do: str, limit_s: float, **more: Any) -> Mapping[str, Any]:
-    """One request to the program; it ends itself after `limit_s` seconds, whatever it waits for."""
+    """A request for the program, which exits after `limit_s` seconds even if it is blocked."""
     return {"do": do, "user": USER, "pool": POOL, "limit_s": limit_s, **more}
 
 
 def on_new_image(verb: str) -> Mapping[str, Any]:
-    """A request to probe an image that nobody else knows."""
+    """A request to probe a new, uniquely named image."""
     run = uuid.uuid4().hex
     image = f"{MARK}-{run}"
     return on_pool("probe", 3600, verb=verb, image=image, run=run, lanes=LANES, depth=DEPTH)

@@ -1,5 +1,7 @@
-"""What probes make by steps that take a while: guests, the floating IPs that lead to them, volumes. All of it is known
-by its name alone, whoever made it: it is waited for here, and removed."""
+"""Waits for and deletes the resources that probes create asynchronously: guests, floating IPs and volumes.
+
+They are identified by name only, whichever process created them.
+"""
 
 from __future__ import annotations
 
@@ -13,70 +15,69 @@ from urllib.parse import quote
 import aiohttp
 
 from fournines.clients.probes._http import ProbeError, Session, describe
-from fournines.clients.probes._rest import listed, made
+from fournines.clients.probes._rest import create, listed
 
 _POLL_S = 1.0
-_LOOK_S = 5.0
+_POLL_TIMEOUT_S = 5.0
 _NOT_YET = (400, 409)
-"""What is on its way into another state is removed later."""
+"""Statuses for a resource in a transitional state. Its deletion is retried."""
 _OURS = "made-by", "fournines"
-"""In the metadata of volumes, which are not listed by the beginning of a name."""
+"""Volume metadata to filter by, since Cinder cannot list by name prefix."""
 T = TypeVar("T")
 
 
 def name_of(session: Session, seq: int) -> str:
-    """Of what request `seq` makes."""
+    """The name of the resources that request `seq` creates."""
     return f"{session.api.names}-{seq}"
 
 
 async def volume(session: Session, seq: int) -> str:
-    """One of 1 GiB, asked for; its id. Raises as `ApiProbe.once`."""
+    """Request a 1 GiB volume and return its id. Raises as `ApiProbe.once`."""
     wanted = {"name": name_of(session, seq), "size": 1, "metadata": dict([_OURS])}
-    return await made(session, "cinder", "/v3/volumes", wanted, 202, "volume")
+    return await create(session, "cinder", "/v3/volumes", wanted, 202, "volume")
 
 
 async def until(
-    look: Callable[[], Awaitable[T]], what: str, kind: str, shown: Callable[[], Awaitable[Mapping[str, Any]]]
+    check: Callable[[], Awaitable[T]], what: str, kind: str, shown: Callable[[], Awaitable[Mapping[str, Any]]]
 ) -> T:
-    """What the look shows when it shows anything: once a second it is tried, and a try may fail. A deadline that ends
-    the waiting says for `what`, and in which state the object of that `kind` was that is `shown`.
+    """Poll `check` once a second, ignoring its failures, and return its first true result.
 
-    Raises ProbeError when that object has come to nothing.
+    `shown` fetches the resource, of type `kind`. If a deadline cancels the wait, the message names `what` and the
+    resource's last status. Raises ProbeError if that status is ERROR.
     """
-    state = "not seen"
-    with _saying(lambda: f"no {what}, the {kind} was {state}"):
+    state = "unknown"
+    with _cancel_message(lambda: f"no {what}, the {kind} was {state}"):
         while True:
-            found, now = await asyncio.gather(_seen(look), _seen(shown))
+            found, now = await asyncio.gather(_poll_once(check), _poll_once(shown))
             if found:
                 return found
             state = str(now.get("status")) if now else state
             if state.upper() == "ERROR":
                 fault: Mapping[str, Any] = now.get("fault") or {} if now else {}
-                raise ProbeError(f"{kind} ERROR", str(fault.get("message", "nobody says why")))
+                raise ProbeError(f"{kind} ERROR", str(fault.get("message", "no fault message")))
             await asyncio.sleep(_POLL_S)
 
 
 async def undo(session: Session, seq: int) -> None:
-    """Remove what request `seq` has made, however it ended. Goes on until nothing of it is left."""
+    """Delete whatever request `seq` created, regardless of its outcome, and wait until it is gone."""
     await remove(session, f"^{name_of(session, seq)}$")
 
 
 async def remove(session: Session, name: str) -> int:
-    """Delete all whose names fit that regular expression until none is left; how many guests, floating IPs and volumes
-    there were.
+    """Delete all guests, floating IPs and volumes whose names match the regular expression, and return their number.
 
-    Goes on for as long as the cloud does not do it: it is for the caller to set a deadline.
+    Retries until none is left, so the caller must set a deadline.
     """
     found: set[str] = set()
-    last = "nothing was heard"
-    with _saying(lambda: last):
+    last = "no response"
+    with _cancel_message(lambda: last):
         while True:
             try:
-                left = await _left(session, name)
+                left = await _remaining(session, name)
                 if not left:
                     return len(found)
                 found |= {of for of, _, _ in left}
-                last = f"not gone: {', '.join(path for _, _, path in sorted(left))}"
+                last = f"not deleted: {', '.join(path for _, _, path in sorted(left))}"
                 for _, service, path in sorted(left):
                     answer = await session.request("DELETE", service, path, token=True)
                     answer.want(202, 204, 404, *_NOT_YET)
@@ -85,8 +86,8 @@ async def remove(session: Session, name: str) -> int:
             await asyncio.sleep(_POLL_S)
 
 
-async def _left(session: Session, name: str) -> set[tuple[str, str, str]]:
-    """(id, service, path whose deletion comes next) of each."""
+async def _remaining(session: Session, name: str) -> set[tuple[str, str, str]]:
+    """(id, service, next path to DELETE) of each remaining resource."""
     servers = await listed(session, "nova", f"/v2.1/servers?name={quote(name, safe='')}", "servers")
     left = {(str(each["id"]), "nova", f"/v2.1/servers/{each['id']}") for each in servers}
     mine = f"/v2.0/floatingips?project_id={session.token.project}&fields=id&fields=description"
@@ -102,23 +103,23 @@ async def _left(session: Session, name: str) -> set[tuple[str, str, str]]:
 
 
 def _volume(shown: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """It is deleted when it is attached to nothing."""
+    """A volume's attachments must be deleted before the volume."""
     of = [str(each["server_id"]) for each in shown["attachments"]]
-    held = [("nova", f"/v2.1/servers/{server}/os-volume_attachments/{shown['id']}") for server in of]
-    return held or [("cinder", f"/v3/volumes/{shown['id']}")]
+    attachments = [("nova", f"/v2.1/servers/{server}/os-volume_attachments/{shown['id']}") for server in of]
+    return attachments or [("cinder", f"/v3/volumes/{shown['id']}")]
 
 
-async def _seen(look: Callable[[], Awaitable[T]]) -> T | None:
-    """What a look shows; None: it failed, or took longer than 5 s. Who waits looks again."""
+async def _poll_once(check: Callable[[], Awaitable[T]]) -> T | None:
+    """The result of one poll; None if it failed or took longer than 5 s."""
     with contextlib.suppress(ProbeError, aiohttp.ClientError, OSError):
-        async with asyncio.timeout(_LOOK_S):
-            return await look()
+        async with asyncio.timeout(_POLL_TIMEOUT_S):
+            return await check()
     return None
 
 
 @contextlib.contextmanager
-def _saying(why: Callable[[], str]) -> Generator[None]:
-    """A deadline that ends this block says so."""
+def _cancel_message(why: Callable[[], str]) -> Generator[None]:
+    """Attach `why()` as the message if this block is cancelled."""
     try:
         yield
     except asyncio.CancelledError:

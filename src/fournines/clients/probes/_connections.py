@@ -1,15 +1,15 @@
-"""How the clients of a drill connect.
+"""The connection modes of a drill's clients.
 
-    fresh   a connection for each request, as of a client that comes once
-    kept    connections that stay open for the next request, as of an application that runs for long
+    fresh   a new connection for each request, like a one-off client
+    kept    keep-alive connections, like a long-running application
 
-A kept one is taken again when its answer was read whole and lets it (RFC 9112, 9.3 and 9.6), for `IDLE_S` at most,
-and as long as nothing was heard on it: one that the server closed meanwhile is noticed and dropped (9.5), and so is
-one that said something unasked (6.3). With a request that failed or was cancelled its connection ends.
+A keep-alive connection is reused if its last response was read completely and allows reuse (RFC 9112, 9.3 and 9.6), and
+it has been idle for at most `IDLE_S`. It is dropped if the server has closed it (9.5) or sent unsolicited data (6.3),
+and after a failed or cancelled request.
 
-The server may close just when a request is on its way. Nobody can tell then whether it was carried out. A client may
-repeat what changes nothing (9.3.1; RFC 9110, 9.2.2) and need not; of what changes something it must not. Ours never
-does: that request has failed, as it has for any application that does not repeat.
+The server may close a connection while a request is in flight, which leaves the outcome unknown. A client may retry an
+idempotent request then, but need not, and must not retry any other (9.3.1; RFC 9110, 9.2.2). Probes never retry: the
+request has failed, as it would for any application without retries.
 """
 
 from __future__ import annotations
@@ -27,24 +27,24 @@ if TYPE_CHECKING:
 Connections = Literal["fresh", "kept"]
 
 IDLE_S = 5.0
-"""Half of what HAProxy gives an idle client (`timeout http-request`, where none is set for keep-alive): a client whose
-pool is set up well closes first."""
+"""Half of HAProxy's idle timeout (`timeout http-request`, as no keep-alive timeout is set). A well-configured client
+closes first."""
 
 POOL = 100
-"""Kept connections to one API. A drill's probes never have so many requests under way: none waits for another's.
-Who asks faster waits for one, as an application does. Without a bound a process with 1,000 requests a second that
-was held up for 0.2 s opened a connection for each that was due by then, was too slow for that, and did not recover."""
+"""Keep-alive connections per API. A drill's probes never have this many requests pending, so none waits for another. A
+faster client queues, as an application does. Without a limit, a 0.2 s stall at 1,000 requests a second opens a
+connection for each overdue request, and the process never catches up."""
 
 
 def connector(connections: Connections) -> aiohttp.TCPConnector:
-    """Made inside a running event loop."""
+    """Call inside a running event loop."""
     if connections == "fresh":
         return aiohttp.TCPConnector(force_close=True, use_dns_cache=False, limit=0)
     return _Pool()
 
 
 class _Pool(aiohttp.TCPConnector):
-    """Drops connections on which something came unasked: aiohttp would take it for the next request's answer."""
+    """Drops connections with unsolicited data, which aiohttp would take for the response to the next request."""
 
     def __init__(self) -> None:
         super().__init__(keepalive_timeout=IDLE_S, use_dns_cache=False, limit=0, limit_per_host=POOL)  # pyright: ignore[reportUnknownMemberType]
@@ -56,7 +56,7 @@ class _Pool(aiohttp.TCPConnector):
         while True:
             connection = await super().connect(req, traces, timeout)
             protocol = cast("ResponseHandler", connection.protocol)
-            # A new one is never refused, whatever it is like: that would be a second try.
+            # Never reject a new connection: that would be a retry.
             if protocol not in self._used or not protocol.should_close:
                 self._used.add(protocol)
                 return connection

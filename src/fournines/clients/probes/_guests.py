@@ -1,4 +1,4 @@
-"""What a guest says of itself, as probes take it."""
+"""Parses the demo guest's responses for probes."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from fournines.errors import NinesError
 T = TypeVar("T")
 
 
-def said(answer: Answer) -> GuestStatus:
-    """Of itself. Raises ProbeError for anything else."""
+def guest_status(answer: Answer) -> GuestStatus:
+    """Raises ProbeError for an invalid response."""
     return _read(parse, answer)
 
 
 def readable(answer: Answer) -> list[str]:
-    """Serials of the disks that it can read. Raises ProbeError for anything else."""
+    """The serials of the disks that the guest can read. Raises ProbeError for an invalid response."""
     return _read(disks, answer)
 
 

@@ -1,4 +1,4 @@
-"""HTTPS as probes need it: certificates verified, nothing tried twice."""
+"""The probes' HTTPS client: it verifies certificates and never retries."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from fournines.clients.probes._connections import Connections, connector
 from fournines.model.names import MARK
 
 GUEST = "guest"
-"""Among the endpoints of `Api`: the demo's guest."""
+"""The key of the demo guest in `Api.endpoints`."""
 _JSON: Mapping[str, str] = {"Accept": "application/json"}
 _LIFE_S = 600.0
-"""Of a token that does not say how long it lasts."""
+"""The assumed lifetime of a token without valid timestamps."""
 
 
 class ProbeError(Exception):
-    """A request that was not good. `kind` is a short stable label such as `status 503`; `detail` is for people."""
+    """A failed request. `kind` is a short stable label such as `status 503`; `detail` is free text."""
 
     def __init__(self, kind: str, detail: str = "") -> None:
         super().__init__(f"{kind}: {detail}" if detail else kind)
@@ -38,7 +38,7 @@ class ProbeError(Exception):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Api:
-    """Where a cloud's API is and as whom to ask it. Holds a password: goes to the prober by standard input only."""
+    """A cloud's endpoints and credentials. It has a password, so pass it to the prober by standard input only."""
 
     endpoints: Mapping[str, str]
     """Service -> URL without a path, such as `https://10.0.0.10:5000`."""
@@ -49,26 +49,26 @@ class Api:
     domain: str = "Default"
     region: str = "RegionOne"
     access: str = ""
-    """Of an S3 key of that user in that project."""
+    """The access key id of the user's S3 key in that project."""
     secret: str = field(default="", repr=False)
     guest: str = ""
-    """Id of the demo's guest, where there is one."""
+    """The id of the demo guest, if there is one."""
     guest_fixed: str = ""
-    """The address that DHCP gives it."""
+    """The demo guest's fixed IP."""
     names: str = MARK
-    """How the names begin of guests, floating IPs and volumes that probes make."""
+    """The name prefix of the guests, floating IPs and volumes that probes create."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What came back for one request."""
+    """An HTTP response."""
 
     status: int
     headers: Mapping[str, str]
     body: bytes
 
     def want(self, *status: int) -> Answer:
-        """Itself. Raises ProbeError when its status is none of these."""
+        """Return self. Raises ProbeError unless the status is one of these."""
         if self.status not in status:
             text = self.body[:200].decode("utf-8", "replace").replace("\n", " ")
             raise ProbeError(f"status {self.status}", text)
@@ -84,7 +84,7 @@ class Answer:
 
 
 def _object(value: object, *path: str) -> dict[str, Any]:
-    """What lies under these keys of it. Raises ProbeError when that is no object."""
+    """The value under these nested keys. Raises ProbeError unless it is an object."""
     for key in path:
         value = cast("dict[str, object]", value).get(key) if isinstance(value, dict) else None
     if not isinstance(value, dict):
@@ -92,12 +92,12 @@ def _object(value: object, *path: str) -> dict[str, Any]:
     return cast("dict[str, Any]", value)
 
 
-async def _never_twice(request: aiohttp.ClientRequest, handler: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
-    """aiohttp repeats a GET by itself when the server drops the connection, even a fresh one. Not here."""
+async def _no_retry(request: aiohttp.ClientRequest, handler: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
+    """Suppress aiohttp's automatic retry of a GET whose connection is dropped, which applies even to a fresh one."""
     try:
         return await handler(request)
     except aiohttp.ClientConnectorError:
-        raise  # these it does not repeat
+        raise  # aiohttp does not retry these
     except aiohttp.ServerDisconnectedError as error:
         raise ProbeError("disconnected", str(error)) from error
     except aiohttp.ClientOSError as error:
@@ -105,12 +105,12 @@ async def _never_twice(request: aiohttp.ClientRequest, handler: aiohttp.ClientHa
 
 
 def describe(error: Exception) -> tuple[str, str]:
-    """What a failed request is called in samples: (kind, detail)."""
+    """The (kind, detail) that a sample records for a failed request."""
     match error:
         case ProbeError():
             return error.kind, error.detail
         case TimeoutError():
-            # Who was cancelled may have said what it was waiting for.
+            # The cancelled task may have attached what it was waiting for.
             return "deadline", str(error.__cause__ or "")
         case aiohttp.ClientConnectorCertificateError() | aiohttp.ClientConnectorSSLError():
             return "tls", str(error)
@@ -118,7 +118,7 @@ def describe(error: Exception) -> tuple[str, str]:
             kind = {errno.ECONNREFUSED: "refused", errno.ECONNRESET: "reset", errno.EHOSTUNREACH: "no route"}
             return kind.get(number, errno.errorcode.get(number, "connection")), str(error)
         case aiohttp.ClientOSError() | aiohttp.ClientConnectionResetError():
-            # Without a number: it was gone before the request was written.
+            # No errno: the connection closed before the request was written.
             return "disconnected", str(error)
         case aiohttp.ClientPayloadError():
             return "cut short", str(error)
@@ -130,16 +130,16 @@ def _client(connections: Connections, *traces: aiohttp.TraceConfig) -> aiohttp.C
     return aiohttp.ClientSession(
         trace_configs=[*traces],
         connector=connector(connections),
-        # Deadlines come from outside, exact; aiohttp would round long ones up to whole seconds.
+        # The prober enforces exact deadlines; aiohttp would round long ones up to whole seconds.
         timeout=aiohttp.ClientTimeout(total=None, sock_connect=None),
         cookie_jar=aiohttp.DummyCookieJar(),
-        middlewares=(_never_twice,),
+        middlewares=(_no_retry,),
     )
 
 
 @dataclass(frozen=True, slots=True)
 class Token:
-    """A Keystone token and who it speaks for."""
+    """A Keystone token and its scope."""
 
     id: str
     user: str
@@ -147,28 +147,27 @@ class Token:
     project: str
     """Id of the project."""
     life_s: float = _LIFE_S
-    """From its issue to its end."""
+    """Seconds from issue to expiry."""
 
 
 def _life_s(token: Mapping[str, Any]) -> float:
-    """By Keystone's clock alone, which need not be ours."""
+    """Uses only Keystone's timestamps, since its clock may differ from ours."""
     try:
-        issued, ends = (dt.datetime.fromisoformat(token[key]) for key in ("issued_at", "expires_at"))
-        return max((ends - issued).total_seconds(), 1.0)
+        issued, expires = (dt.datetime.fromisoformat(token[key]) for key in ("issued_at", "expires_at"))
+        return max((expires - issued).total_seconds(), 1.0)
     except (KeyError, TypeError, ValueError):
         return _LIFE_S
 
 
 class Session:
-    """Makes requests as one user. Made inside a running event loop; used by that loop alone. A context manager: leaving
-    it closes what is open.
+    """Sends requests as one user. Create and use it within one running event loop, as an async context manager.
 
-    `connections`: of requests to the cloud's APIs. The demo's guest is asked on fresh ones, whatever they are.
+    `connections` applies to the cloud's APIs. Requests to the demo guest always use fresh connections.
     """
 
     def __init__(self, api: Api, connections: Connections = "fresh") -> None:
         self.api = api
-        self._ca = self._seen_ca()
+        self._ca = self._ca_fingerprint()
         self._tls = ssl.create_default_context(cafile=api.ca_file)
         self._fresh = _client("fresh")
         self._apis = self._fresh if connections == "fresh" else _client(connections)
@@ -176,10 +175,10 @@ class Session:
         connected.on_connection_create_end.append(self._reached)
         self._guests = _client("fresh", connected)
         self.guest_reached = -math.inf
-        """When the demo's guest was last connected to, by the event loop's clock: what it does not answer then is its
-        own business, not the network's."""
+        """The event loop time of the last connection to the demo guest. It distinguishes a slow guest from a network
+        outage."""
         self._token: Token | None = None
-        self._token_old_at = 0.0
+        self._renew_at = 0.0
         self._renewal: asyncio.Task[None] | None = None
 
     async def __aenter__(self) -> Self:
@@ -191,7 +190,7 @@ class Session:
         await self.close()
 
     async def close(self) -> None:
-        """Connections, and a renewal of the token that is under way. Safe to repeat."""
+        """Close all connections and cancel a pending token renewal. Idempotent."""
         if self._renewal is not None:
             self._renewal.cancel()
             await asyncio.wait([self._renewal])
@@ -213,30 +212,30 @@ class Session:
         data: bytes | None = None,
         headers: Mapping[str, str] = _JSON,
     ) -> Answer:
-        """One request, whole answer read. Redirects are answers like any other.
+        """Send one request and read the whole response. Redirects are not followed.
 
-        `body` goes as JSON, `data` as it is: one of the two at most.
+        Pass at most one of `body`, which is sent as JSON, and `data`, which is sent unchanged.
         """
         headers = {**headers, "X-Auth-Token": self.token.id} if token else headers
         client = self._guests if service == GUEST else self._apis
         url = self.api.endpoints[service] + path
-        answer = await self._ask(client, method, url, json=body, data=data, headers=headers)
+        answer = await self._send(client, method, url, json=body, data=data, headers=headers)
         if token and answer.status == 401:
-            # For this client it is a failure like any other; the following requests get a new token.
+            # This request has failed, but later ones get a new token.
             self._renew()
         return answer
 
     async def visit(self, address: str) -> Answer:
-        """What a guest at that address answers to GET /, on a connection of its own."""
-        return await self._ask(self._fresh, "GET", f"http://{address}/", headers=_JSON)
+        """GET / from the guest at this address, on a fresh connection."""
+        return await self._send(self._fresh, "GET", f"http://{address}/", headers=_JSON)
 
-    async def _ask(self, client: aiohttp.ClientSession, method: str, url: str, **more: Any) -> Answer:
-        # TLS of this request, not of the client: with new trust no connection is used that was made with the old.
+    async def _send(self, client: aiohttp.ClientSession, method: str, url: str, **more: Any) -> Answer:
+        # The TLS context is set per request, so that no connection verified against an old CA is reused.
         async with client.request(method, url, allow_redirects=False, ssl=self._tls, **more) as response:
             return Answer(response.status, response.headers, await response.read())
 
     async def authenticate(self) -> Token:
-        """One POST /v3/auth/tokens, answer checked: a token of the right user, with roles in the right project."""
+        """POST /v3/auth/tokens once, and check that the token is for the right user and project."""
         api = self.api
         domain = {"name": api.domain}
         user = {"name": api.username, "domain": domain, "password": api.password}
@@ -253,42 +252,42 @@ class Session:
         if not token_id or not seen.get("id") or not project.get("id"):
             raise ProbeError("body", "no token, or one without a user or project")
         if seen.get("name") != api.username or project.get("name") != api.project:
-            raise ProbeError("body", f"a token of {seen.get('name')} in {project.get('name')}")
+            raise ProbeError("body", f"a token for {seen.get('name')} in {project.get('name')}")
         return Token(token_id, str(seen["id"]), str(project["id"]), _life_s(token))
 
     async def prepare(self, deadline_s: float) -> None:
-        """Obtain the token that the timed requests carry, before any of them.
+        """Obtain the token for the timed requests, before the first of them.
 
         Raises as `authenticate`, and TimeoutError.
         """
-        asked = asyncio.get_running_loop().time()
+        started = asyncio.get_running_loop().time()
         async with asyncio.timeout(deadline_s):
             self._token = await self.authenticate()
-        self._token_old_at = asked + self._token.life_s / 2
+        self._renew_at = started + self._token.life_s / 2
 
     @property
     def token(self) -> Token:
-        """Raises ProbeError when none was obtained yet: to a client that is as bad as a wrong answer."""
+        """Raises ProbeError if no token was obtained yet, which a client sees as a failed request."""
         if self._token is None:
-            raise ProbeError("no token", "the cloud gave none yet")
+            raise ProbeError("no token", "Keystone has not issued one yet")
         return self._token
 
     def refresh(self) -> None:
-        """For who asks for days, once a second or so: outlive the token's end and the authority's renewal.
+        """Handle token expiry and CA renewal. A long-running prober calls this about once a second.
 
-        A token past half of its life, or that there is none of, is replaced in the background, so that no request meets
-        an expired one; the CA file is read anew when it changed.
+        A missing token, or one past half of its lifetime, is replaced in the background, so no request uses an expired
+        one. The CA file is reloaded when it changes.
         """
-        if (seen := self._seen_ca()) != self._ca:
-            # Half written or gone just now: the next call looks again.
+        if (seen := self._ca_fingerprint()) != self._ca:
+            # The file may be half written or missing; the next call retries.
             with contextlib.suppress(OSError):
                 self._tls = ssl.create_default_context(cafile=self.api.ca_file)
                 self._ca = seen
-        if self._token is None or asyncio.get_running_loop().time() >= self._token_old_at:
+        if self._token is None or asyncio.get_running_loop().time() >= self._renew_at:
             self._renew()
 
-    def _seen_ca(self) -> tuple[int, int, int] | None:
-        """What changes with the CA file."""
+    def _ca_fingerprint(self) -> tuple[int, int, int] | None:
+        """A fingerprint that changes with the CA file."""
         try:
             seen = Path(self.api.ca_file).stat()
         except OSError:
@@ -304,4 +303,4 @@ class Session:
         try:
             await self.prepare(10)
         except (ProbeError, aiohttp.ClientError, OSError):
-            return  # the next refusal tries again
+            return  # the next 401 triggers a retry

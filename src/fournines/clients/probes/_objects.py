@@ -1,4 +1,4 @@
-"""The objects of probes: one bucket, which a drill makes and removes, and contents that follow from their keys."""
+"""The probes' S3 objects: one bucket, which a drill creates and deletes, with contents derived from the keys."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ SIZE = 16 * 1024
 
 
 def path(key: str = "") -> str:
-    """Of an object, or of the bucket, in a URL."""
+    """The URL path of an object, or of the bucket."""
     return f"/{MARK}/{key}" if key else f"/{MARK}"
 
 
 def content(key: str) -> bytes:
-    """What the object of that key holds: no two hold the same."""
+    """The content of the object with this key, unique per key."""
     return hashlib.shake_256(key.encode()).digest(SIZE)

@@ -1,4 +1,4 @@
-"""The requests that most probes make."""
+"""The REST requests that most probes send."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fournines.clients.probes._http import ProbeError, Session
 
 
 async def listed(session: Session, service: str, path: str, key: str) -> list[dict[str, Any]]:
-    """GET: 200 with a list under that key; the list. Raises as `ApiProbe.once`."""
+    """GET, expect 200, and return the list under `key`. Raises as `ApiProbe.once`."""
     answer = (await session.request("GET", service, path, token=True)).want(200)
     found = answer.object().get(key)
     if not isinstance(found, list):
@@ -18,12 +18,14 @@ async def listed(session: Session, service: str, path: str, key: str) -> list[di
 
 
 async def shown(session: Session, service: str, path: str, key: str) -> Mapping[str, Any]:
-    """GET: 200 with an object under that key; the object. Raises as `ApiProbe.once`."""
+    """GET, expect 200, and return the object under `key`. Raises as `ApiProbe.once`."""
     return (await session.request("GET", service, path, token=True)).want(200).object(key)
 
 
-async def made(session: Session, service: str, path: str, wanted: Mapping[str, Any], status: int, key: str = "") -> str:
-    """POST: that status with an object, under that key if any, of the name that was sent; its id.
+async def create(
+    session: Session, service: str, path: str, wanted: Mapping[str, Any], status: int, key: str = ""
+) -> str:
+    """POST a resource, wrapped in `key` if given; check the response's status and name, and return the id.
 
     Raises as `ApiProbe.once`.
     """
@@ -31,5 +33,5 @@ async def made(session: Session, service: str, path: str, wanted: Mapping[str, A
     answer = await session.request("POST", service, path, body={key: wanted} if key else wanted, token=True)
     got = answer.want(status).object(*keys)
     if not got.get("id") or got.get("name") != wanted["name"]:
-        raise ProbeError("body", "not what was sent")
+        raise ProbeError("body", "the response does not match the request")
     return str(got["id"])

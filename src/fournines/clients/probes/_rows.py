@@ -1,7 +1,7 @@
-"""Where what a probe wrote lies in the database.
+"""Locates a probe's writes in the database.
 
-Audits look there on each member by itself, and rows are removed there: one statement, where the API would need a
-request for each. No daemon knows these rows but by reading them, and nothing refers to them.
+Audits read the rows from each member directly. Cleanup deletes them with one SQL statement, where the API would need a
+request per row. That is safe because no daemon holds state for these rows, and nothing refers to them.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ class Rows:
     table: str
     """With its schema, such as `keystone.credential`."""
     mine: str
-    """SQL condition that the probe's own rows fulfil, those of earlier runs too, and no others."""
+    """An SQL condition that matches exactly the probe's rows, including those of earlier runs."""
     key: str = "id"
-    """Column of the id that the API gave."""
+    """The column with the id that the API returned."""
 
     unlink: str = ""
-    """SQL assignment that must come before the removal, of rows that refer to themselves."""
+    """An SQL assignment to run before the deletion, for rows that refer to themselves."""
 
     def select(self, name: str) -> str:
-        """Statement that gives (name, id) of each."""
+        """The statement that selects (name, id) of each row."""
         return f"SELECT '{name}', {self.key} FROM {self.table} WHERE {self.mine};"
 
     def delete(self) -> str:
-        """Statements that remove them; the last one's row count says how many."""
+        """The statements that delete the rows. The last one's row count is their number."""
         before = f"UPDATE {self.table} SET {self.unlink} WHERE {self.mine};" if self.unlink else ""
         return f"{before}DELETE FROM {self.table} WHERE {self.mine};"
 

@@ -1,9 +1,9 @@
-"""A volume is made and attached to the demo's guest, until the guest can read it; then both are undone.
+"""Create a volume, attach it to the demo guest and wait until the guest can read it; then detach and delete it.
 
-What a user does: one request for the volume, and when it is there one to attach it; neither is tried twice. That the
-guest can read it the guest itself says, through its floating IP: what the APIs hold is looked at, and not believed.
+Like a user, the probe sends one create request and one attach request, without retries. Success is reported by the
+guest itself, through its floating IP, and not taken from the APIs.
 
-40 s is what steps of Cinder, Nova and libvirt may take on busy hosts. It is made on request, for what it costs them.
+Cinder, Nova and libvirt may need 40 s for this on busy hosts. That cost makes the probe optional.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from fournines.clients.probes._guests import readable
 from fournines.clients.probes._rest import shown
 
 _SERIAL = 20
-"""Characters of a volume's id that a virtio disk shows."""
+"""The characters of a volume id that a virtio disk shows as its serial."""
 
 
 class Attach(ApiProbe):
@@ -32,21 +32,21 @@ class Attach(ApiProbe):
     on_request = True
 
     async def once(self, session: Session, seq: int) -> str | None:
-        made = await volume(session, seq)
+        volume_id = await volume(session, seq)
 
         async def now() -> Mapping[str, Any]:
-            return await shown(session, "cinder", f"/v3/volumes/{made}", "volume")
+            return await shown(session, "cinder", f"/v3/volumes/{volume_id}", "volume")
 
         async def available() -> bool:
             return (await now())["status"] == "available"
 
         await until(available, "volume", "volume", now)
-        wanted = {"volumeAttachment": {"volumeId": made}}
+        wanted = {"volumeAttachment": {"volumeId": volume_id}}
         path = f"/v2.1/servers/{session.api.guest}/os-volume_attachments"
         (await session.request("POST", "nova", path, body=wanted, token=True)).want(200)
 
-        async def seen() -> bool:
-            return made[:_SERIAL] in readable(await session.request("GET", GUEST, self.guest_path))
+        async def visible() -> bool:
+            return volume_id[:_SERIAL] in readable(await session.request("GET", GUEST, self.guest_path))
 
-        await until(seen, "disk in the guest", "volume", now)
+        await until(visible, "disk in the guest", "volume", now)
         return None

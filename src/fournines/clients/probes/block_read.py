@@ -1,4 +1,4 @@
-"""Read blocks that were written before the run: what comes must be what was written."""
+"""Read blocks that were written before the run, and check their content."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fournines.clients.probes._blocks import BlockProbe, on_new_image
 
 class BlockRead(BlockProbe):
     name = "block-read"
-    # An outage is known to within two intervals, and one OSD may cost 2 s.
+    # An outage is measured to within two intervals, and the budget for losing one OSD is 2 s.
     interval_s = 0.5
 
     def request(self) -> Mapping[str, Any]:

@@ -1,6 +1,6 @@
-"""Write numbered blocks that no cache holds: an answer means that every copy has them on disk.
+"""Write numbered blocks without a cache, so an acknowledgement means that every replica has them on disk.
 
-They are acknowledged writes: the audit reads every one back.
+The audit reads every acknowledged block back.
 """
 
 from __future__ import annotations

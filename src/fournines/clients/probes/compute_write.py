@@ -1,9 +1,9 @@
-"""Make a flavor: a row of Nova's API database. Private: it is in no user's list. A keypair would meet a quota."""
+"""Create a private flavor: a row in Nova's API database that users do not see. Keypairs would hit a quota."""
 
 from __future__ import annotations
 
 from fournines.clients.probes import ApiProbe, Rows, Session
-from fournines.clients.probes._rest import made
+from fournines.clients.probes._rest import create
 from fournines.model.names import MARK
 
 
@@ -17,4 +17,4 @@ class ComputeWrite(ApiProbe):
 
     async def once(self, session: Session, seq: int) -> str | None:
         wanted = {"name": f"{MARK}-{seq}", "ram": 1, "vcpus": 1, "disk": 0, "os-flavor-access:is_public": False}
-        return await made(session, self.service, "/v2.1/flavors", wanted, 200, "flavor")
+        return await create(session, self.service, "/v2.1/flavors", wanted, 200, "flavor")

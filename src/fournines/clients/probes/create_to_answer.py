@@ -1,13 +1,12 @@
-"""A guest is made, and its first answer awaited through a floating IP of its own; then both are removed.
+"""Boot a guest and wait for its first response through its own floating IP; then delete both.
 
-What a user does: what it is to be made of is looked up by name, the demo's; then there is one request for the guest
-and one for the address. None of these is tried twice. Whether they have come about is looked at once a second, and such
-a look that fails is no failure, for users wait too; a guest that Nova gives up is one, at once. Its disk is a clone of
-the image.
+Like a user, the probe looks up the demo's flavor, image and network by name, then sends one request for the guest and
+one for the floating IP, without retries. It polls for the result once a second. A failed poll does not fail the probe,
+since users keep waiting too, but a guest in ERROR fails it at once. The guest's disk is a clone of the image.
 
-90 s are the field notes'. So are starts every 10 s, but guests whose processor is emulated and who boot side by side on
-two cores keep each other, and everything else, from answering. One that answers does so before the next begins. It is
-made on request, for the same reason.
+The deadline is 90 s. The interval is 80 s rather than 10 s, so that a guest normally responds before the next one
+starts: emulated guests that boot concurrently on two cores starve each other and everything else. That cost also makes
+the probe optional.
 """
 
 from __future__ import annotations
@@ -18,20 +17,20 @@ from typing import Any
 
 from fournines.clients.probes import ApiProbe, ProbeError, Session
 from fournines.clients.probes._cleanup import name_of, until
-from fournines.clients.probes._guests import said
+from fournines.clients.probes._guests import guest_status
 from fournines.clients.probes._rest import listed, shown
 from fournines.model.names import DEMO, EXTERNAL
 
-_OF = (
+_INPUTS = (
     ("nova", "/v2.1/flavors", "flavors", DEMO),
     ("glance", f"/v2/images?name={DEMO}&status=active&sort=created_at:desc", "images", DEMO),
     ("neutron", f"/v2.0/networks?name={DEMO}&fields=id&fields=name", "networks", DEMO),
     ("neutron", f"/v2.0/security-groups?name={DEMO}&fields=id&fields=name", "security_groups", DEMO),
     ("neutron", f"/v2.0/networks?name={EXTERNAL}&fields=id&fields=name", "networks", EXTERNAL),
 )
-"""What a guest is made of: service, path, key of the list, name."""
+"""The resources that a guest needs: (service, path, key of the list, name)."""
 _ANSWER_S = 2
-"""For one try to reach a guest: from one that is not there yet comes nothing."""
+"""The timeout of one attempt to reach the guest, which drops packets until it is up."""
 
 
 class CreateToAnswer(ApiProbe):
@@ -45,7 +44,7 @@ class CreateToAnswer(ApiProbe):
     on_request = True
 
     async def once(self, session: Session, seq: int) -> str | None:
-        flavor, image, network, group, outside = [await _found(session, *each) for each in _OF]
+        flavor, image, network, group, external = [await _find_id(session, *each) for each in _INPUTS]
         guest = {
             "name": name_of(session, seq),
             "flavorRef": flavor,
@@ -53,7 +52,7 @@ class CreateToAnswer(ApiProbe):
             "networks": [{"uuid": network}],
             "security_groups": [{"name": group}],
         }
-        server = await _made(session, "nova", "/v2.1/servers", 202, "server", guest, "id")
+        server = await _create(session, "nova", "/v2.1/servers", 202, "server", guest, "id")
 
         async def now() -> Mapping[str, Any]:
             return await shown(session, "nova", f"/v2.1/servers/{server}", "server")
@@ -62,32 +61,34 @@ class CreateToAnswer(ApiProbe):
             found = await listed(session, "neutron", f"/v2.0/ports?device_id={server}&fields=id", "ports")
             return str(found[0]["id"]) if found else None
 
-        leads = {"floating_network_id": outside, "port_id": await until(port, "port", "guest", now)}
-        leads["description"] = name_of(session, seq)
-        address = await _made(session, "neutron", "/v2.0/floatingips", 201, "floatingip", leads, "floating_ip_address")
+        floating_ip = {"floating_network_id": external, "port_id": await until(port, "port", "guest", now)}
+        floating_ip["description"] = name_of(session, seq)
+        address = await _create(
+            session, "neutron", "/v2.0/floatingips", 201, "floatingip", floating_ip, "floating_ip_address"
+        )
 
         async def answer() -> bool:
             async with asyncio.timeout(_ANSWER_S):
-                return said(await session.visit(address)).uuid == server
+                return guest_status(await session.visit(address)).uuid == server
 
-        await until(answer, f"answer from {address}", "guest", now)
+        await until(answer, f"response from {address}", "guest", now)
         return None
 
 
-async def _found(session: Session, service: str, path: str, key: str, name: str) -> str:
-    """Id of the first of that name. Raises ProbeError also when there is none."""
+async def _find_id(session: Session, service: str, path: str, key: str, name: str) -> str:
+    """The id of the first resource with this name. Raises ProbeError, also if there is none."""
     for each in await listed(session, service, path, key):
         if each["name"] == name:
             return str(each["id"])
-    raise ProbeError("no demo", f"none of the {key} is {name}: nines demo makes it")
+    raise ProbeError("no demo", f"{name} not found in {key}: run nines demo")
 
 
-async def _made(
-    session: Session, service: str, path: str, status: int, key: str, wanted: Mapping[str, Any], told: str
+async def _create(
+    session: Session, service: str, path: str, status: int, key: str, wanted: Mapping[str, Any], field: str
 ) -> str:
-    """POST: that status, and what the object is `told` under that key."""
+    """POST a resource wrapped in `key`, check the status, and return `field` of the created resource."""
     answer = await session.request("POST", service, path, body={key: wanted}, token=True)
-    found = answer.want(status).object(key).get(told)
+    found = answer.want(status).object(key).get(field)
     if not found:
-        raise ProbeError("body", f"a {key} without {told}")
+        raise ProbeError("body", f"a {key} without {field}")
     return str(found)

@@ -1,4 +1,4 @@
-"""Horizon's login page, as a browser first asks for it."""
+"""Fetch Horizon's login page."""
 
 from __future__ import annotations
 
@@ -15,5 +15,5 @@ class Dashboard(ApiProbe):
     async def once(self, session: Session, seq: int) -> str | None:
         answer = (await session.request("GET", self.service, "/auth/login/")).want(200)
         if b'name="password"' not in answer.body:
-            raise ProbeError("body", "a login page that asks for no password")
+            raise ProbeError("body", "the login page has no password field")
         return None

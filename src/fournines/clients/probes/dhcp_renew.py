@@ -1,8 +1,8 @@
-"""The demo's guest has its address acknowledged by its DHCP servers, asked for through the floating IP.
+"""Have the demo guest get a DHCPACK for its address, triggered through its floating IP.
 
-It asks all of them, as a client does that starts anew: one that renews asks the server of its lease alone, has half a
-day for it, and would not notice that this one is gone. Within the deadline three datagrams may be lost, and a guest
-whose processor is emulated has a second: it took 0.1 to 0.9 s on two busy cores.
+The guest broadcasts to all servers, like a newly started client. A real renewal goes only to the lease's server and has
+half a day to succeed, so it would not reveal an outage. The deadline allows three lost datagrams plus one second for an
+emulated guest (measured: 0.1 to 0.9 s on two busy cores).
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
-"""The demo's guest as its users reach it: HTTP over TCP through the floating IP, and its own words in the answer."""
+"""Fetch the demo guest's status over HTTP through its floating IP, and check the guest's identity."""
 
 from __future__ import annotations
 
 from fournines.clients.probes import GUEST, ApiProbe, ProbeError, Session
-from fournines.clients.probes._guests import said
+from fournines.clients.probes._guests import guest_status
 
 
 class GuestHttp(ApiProbe):
@@ -15,7 +15,7 @@ class GuestHttp(ApiProbe):
     guest_path = "/"
 
     async def once(self, session: Session, seq: int) -> str | None:
-        status = said(await session.request("GET", GUEST, self.guest_path))
+        status = guest_status(await session.request("GET", GUEST, self.guest_path))
         if status.uuid != session.api.guest:
-            raise ProbeError("body", f"the answer of {status.uuid or 'a guest that does not know who it is'}")
+            raise ProbeError("body", f"a response from {status.uuid or 'a guest without metadata'}")
         return None

@@ -1,4 +1,4 @@
-"""A write in the demo's guest that its volume must have before it answers, asked for through the floating IP."""
+"""Have the demo guest write and fsync to its volume, triggered through its floating IP."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class GuestWrite(ApiProbe):
         try:
             took = json.loads(answer.body)["microseconds"]
         except (ValueError, KeyError, TypeError) as error:
-            raise ProbeError("body", f"not what a write says of itself: {answer.body[:80]!r}") from error
+            raise ProbeError("body", f"invalid write response: {answer.body[:80]!r}") from error
         if not isinstance(took, int) or took < 0:
             raise ProbeError("body", f"a write that took {took!r} microseconds")
         return None

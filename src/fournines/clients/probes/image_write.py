@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fournines.clients.probes import ApiProbe, Rows, Session
-from fournines.clients.probes._rest import made
+from fournines.clients.probes._rest import create
 from fournines.model.names import MARK
 
 
@@ -17,4 +17,4 @@ class ImageWrite(ApiProbe):
 
     async def once(self, session: Session, seq: int) -> str | None:
         wanted = {"name": f"{MARK}-{seq}", "visibility": "private"}
-        return await made(session, self.service, "/v2/images", wanted, 201)
+        return await create(session, self.service, "/v2/images", wanted, 201)

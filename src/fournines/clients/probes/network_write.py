@@ -1,9 +1,9 @@
-"""Make an address scope: one row of Neutron's database. A network is a dozen, meets a quota and wakes every agent."""
+"""Create an address scope: one row in Neutron's database. A network takes a dozen, has a quota and wakes all agents."""
 
 from __future__ import annotations
 
 from fournines.clients.probes import ApiProbe, Rows, Session
-from fournines.clients.probes._rest import made
+from fournines.clients.probes._rest import create
 from fournines.model.names import MARK
 
 
@@ -17,4 +17,4 @@ class NetworkWrite(ApiProbe):
 
     async def once(self, session: Session, seq: int) -> str | None:
         wanted = {"name": f"{MARK}-{seq}", "ip_version": 4}
-        return await made(session, self.service, "/v2.0/address-scopes", wanted, 201, "address_scope")
+        return await create(session, self.service, "/v2.0/address-scopes", wanted, 201, "address_scope")

@@ -1,4 +1,4 @@
-"""List resource providers: Placement with its database. None has that name: the answer stays short in a large cloud."""
+"""List resource providers: Placement with its database. The filter matches none, so the response stays small."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Make a resource provider without anything to give: a row of Placement's database."""
+"""Create a resource provider without inventory: a row in Placement's database."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class PlacementWrite(ApiProbe):
         wanted = str(uuid.uuid4())
         body = {"name": f"{MARK}-{seq}", "uuid": wanted}
         answer = await session.request("POST", self.service, "/resource_providers", body=body, token=True)
-        # By default, of microversion 1.0, the answer has no body but says where.
+        # In the default microversion, 1.0, the response has a Location header and no body.
         answer.want(201)
         if not answer.headers.get("Location", "").endswith(f"/resource_providers/{wanted}"):
             raise ProbeError("body", "not the resource provider that was sent")

@@ -1,7 +1,7 @@
 """Read the service catalogue with a token obtained before the run.
 
-A refused token (401) is a failure of that request, as a client sees it; the session then obtains another one
-outside the timed part, so that one refusal does not turn into an outage until the end of the run.
+A 401 fails that request, as it would for a client. The session then obtains a new token outside the timed requests, so
+that one rejection does not become an outage for the rest of the run.
 """
 
 from __future__ import annotations

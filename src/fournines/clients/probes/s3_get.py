@@ -1,4 +1,4 @@
-"""Read an object: the gateway, and Ceph. Keystone answers for the key once in five minutes."""
+"""Read an object: the gateway and Ceph. Keystone validates the key only once in five minutes."""
 
 from __future__ import annotations
 
@@ -21,5 +21,5 @@ class S3Get(ApiProbe):
     async def once(self, session: Session, seq: int) -> str | None:
         answer = (await ask(session, "GET", path(_KEY))).want(200)
         if answer.body != content(_KEY):
-            raise ProbeError("body", f"{len(answer.body)} bytes, not those that were stored")
+            raise ProbeError("body", f"{len(answer.body)} bytes that differ from the stored object")
         return None

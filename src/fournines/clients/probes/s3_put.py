@@ -1,4 +1,4 @@
-"""Store an object. The answer says that every copy of it is written; the audit reads each one back."""
+"""Store an object. The response means that all replicas are written; the audit reads each object back."""
 
 from __future__ import annotations
 
@@ -23,5 +23,5 @@ class S3Put(ApiProbe):
         data = content(key)
         answer = (await ask(session, "PUT", path(key), data)).want(200)
         if answer.headers.get("ETag", "").strip('"') != hashlib.md5(data, usedforsecurity=False).hexdigest():
-            raise ProbeError("body", "not the digest of what was sent")
+            raise ProbeError("body", "the ETag does not match the uploaded data")
         return key

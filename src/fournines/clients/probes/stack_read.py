@@ -1,4 +1,4 @@
-"""List stacks: Heat's API, which knows nothing by itself, an engine over the message bus, the database."""
+"""List stacks: Heat's API, an engine over the message bus, and the database."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fournines.clients.probes._rest import listed
 class StackRead(ApiProbe):
     name = "stack-read"
     service = "heat"
-    # A request over the message bus: of the queue's member that died, it is lost.
+    # This is an RPC call, which is lost if its queue's broker dies, so the `create` budgets apply.
     column = "create"
     title = "listing stacks"
     interval_s = 2

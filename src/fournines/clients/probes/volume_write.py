@@ -1,9 +1,9 @@
-"""Make a volume type: a row of Cinder's database. Private: it is in no user's list."""
+"""Create a private volume type: a row in Cinder's database that users do not see."""
 
 from __future__ import annotations
 
 from fournines.clients.probes import ApiProbe, Rows, Session
-from fournines.clients.probes._rest import made
+from fournines.clients.probes._rest import create
 from fournines.model.names import MARK
 
 
@@ -17,4 +17,4 @@ class VolumeWrite(ApiProbe):
 
     async def once(self, session: Session, seq: int) -> str | None:
         wanted = {"name": f"{MARK}-{seq}", "os-volume-type-access:is_public": False}
-        return await made(session, self.service, "/v3/types", wanted, 200, "volume_type")
+        return await create(session, self.service, "/v3/types", wanted, 200, "volume_type")

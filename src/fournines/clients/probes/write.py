@@ -1,7 +1,7 @@
-"""A database write as a client sees it: one credential, of a type that nothing else uses, numbered.
+"""A database write as a client sees it: create a numbered credential, of a type that nothing else uses.
 
-Its 201 is an acknowledged write: the audit looks for its id on every database member. The rows are removed
-after the audit, and leftovers of a run that was killed before the next one.
+A 201 is an acknowledged write, and the audit checks for its id on every database member. The rows are deleted after the
+audit; those of a killed run are deleted before the next one.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class Write(ApiProbe):
         blob = json.dumps({"seq": seq})
         wanted = {"type": MARK, "user_id": session.token.user, "blob": blob}
         answer = await session.request("POST", "keystone", "/v3/credentials", body={"credential": wanted}, token=True)
-        made = answer.want(201).object("credential")
-        if not made.get("id") or made.get("blob") != blob:
+        created = answer.want(201).object("credential")
+        if not created.get("id") or created.get("blob") != blob:
             raise ProbeError("body", "not the credential that was sent")
-        return str(made["id"])
+        return str(created["id"])

@@ -1,6 +1,6 @@
-"""A real round trip through each API, as a client makes it: create, read, delete, through the VIP.
+"""A round trip through each API as a client makes it: create, read and delete, through the VIP.
 
-One file a service, found by module name: there is no list to edit. `run.verify` makes all of them at once.
+Each service has one module here, found automatically. `run.verify` runs all of them concurrently.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ __all__ = ["NAME", "Client", "Trip", "TripError", "catalogue"]
 
 
 class Trip(ABC):
-    """One service's round trip. Instances hold no state.
+    """One service's round trip. Instances are stateless.
 
-    Both methods raise TripError for a wrong answer, and as the SDK does (`client.failures`).
+    Both methods raise TripError for a wrong response, and pass on the SDK's errors (`client.failures`).
     """
 
     name: ClassVar[str]
@@ -28,11 +28,11 @@ class Trip(ABC):
 
     @abstractmethod
     def clean(self, at: Client) -> None:
-        """Remove what a run that was killed has left: whatever is called `NAME`, or `NAME` and more."""
+        """Delete the leftovers of a killed run: all resources whose names start with `NAME`."""
 
     @abstractmethod
     def go(self, at: Client) -> str:
-        """Make something, read it back, delete it; in a few words what was proved."""
+        """Create a resource, read it back and delete it. Returns a short summary of what was verified."""
 
 
 @cache

@@ -1,4 +1,4 @@
-"""Cinder: every daemon up; a volume type; a question to a scheduler; where there is a backend, a volume."""
+"""Cinder: all daemons up, a volume type, a scheduler RPC, and a volume if there is a backend."""
 
 from __future__ import annotations
 
@@ -29,19 +29,19 @@ class Cinder(Trip):
             expected += [("cinder-volume", manager) for manager in managers]
         up = all_up(cinder.services(), expected)
         kind = cinder.create_type(name=NAME)
-        want(cinder.get_type(kind.id).name == NAME, "not the volume type that was made")
+        want(cinder.get_type(kind.id).name == NAME, "the volume type read back differs from the created one")
         cinder.delete_type(kind, ignore_missing=False)
-        # The API does not know them: it asks a scheduler over the message bus.
+        # The API gets the pools from a scheduler, over the message bus.
         pools = len(list(cinder.backend_pools()))
-        told = f"{up}; a volume type; a scheduler's answer ({pools} pools)"
+        summary = f"{up}; a volume type; a scheduler RPC ({pools} pools)"
         if not shared and not placement.options.get("backends"):
-            return told
+            return summary
         volume = cinder.create_volume(name=NAME, size=1)
-        at.wait(lambda: self._made(at, volume.id), "a volume to be made")
+        at.wait(lambda: self._created(at, volume.id), "a volume to be created")
         self.clean(at)
-        return f"{told}; a volume"
+        return f"{summary}; a volume"
 
-    def _made(self, at: Client, volume: str) -> bool:
+    def _created(self, at: Client, volume: str) -> bool:
         status = at.sdk.block_storage.get_volume(volume).status
-        want(status != "error", "a volume could not be made: see cinder-volume's and cinder-scheduler's logs")
+        want(status != "error", "the volume is in error state: see the cinder-volume and cinder-scheduler logs")
         return status == "available"

@@ -1,4 +1,4 @@
-"""What round trips work with: openstacksdk, held to a deadline and to the cloud's own CA."""
+"""The client for round trips: openstacksdk with a deadline, trusting only the cloud's CA."""
 
 from __future__ import annotations
 
@@ -14,54 +14,54 @@ from fournines.model.cloud import Cloud
 from fournines.state import Vault
 
 NAME = "fournines-verify"
-"""What round trips call what they make."""
+"""The name of the resources that round trips create."""
 ONE_REQUEST = 15.0
-"""Seconds."""
+"""The timeout of one request, in seconds."""
 _POLL = 0.3
 
 
 class TripError(Exception):
-    """The cloud answered, but not with what is right."""
+    """The cloud responded, but incorrectly."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Client:
-    """The cloud as its administrator. One for each thread."""
+    """An admin client for the cloud. Use one per thread."""
 
     cloud: Cloud
     sdk: Any
-    """An `openstack.connection.Connection`. Any: its module costs half a second, and half of it has no types."""
+    """An `openstack.connection.Connection`. Any, because its module takes 0.5 s to import and is half untyped."""
     http: Any
-    """A `requests.Session` that trusts the cloud's CA, for what is no OpenStack API."""
+    """A `requests.Session` that trusts the cloud's CA, for endpoints that are not OpenStack APIs."""
     until: float
-    """CLOCK_MONOTONIC; no request lasts longer."""
+    """The deadline for all requests, on CLOCK_MONOTONIC."""
     one_request: float
-    """Seconds of silence after which a request is given up."""
+    """The connect and read timeout of one request, in seconds."""
 
     def close(self) -> None:
-        """End its connections, and those of all that share its login. The SDK keeps them for as long as this process
-        lives, also when nobody has the client any more."""
+        """Close the connections of all clients that share this login. Otherwise the SDK holds them until the process
+        exits, even after the client is dropped."""
         self.sdk.close()
         self.http.close()
 
     def wait(self, done: Callable[[], bool], what: str) -> None:
-        """Ask again until it is done. Raises TripError at the deadline."""
+        """Poll until `done`. Raises TripError at the deadline."""
         while not done():
             if time.monotonic() + _POLL > self.until:
-                raise TripError(f"waited in vain for {what}")
+                raise TripError(f"timed out waiting for {what}")
             time.sleep(_POLL)
 
 
 def want(truth: object, what: str) -> None:
-    """Raises TripError unless it is so."""
+    """Raises TripError(what) unless `truth` holds."""
     if not truth:
         raise TripError(what)
 
 
 def all_up(services: Iterable[Any], wanted: Iterable[tuple[str, str]]) -> str:
-    """How many daemons there are in the service list of Nova or Cinder, all of them up.
+    """Check that all enabled daemons in a Nova or Cinder service list are up, and return a summary.
 
-    `wanted`: (binary, host) that must be among them. Raises TripError naming those that are down or missing.
+    `wanted` has the (binary, host) pairs that must be listed. Raises TripError naming the down or missing ones.
     """
     listed = list(services)
     down = [f"{each.binary} on {each.host}" for each in listed if each.status == "enabled" and each.state != "up"]
@@ -72,17 +72,17 @@ def all_up(services: Iterable[Any], wanted: Iterable[tuple[str, str]]) -> str:
 
 
 def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_REQUEST) -> Callable[[], Client]:
-    """Makes clients that share one login. They give a request up after `one_request` seconds of silence."""
+    """A factory of clients that share one login, with a request timeout of `one_request` seconds."""
     import requests
 
     with warnings.catch_warnings():
-        # What the SDK could do besides is no concern of ours.
+        # The SDK's import-time warnings are about features that are not used here.
         warnings.simplefilter("ignore")
         from keystoneauth1.identity import V3Password
         from keystoneauth1.session import Session
         from openstack.connection import Connection
     for name in ("keystoneauth", "openstack", "urllib3"):
-        # What they have to say is in the errors that they raise.
+        # Their log messages only repeat the exceptions that they raise.
         if not (logger := logging.getLogger(name)).handlers:
             logger.addHandler(logging.NullHandler())
 
@@ -92,7 +92,7 @@ def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_R
             return super().request(*args, **more)
 
     http = Http()
-    # A proxy in the environment must not come between us and the VIP.
+    # Ignore proxy settings in the environment.
     http.trust_env = False
     http.verify = str(vault.ca_file)
     login = V3Password(
@@ -114,7 +114,7 @@ def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_R
 
 
 def failures() -> tuple[type[Exception], ...]:
-    """What a request raises that did not go well. Anything else is a bug."""
+    """The exceptions that a failed request raises. Any other one is a bug."""
     import requests
     from keystoneauth1.exceptions import ClientException
     from openstack.exceptions import SDKException

@@ -19,11 +19,11 @@ class Glance(Trip):
 
     def go(self, at: Client) -> str:
         images, data = at.sdk.image, os.urandom(_BYTES)
-        made = images.create_image(
+        created = images.create_image(
             NAME, data=data, disk_format="raw", container_format="bare", visibility="private", allow_duplicates=True
         )
-        want(images.get_image(made.id).status == "active", "an image with data is not active")
-        want(images.download_image(made.id).content == data, "other data than was stored")
-        images.delete_image(made.id, ignore_missing=False)
+        want(images.get_image(created.id).status == "active", "an image with data is not active")
+        want(images.download_image(created.id).content == data, "the downloaded data differs from the upload")
+        images.delete_image(created.id, ignore_missing=False)
         want(not list(images.images(name=NAME)), "a deleted image is still there")
         return f"an image, {_BYTES // 1024} KiB stored and read back"

@@ -1,4 +1,4 @@
-"""Heat: a stack of one random word, made by an engine."""
+"""Heat: an engine creates a stack with one random string."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ class Heat(Trip):
     def go(self, at: Client) -> str:
         heat = at.sdk.orchestration
         stack = heat.create_stack(name=NAME, template=_TEMPLATE, timeout_mins=2)
-        at.wait(lambda: self._made(at, stack.id), "a stack to be made")
+        at.wait(lambda: self._created(at, stack.id), "a stack to be created")
         outputs: list[Any] = heat.get_stack(stack.id).outputs or []
-        want(outputs and outputs[0].get("output_value"), "a stack without its output")
+        want(outputs and outputs[0].get("output_value"), "the stack has no output")
         self.clean(at)
         return "a stack"
 
-    def _made(self, at: Client, stack: str) -> bool:
-        seen = at.sdk.orchestration.get_stack(stack)
-        want("FAILED" not in seen.status, f"{seen.status}: {seen.status_reason}")
-        return seen.status == "CREATE_COMPLETE"
+    def _created(self, at: Client, stack: str) -> bool:
+        current = at.sdk.orchestration.get_stack(stack)
+        want("FAILED" not in current.status, f"{current.status}: {current.status_reason}")
+        return current.status == "CREATE_COMPLETE"

@@ -1,4 +1,4 @@
-"""Keystone: a token issued and found valid; a project."""
+"""Keystone: a token issued and validated, and a project."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ class Keystone(Trip):
 
     def go(self, at: Client) -> str:
         identity = at.sdk.identity
-        # Each request may reach another Keystone, which must know the key of the first.
+        # Each request may reach a different Keystone, which must have the issuer's Fernet key.
         answer = identity.get("/auth/tokens", headers={"X-Subject-Token": at.sdk.auth_token})
-        want(answer.status_code == 200, f"status {answer.status_code} to the question whether a new token is valid")
-        made = identity.create_project(name=NAME, description="made and deleted by nines verify", is_enabled=False)
-        want(identity.get_project(made.id).name == NAME, "not the project that was made")
-        identity.delete_project(made, ignore_missing=False)
+        want(answer.status_code == 200, f"status {answer.status_code} when validating a new token")
+        created = identity.create_project(name=NAME, description="made and deleted by nines verify", is_enabled=False)
+        want(identity.get_project(created.id).name == NAME, "the project read back differs from the created one")
+        identity.delete_project(created, ignore_missing=False)
         want(not list(identity.projects(name=NAME)), "a deleted project is still there")
-        return "a token found valid; a project"
+        return "a token validated; a project"

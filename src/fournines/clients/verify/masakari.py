@@ -1,5 +1,4 @@
-"""Masakari: a failover segment; and an engine is told, by way of the broker, that a compute host has started, which
-changes nothing."""
+"""Masakari: a failover segment, and a harmless "host started" notification that reaches an engine over the broker."""
 
 from __future__ import annotations
 
@@ -10,7 +9,7 @@ from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import want
 
 _VERSION = {"OpenStack-API-Version": "instance-ha 1.2"}
-"""From this one on a segment says whether it is enabled."""
+"""From this microversion on, a segment has an `enabled` field."""
 
 
 class Masakari(Trip):
@@ -25,21 +24,21 @@ class Masakari(Trip):
         body = {"segment": {"name": NAME, "recovery_method": "auto", "service_type": "compute"}}
         at.sdk.session.post(f"{self._url(at)}/segments", json=body)
         segments = self._segments(at)
-        want(any(each["name"] == NAME for each in segments), "no segment like the one that was made")
+        want(any(each["name"] == NAME for each in segments), "the created segment is not listed")
         self.clean(at)
         others = [each for each in segments if each["name"] != NAME]
         hosts = [host for each in others if each["enabled"] for host in self._hosts(at, each["uuid"])]
         if others and not any(each["enabled"] for each in others):
-            return "a segment; those of the hosts are disabled, so no engine works on what it is told of them"
+            return "a segment; no notification sent, as the hosts' segments are disabled"
         want(hosts, "no compute host is in a failover segment")
-        # Of one that is being recovered it is told nothing.
+        # Masakari rejects notifications for a host that is being recovered.
         free = [host["name"] for host in hosts if not host["on_maintenance"]]
         if not free:
-            return "a segment; all its hosts are lost, so no engine was told of one"
-        self._told(at, free[0])
-        return f"{len(hosts)} compute hosts known, a segment, a notification worked on"
+            return "a segment; no notification sent, as all hosts are on_maintenance"
+        self._notify(at, free[0])
+        return f"{len(hosts)} compute hosts known, a segment, a notification processed"
 
-    def _told(self, at: Client, host: str) -> None:
+    def _notify(self, at: Client, host: str) -> None:
         notification = {
             "type": "COMPUTE_HOST",
             "hostname": host,
@@ -47,14 +46,14 @@ class Masakari(Trip):
             "payload": {"event": "STARTED", "cluster_status": "ONLINE", "host_status": "NORMAL"},
         }
         answer = at.sdk.session.post(f"{self._url(at)}/notifications", json={"notification": notification})
-        made: str = answer.json()["notification"]["notification_uuid"]
+        uuid: str = answer.json()["notification"]["notification_uuid"]
 
         def finished() -> bool:
-            seen = at.sdk.session.get(f"{self._url(at)}/notifications/{made}").json()["notification"]
-            want(seen["status"] in ("new", "running", "finished"), f"a notification is {seen['status']}")
-            return seen["status"] == "finished"
+            current = at.sdk.session.get(f"{self._url(at)}/notifications/{uuid}").json()["notification"]
+            want(current["status"] in ("new", "running", "finished"), f"a notification is {current['status']}")
+            return current["status"] == "finished"
 
-        at.wait(finished, "an engine to take a notification")
+        at.wait(finished, "an engine to process a notification")
 
     def _hosts(self, at: Client, segment: str) -> list[dict[str, Any]]:
         return at.sdk.session.get(f"{self._url(at)}/segments/{segment}/hosts").json()["hosts"]

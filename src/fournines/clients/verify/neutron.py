@@ -1,6 +1,6 @@
 """Neutron: a network, a subnet, a port; every agent alive.
 
-The RPC servers serve agents only: it is these who prove them.
+The RPC servers only serve agents, so live agents are the evidence that they work.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import want
 from fournines.services.openstack.neutron.agent import agents
 
-# Of the documentation (RFC 5737): nobody's.
+# TEST-NET-1 (RFC 5737), which cannot clash with a real network.
 _CIDR = "192.0.2.0/24"
 
 
@@ -24,8 +24,8 @@ class Neutron(Trip):
 
     def go(self, at: Client) -> str:
         neutron = at.sdk.network
-        there = {host.name for host in at.cloud.hosts}
-        listed = [agent for agent in neutron.agents() if agent.host in there]
+        declared = {host.name for host in at.cloud.hosts}
+        listed = [agent for agent in neutron.agents() if agent.host in declared]
         dead = [f"{agent.binary} on {agent.host}" for agent in listed if agent.is_admin_state_up and not agent.is_alive]
         own = agents(at.cloud).items()
         wanted = {(agent.binary, host.name) for name, agent in own for host in at.cloud.services[name].hosts}
@@ -33,13 +33,13 @@ class Neutron(Trip):
         dead += [f"{binary} on {host} (not listed)" for binary, host in sorted(wanted - known)]
         want(not dead, f"not alive: {', '.join(dead)}")
         network = neutron.create_network(name=NAME)
-        # Without DHCP: no server on each network host for the second that it is there.
+        # No DHCP, which would start a server on each network host for a subnet that lives for a second.
         subnet = neutron.create_subnet(
             name=NAME, network_id=network.id, ip_version=4, cidr=_CIDR, is_dhcp_enabled=False
         )
         port = neutron.create_port(name=NAME, network_id=network.id)
-        seen = neutron.get_port(port.id)
-        want([each["subnet_id"] for each in seen.fixed_ips] == [subnet.id], "a port without an address of its subnet")
+        current = neutron.get_port(port.id)
+        want([each["subnet_id"] for each in current.fixed_ips] == [subnet.id], "the port has no address in its subnet")
         neutron.delete_port(port, ignore_missing=False)
         neutron.delete_network(network, ignore_missing=False)
         want(not list(neutron.networks(name=NAME)), "a deleted network is still there")

@@ -1,7 +1,7 @@
-"""Nova: every daemon up; a keypair and a flavor; and a server for which no host can have room.
+"""Nova: all daemons up, a keypair, a flavor, and a server that is too large for any host.
 
-That server needs no compute host, and yet a conductor and a scheduler, which asks Placement: it must end in cell0 with
-the scheduler's own words.
+That server needs no compute host, yet exercises a conductor, a scheduler and Placement. It must end in cell0 with the
+scheduler's "No valid host".
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import all_up, want
 
 _SERVER = f"{NAME}-no-room"
-"""Also of its image: the one of Glance's own round trip is another."""
-_ENOUGH = "1000000000"
+"""Also the name of its image, distinct from the image of Glance's round trip."""
+_TOO_MANY_VCPUS = "1000000000"
 _CONTROL = ("nova-conductor", "nova-scheduler")
 _COMPUTE = "nova-compute"
 
@@ -41,19 +41,24 @@ class Nova(Trip):
         wanted = [(binary, host.name) for host in at.cloud.services[self.name].hosts for binary in _CONTROL]
         if _COMPUTE in at.cloud.services:
             wanted += [(_COMPUTE, host.name) for host in at.cloud.services[_COMPUTE].hosts]
-        there = {host.name for host in at.cloud.hosts}
-        up = all_up([each for each in compute.services() if each.host in there], wanted)
+        declared = {host.name for host in at.cloud.hosts}
+        up = all_up([each for each in compute.services() if each.host in declared], wanted)
         key = Ed25519PrivateKey.generate().public_key().public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH)
         compute.create_keypair(name=NAME, public_key=key.decode())
-        want(compute.get_keypair(NAME).public_key.strip() == key.decode(), "not the keypair that was made")
+        want(
+            compute.get_keypair(NAME).public_key.strip() == key.decode(),
+            "the keypair read back differs from the created one",
+        )
         flavor = compute.create_flavor(name=NAME, ram=64, vcpus=1, disk=1, is_public=False)
-        compute.create_flavor_extra_specs(flavor, {"resources:VCPU": _ENOUGH})
-        made = image.create_image(
+        compute.create_flavor_extra_specs(flavor, {"resources:VCPU": _TOO_MANY_VCPUS})
+        created = image.create_image(
             _SERVER, data=b"\0", disk_format="raw", container_format="bare", visibility="private", allow_duplicates=True
         )
-        server = compute.create_server(name=_SERVER, flavor_id=flavor.id, image_id=made.id, networks="none")
+        server = compute.create_server(name=_SERVER, flavor_id=flavor.id, image_id=created.id, networks="none")
         at.wait(lambda: compute.get_server(server.id).status == "ERROR", "the scheduler to find no host")
         fault: dict[str, Any] = compute.get_server(server.id).fault or {}
-        want("No valid host" in fault.get("message", ""), f"a server that fits nowhere ended with {fault}")
+        want(
+            "No valid host" in fault.get("message", ""), f"expected No valid host for an oversized server, got {fault}"
+        )
         self.clean(at)
-        return f"{up}; a keypair, a flavor, a server that no host has room for"
+        return f"{up}; a keypair, a flavor, an oversized server rejected by the scheduler"

@@ -15,8 +15,11 @@ class Placement(Trip):
 
     def go(self, at: Client) -> str:
         placement = at.sdk.placement
-        made = placement.create_resource_provider(name=NAME)
-        want(placement.get_resource_provider(made.id).name == NAME, "not the resource provider that was made")
-        placement.delete_resource_provider(made, ignore_missing=False)
+        created = placement.create_resource_provider(name=NAME)
+        want(
+            placement.get_resource_provider(created.id).name == NAME,
+            "the provider read back differs from the created one",
+        )
+        placement.delete_resource_provider(created, ignore_missing=False)
         want(not list(placement.resource_providers(name=NAME)), "a deleted resource provider is still there")
         return "a resource provider"

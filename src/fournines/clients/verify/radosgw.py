@@ -26,11 +26,14 @@ class Radosgw(Trip):
         client = s3(at, self.name, access, secret)
         client.create_bucket(Bucket=NAME)
         client.put_object(Bucket=NAME, Key=_KEY, Body=data)
-        want(client.get_object(Bucket=NAME, Key=_KEY)["Body"].read() == data, "other data than was stored")
-        # By the catalogue, and with a token: what one API stores, the other one shows.
+        want(
+            client.get_object(Bucket=NAME, Key=_KEY)["Body"].read() == data,
+            "the downloaded data differs from the upload",
+        )
+        # Swift, through the catalogue and with a token, must return the object that S3 stored.
         answer = at.sdk.object_store.get(f"/{NAME}/{_KEY}")
-        want(answer.status_code == 200, f"status {answer.status_code} to Swift's GET of what was stored by S3")
-        want(answer.content == data, "other data by Swift than was stored by S3")
+        want(answer.status_code == 200, f"status {answer.status_code} to the Swift GET of the S3 object")
+        want(answer.content == data, "the Swift download differs from the S3 upload")
         remove_bucket(client, NAME)
         want(NAME not in buckets(client), "a deleted bucket is still there")
         at.sdk.identity.delete_credential(key, ignore_missing=False)

@@ -1,4 +1,4 @@
-"""S3 as its users have it: botocore, held to the deadline and to the cloud's own CA; one try."""
+"""An S3 client for round trips: botocore with a deadline and no retries, trusting only the cloud's CA."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from fournines.clients.verify.client import Client
 
 
 def s3(at: Client, endpoint: str, access: str, secret: str) -> Any:
-    """A client of that endpoint's host and port. Its errors are among `client.failures`."""
+    """A client for that endpoint's host and port. Its errors are among `client.failures`."""
     session: Any = importlib.import_module("botocore.session")
     config: Any = importlib.import_module("botocore.config")
-    # Whatever the caller's environment and home say of AWS is about another place.
+    # Ignore the caller's AWS profile and configuration files.
     nothing = (None, None, os.devnull, None)
     here = {"profile": (None, None, None, None), "config_file": nothing, "credentials_file": nothing}
     left = max(0.001, min(at.one_request, at.until - time.monotonic()))
@@ -33,9 +33,9 @@ def s3(at: Client, endpoint: str, access: str, secret: str) -> Any:
             retries={"total_max_attempts": 1},
             connect_timeout=left,
             read_timeout=left,
-            # A proxy in the environment must not come between us and the VIP.
+            # Ignore proxy settings in the environment.
             proxies={},
-            # Ceph 18 does not know the newer ones, which botocore would add by itself.
+            # Ceph 18 does not support the newer checksums that botocore adds by default.
             request_checksum_calculation="when_required",
             response_checksum_validation="when_required",
         ),
@@ -43,8 +43,10 @@ def s3(at: Client, endpoint: str, access: str, secret: str) -> Any:
 
 
 def new_key(at: Client, prefix: str) -> tuple[Any, str, str]:
-    """An S3 key of the client's user, made in Keystone: (credential, access, secret). A new name each time: gateways
-    and Keystones remember the secret of one that they have seen."""
+    """Create an S3 key for the client's user in Keystone: (credential, access, secret).
+
+    The access key is new each time, because gateways and Keystone cache the secret of a known one.
+    """
     access, secret = f"{prefix}-{secrets.token_hex(8)}", secrets.token_hex(16)
     credential = at.sdk.identity.create_credential(
         type="ec2",
@@ -56,7 +58,7 @@ def new_key(at: Client, prefix: str) -> tuple[Any, str, str]:
 
 
 def keys(at: Client, prefix: str) -> list[tuple[Any, str, str]]:
-    """Those that there are, as `new_key` gives them."""
+    """The existing keys with this prefix, in the form that `new_key` returns."""
     known = at.sdk.identity.credentials(type="ec2", user_id=at.sdk.current_user_id)
     blobs: list[tuple[Any, dict[str, str]]] = [(each, json.loads(each.blob)) for each in known]
     return [(each, blob["access"], blob["secret"]) for each, blob in blobs if blob["access"].startswith(prefix)]
@@ -67,7 +69,7 @@ def buckets(client: Any) -> list[str]:
 
 
 def remove_bucket(client: Any, name: str) -> None:
-    """And what is in it, where there is one."""
+    """Delete the bucket and its objects, if it exists."""
     if name in buckets(client):
         for each in client.list_objects_v2(Bucket=name).get("Contents", ()):
             client.delete_object(Bucket=name, Key=each["Key"])

@@ -1,4 +1,4 @@
-"""A demo that goes on from what an earlier one has left."""
+"""Resuming the demo from an earlier run's resources."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ SPARE, BOUND = SimpleNamespace(id="spare", device_id=""), SimpleNamespace(id="bo
 
 
 @pytest.mark.parametrize(
-    ("there", "taken"), [([], "new"), ([SPARE], "spare"), ([SPARE, BOUND], "bound"), ([BOUND, SPARE], "bound")]
+    ("existing", "taken"), [([], "new"), ([SPARE], "spare"), ([SPARE, BOUND], "bound"), ([BOUND, SPARE], "bound")]
 )
-def test_of_two_ports_that_of_the_guest_is_taken(there: list[Any], taken: str) -> None:
+def test_the_guests_port_is_preferred_over_a_duplicate(existing: list[Any], taken: str) -> None:
     def ports(name: str) -> list[Any]:
-        return there
+        return existing
 
     def create_port(**given: object) -> Any:
         return SimpleNamespace(id="new")
 
     at: Any = SimpleNamespace(sdk=SimpleNamespace(network=SimpleNamespace(ports=ports, create_port=create_port)))
     unused: Any = None
-    assert build._Building(at, unused, unused)._port("inside", "group") == taken  # pyright: ignore[reportPrivateUsage]
+    assert build._Builder(at, unused, unused)._port("inside", "group") == taken  # pyright: ignore[reportPrivateUsage]

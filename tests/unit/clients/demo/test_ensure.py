@@ -1,4 +1,4 @@
-"""A guest that answers is left as it is; where none does, one is made."""
+"""A guest that responds is left unchanged; otherwise the demo is built."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from fournines.errors import NinesError
 from fournines.events import Event
 from fournines.state import State
 
-STANDING = Guest("10.71.3.99", "192.168.172.5", "8f0e", "g1")
-MADE = Guest("10.71.3.98", "192.168.172.6", "1c2d", "g2")
+EXISTING = Guest("10.71.3.99", "192.168.172.5", "8f0e", "g1")
+BUILT = Guest("10.71.3.98", "192.168.172.6", "1c2d", "g2")
 
 
 @pytest.fixture
@@ -27,40 +27,40 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> State:
     return State("lab")
 
 
-def says(monkeypatch: pytest.MonkeyPatch, said: str | Exception) -> None:
-    """What is heard at the guest's address: the id of a guest, or nothing."""
+def fake_guest(monkeypatch: pytest.MonkeyPatch, response: str | Exception) -> None:
+    """Fake the guest's address: it responds with this guest id, or raises this error."""
 
-    def heard(address: IPv4Address) -> Any:
-        assert str(address) == STANDING.address
-        if isinstance(said, Exception):
-            raise said
-        return SimpleNamespace(uuid=said)
+    def respond(address: IPv4Address) -> Any:
+        assert str(address) == EXISTING.address
+        if isinstance(response, Exception):
+            raise response
+        return SimpleNamespace(uuid=response)
 
-    monkeypatch.setattr(ask, "ask", heard)
+    monkeypatch.setattr(ask, "ask", respond)
 
 
 @pytest.mark.parametrize(
-    ("found", "said", "wanted"),
+    ("found", "response", "wanted"),
     [
-        (STANDING, STANDING.server, STANDING),
-        (STANDING, "another one's", MADE),
-        (STANDING, TimeoutError(), MADE),
-        (STANDING, NinesError("no status of a guest"), MADE),
-        (None, OSError(), MADE),
+        (EXISTING, EXISTING.server, EXISTING),
+        (EXISTING, "another one's", BUILT),
+        (EXISTING, TimeoutError(), BUILT),
+        (EXISTING, NinesError("no status of a guest"), BUILT),
+        (None, OSError(), BUILT),
     ],
 )
-def test_what_is_left_and_what_is_made(
-    state: State, monkeypatch: pytest.MonkeyPatch, found: Guest | None, said: str | Exception, wanted: Guest
+def test_the_demo_is_built_unless_its_guest_responds(
+    state: State, monkeypatch: pytest.MonkeyPatch, found: Guest | None, response: str | Exception, wanted: Guest
 ) -> None:
     events: list[Event] = []
-    says(monkeypatch, said)
+    fake_guest(monkeypatch, response)
     monkeypatch.setattr(ensure, "find", lambda *_: found)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
-    monkeypatch.setattr(ensure, "build", lambda *_: MADE)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
+    monkeypatch.setattr(ensure, "build", lambda *_: BUILT)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]
     assert ensure.ensure(load("lab"), state, events.append) == wanted
-    assert [event.text for event in events] == ([f"{STANDING.url} answers"] if wanted == STANDING else [])
+    assert [event.text.split()[0] for event in events] == ([EXISTING.url] if wanted == EXISTING else [])
 
 
-def test_a_guest_needs_a_host_to_run_one_to_be_reached_through_and_one_for_its_disk() -> None:
+def test_the_demo_needs_compute_network_and_storage_hosts() -> None:
     lab = load("lab")
     assert possible(lab)
     for role in ("compute", "network", "storage"):

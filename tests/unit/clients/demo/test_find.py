@@ -11,8 +11,8 @@ from fournines.clients.demo.find import Guest, find
 from fournines.model.names import DEMO
 
 
-def test_the_guest_is_found_and_no_connection_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each drill of a campaign asks for it."""
+def test_the_guest_is_found_and_the_client_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each drill of a campaign calls `find`, so connections would leak."""
     closed: list[bool] = []
     server = SimpleNamespace(id="g1", status="ACTIVE", compute_host="h1")
     address = SimpleNamespace(port_id="p1", floating_ip_address="10.0.9.5", fixed_ip_address="10.9.0.5")

@@ -1,4 +1,4 @@
-"""The longest run of addresses that nobody has."""
+"""The longest free address range."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ NETWORK = IPv4Network("10.72.3.0/28")
 HOSTS = tuple(NETWORK.hosts())
 
 
-def test_what_the_cloud_file_says_wins_over_what_no_host_has() -> None:
+def test_the_cloud_files_range_overrides_the_computed_one() -> None:
     assert floating(load("metal-example")) == (IPv4Address("203.0.113.64"), IPv4Address("203.0.113.250"))
     assert floating(load("racks")) == (IPv4Address("203.0.113.24"), IPv4Address("203.0.113.254"))
 
 
-def test_it_lies_between_the_hosts_and_the_end() -> None:
+def test_the_range_starts_after_the_last_host() -> None:
     taken = [IPv4Address(f"10.72.3.{last}") for last in (1, 3, 4)]
     assert free_range(NETWORK, taken) == (IPv4Address("10.72.3.5"), IPv4Address("10.72.3.14"))
 
 
 @given(st.sets(st.sampled_from([*HOSTS, NETWORK.network_address, NETWORK.broadcast_address, IPv4Address("192.0.2.1")])))
-def test_it_is_free_and_no_run_is_longer(taken: set[IPv4Address]) -> None:
+def test_the_range_is_free_and_the_longest(taken: set[IPv4Address]) -> None:
     free = [each not in taken for each in HOSTS]
     if not any(free):
         with pytest.raises(ValueError, match=r"no address of 10\.72\.3\.0/28 is free"):

@@ -1,4 +1,4 @@
-"""What is removed with the demo, and what is somebody else's."""
+"""Deleting the demo's resources, and no others."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from fournines.model.names import DEMO
 
 
 class Neutron:
-    """With a network outside that nobody uses just now."""
+    """A fake Neutron with an unused external network."""
 
     def __init__(self, description: str, demos: int = 0) -> None:
-        self.inside = [SimpleNamespace(id=f"i{number}", name=DEMO) for number in range(demos)]
-        self.outside = SimpleNamespace(id="n", name="external", description=description)
-        self.between = [SimpleNamespace(id=f"r{number}", name=DEMO) for number in range(demos)]
+        self.tenant = [SimpleNamespace(id=f"i{number}", name=DEMO) for number in range(demos)]
+        self.external = SimpleNamespace(id="n", name="external", description=description)
+        self.demo_routers = [SimpleNamespace(id=f"r{number}", name=DEMO) for number in range(demos)]
         self.deleted: list[str] = []
 
     def networks(self, name: str) -> list[Any]:
-        return [each for each in (*self.inside, self.outside) if each.name == name]
+        return [each for each in (*self.tenant, self.external) if each.name == name]
 
     def routers(self, name: str = DEMO) -> list[Any]:
-        return [each for each in self.between if each.name == name and each.id not in self.deleted]
+        return [each for each in self.demo_routers if each.name == name and each.id not in self.deleted]
 
     def delete_network(self, found: Any) -> None:
         self.deleted.append(found.id)
@@ -44,9 +44,9 @@ def removed(neutron: Neutron) -> list[str]:
 
 
 @pytest.mark.parametrize(("description", "deleted"), [("nines-demo", ["n"]), ("", []), ("to the world", [])])
-def test_the_network_outside_stays_where_the_demo_did_not_make_it(description: str, deleted: list[str]) -> None:
+def test_the_external_network_stays_unless_the_demo_created_it(description: str, deleted: list[str]) -> None:
     assert removed(Neutron(description)) == deleted
 
 
-def test_what_two_tries_have_made_goes_both() -> None:
+def test_duplicates_from_retries_are_all_deleted() -> None:
     assert removed(Neutron(DEMO, demos=2)) == ["r0", "r1", "i0", "i1", "n"]

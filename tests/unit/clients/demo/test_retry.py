@@ -1,4 +1,4 @@
-"""A busy cloud that lets a question wait is asked again; what can never be is said at once."""
+"""Transient errors are retried; permanent ones are raised at once."""
 
 from __future__ import annotations
 
@@ -8,19 +8,19 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from fournines.cli.clouds import load
-from fournines.clients.demo.retry import ANSWER_S, Patience
+from fournines.clients.demo.retry import ANSWER_S, Retry
 from fournines.clients.verify.client import TripError
 
 TIMED_OUT = OSError("timed out")
 
 
-def patience(seconds: float) -> Patience:
+def retry(seconds: float) -> Retry:
     now = time.monotonic()
-    return Patience(lambda _: None, now, now + seconds)
+    return Retry(lambda _: None, now, now + seconds)
 
 
 def cloud(*answers: object) -> Callable[[], object]:
-    """Answers so in turn; errors are raised."""
+    """Returns these results in turn, and raises those that are exceptions."""
     left: Iterator[object] = iter(answers)
 
     def ask() -> object:
@@ -32,28 +32,28 @@ def cloud(*answers: object) -> Callable[[], object]:
     return ask
 
 
-@pytest.mark.parametrize("method", [Patience.make, Patience.wait])
-def test_who_does_not_answer_is_asked_again(method: Callable[..., object]) -> None:
-    assert method(patience(60), "a guest", cloud(TIMED_OUT, "made")) == "made"
+@pytest.mark.parametrize("method", [Retry.make, Retry.wait])
+def test_a_timeout_is_retried(method: Callable[..., object]) -> None:
+    assert method(retry(60), "a guest", cloud(TIMED_OUT, "made")) == "made"
 
 
-@pytest.mark.parametrize("method", [Patience.make, Patience.wait])
-def test_until_the_bound(method: Callable[..., object]) -> None:
+@pytest.mark.parametrize("method", [Retry.make, Retry.wait])
+def test_retries_stop_at_the_deadline(method: Callable[..., object]) -> None:
     with pytest.raises(OSError, match="timed out"):
-        method(patience(0), "a guest", cloud(TIMED_OUT))
+        method(retry(0), "a guest", cloud(TIMED_OUT))
 
 
-@pytest.mark.parametrize("method", [Patience.make, Patience.wait])
-def test_what_can_never_be_ends_it(method: Callable[..., object]) -> None:
+@pytest.mark.parametrize("method", [Retry.make, Retry.wait])
+def test_a_trip_error_is_not_retried(method: Callable[..., object]) -> None:
     with pytest.raises(TripError, match="no room"):
-        method(patience(60), "a guest", cloud(TripError("no room"), "made"))
+        method(retry(60), "a guest", cloud(TripError("no room"), "made"))
 
 
-def test_what_has_not_come_is_named() -> None:
-    with pytest.raises(TripError, match="in vain for a guest"):
-        patience(0).wait("a guest", cloud(None))
+def test_a_timeout_names_what_was_awaited() -> None:
+    with pytest.raises(TripError, match=r"timed out .* a guest"):
+        retry(0).wait("a guest", cloud(None))
 
 
 @pytest.mark.parametrize("api", ["neutron", "nova", "cinder"])
-def test_no_write_is_given_up_that_the_load_balancer_still_waits_for(api: str) -> None:
+def test_the_request_timeout_exceeds_the_load_balancers(api: str) -> None:
     assert load("lab").endpoints[api].idle_s < ANSWER_S

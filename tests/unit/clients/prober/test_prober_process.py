@@ -1,6 +1,6 @@
-"""The real prober process against a real server over loopback TLS: what it measures brackets what was done.
+"""The real prober process against a real server over loopback TLS: measured outages bracket the injected ones.
 
-Seconds are never asserted tightly: this machine may be busy. What must hold at any speed is the bracket.
+Durations are never asserted tightly, since this machine may be busy. The bracket must hold at any speed.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def plan_of(
 
 
 def await_samples(fleet: ProbeFleet, count: int, error: str | None = "any") -> list[Sample]:
-    """Until there are so many new ones that ended so; None: that were good."""
+    """Wait for `count` new samples with this error; None means successful ones."""
     seen: list[Sample] = []
     until = time.monotonic() + 120
     while sum(error in ("any", sample.error) for sample in seen) < count:
@@ -51,7 +51,7 @@ KINDS: dict[Mode, str] = {"refuse": "refused", "hang": "deadline", "error": "sta
 
 
 def test_the_outages_bracket_the_truth(keystone: LittleCloud, tmp_path: Path) -> None:
-    # Longer than a busy machine stands still: that would be an outage too.
+    # Longer than a busy machine's stalls, which would count as outages too.
     plan = plan_of(keystone, tmp_path, deadline=3)
     truth: list[tuple[Mode, float, float, float, float]] = []
     with ProbeFleet(plan) as fleet:
@@ -61,10 +61,10 @@ def test_the_outages_bracket_the_truth(keystone: LittleCloud, tmp_path: Path) ->
             await_samples(fleet, 10, kind)
             up = keystone.become("up")
             truth.append((mode, *down, *up))
-            await_samples(fleet, 30, None)  # a good stretch between: the outages are three
+            await_samples(fleet, 30, None)  # enough successes to separate the three outages
         fleet.stop()
     everything = sampled.read(plan.samples)
-    # Latency counts from the intended start, and so does what is down.
+    # Latency counts from the scheduled start, and so do outages.
     slack = max(sample.latency for sample in everything if sample.ok)
     slack += max(sample.start - sample.intended for sample in everything)
     for mode, down_from, down_by, up_from, up_by in truth:
@@ -72,18 +72,18 @@ def test_the_outages_bracket_the_truth(keystone: LittleCloud, tmp_path: Path) ->
         assert found, mode
         outage = max(found, key=lambda outage: outage.lower_s)
         assert outage.upper_s is not None
-        # Down for certain from down_by to up_from; for no longer than from the first request under way to up_by.
+        # The server was certainly down from down_by to up_from, and at most from the first pending request to up_by.
         assert outage.upper_s >= up_from - down_by
-        # What was asked after that and came late is this machine's own slowness.
+        # Timeouts of later requests come from this machine's own slowness.
         late = [sample.intended for sample in everything if sample.error == "deadline" and sample.intended > up_by]
         end = max([up_by, *(start for start in late if start <= outage.last_bad)])
         assert 0 < outage.lower_s <= end - down_from + slack
         during = {sample.error for sample in everything if down_by < sample.start < up_from and not sample.ok}
-        # None where those that waited already met it ten times.
+        # Empty if requests that were already pending supplied all ten failures.
         assert during <= {KINDS[mode]}, mode
 
 
-def test_it_is_open_loop_and_leaves_no_start_out(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_prober_is_open_loop_and_skips_no_request(keystone: LittleCloud, tmp_path: Path) -> None:
     plan = plan_of(keystone, tmp_path, "token", "read", "write")
     with ProbeFleet(plan) as fleet:
         await_samples(fleet, 10)
@@ -110,7 +110,7 @@ def test_it_is_open_loop_and_leaves_no_start_out(keystone: LittleCloud, tmp_path
 
 
 @pytest.mark.parametrize("after_s", [0.0, 1.2], ids=["at once", "late"])
-def test_who_asks_seldom_and_is_refused_asks_again_soon(after_s: float, keystone: LittleCloud, tmp_path: Path) -> None:
+def test_an_infrequent_probe_follows_up_an_error(after_s: float, keystone: LittleCloud, tmp_path: Path) -> None:
     keystone.error_after_s = after_s
     interval = 6.0
     beat = Beat(probe="token", interval_s=interval, deadline_s=5)
@@ -122,7 +122,7 @@ def test_who_asks_seldom_and_is_refused_asks_again_soon(after_s: float, keystone
             return abs(turn - round(turn)) < 1e-4
 
         keystone.become("error")
-        # One that ran into its deadline on a busy machine is not asked again early.
+        # On a busy machine a request may time out instead, and a timeout is not followed up.
         while all(regular(sample) for sample in await_samples(fleet, 1, "status 503")):
             pass
         keystone.become("up")
@@ -131,14 +131,12 @@ def test_who_asks_seldom_and_is_refused_asks_again_soon(after_s: float, keystone
     taken = sorted(sampled.read(plan.samples), key=lambda sample: sample.intended)
     assert [sample.seq for sample in taken] == list(range(len(taken)))
     turns = [round((sample.intended - fleet.t0) / interval) for sample in taken if regular(sample)]
-    assert turns == list(range(len(turns))), "what comes between leaves the rhythm as it is"
+    assert turns == list(range(len(turns))), "follow-ups do not shift the schedule"
     assert all(regular(sample) for before, sample in pairwise(taken) if before.ok and before.latency < 1)
 
 
-def test_an_api_that_falls_silent_is_asked_three_times_more_and_no_oftener(
-    keystone: LittleCloud, tmp_path: Path
-) -> None:
-    """Else a few lost requests look like an outage of two intervals."""
+def test_a_hung_api_gets_exactly_three_follow_ups(keystone: LittleCloud, tmp_path: Path) -> None:
+    """Otherwise a few lost requests look like an outage of two intervals."""
     beat = Beat(probe="token", interval_s=5, deadline_s=3)
     plan = Plan(api=keystone.api(), beats=(beat,), samples=tmp_path / "samples.jsonl")
     with ProbeFleet(plan) as fleet:
@@ -153,11 +151,11 @@ def test_an_api_that_falls_silent_is_asked_three_times_more_and_no_oftener(
 
 
 @pytest.mark.parametrize(("mode", "again"), [("dark", True), ("hang", False)])
-def test_a_guest_that_cannot_be_reached_is_asked_again_soon(
+def test_an_unreachable_guest_gets_follow_ups_and_a_slow_one_does_not(
     mode: Mode, again: bool, keystone: LittleCloud, tmp_path: Path
 ) -> None:
-    """Else nobody knows whether it was away for 3 s or for 7. Whoever is only slow would get even more to do: a guest
-    that was asked each second stayed behind for 11 s after an outage of 3."""
+    """Follow-ups tell an outage of 3 s from one of 7 s. They overload a guest that is merely slow: probed every second,
+    one lagged for 11 s after an outage of 3 s."""
     beat = Beat(probe="guest-http", interval_s=8, deadline_s=4)
     plan = Plan(api=keystone.api(), beats=(beat,), samples=tmp_path / "samples.jsonl")
     with ProbeFleet(plan) as fleet:
@@ -170,21 +168,21 @@ def test_a_guest_that_cannot_be_reached_is_asked_again_soon(
     assert any(abs(turn - round(turn)) > 1e-4 for turn in turns) == again
 
 
-def test_the_apis_meet_the_token_before_the_run(keystone: LittleCloud, tmp_path: Path) -> None:
-    """Else the first requests would measure caches that are cold. What writes is not asked: no sample would know."""
-    # On a busy machine some are given up after a second, before they are sent.
+def test_token_caches_are_warmed_before_the_run(keystone: LittleCloud, tmp_path: Path) -> None:
+    """Otherwise the first requests would measure cold caches. Writes are not warmed up: they would have no sample."""
+    # With a deadline of one second, a busy machine cancels some requests before sending them.
     plan = plan_of(keystone, tmp_path, "read", "write", deadline=20)
     with ProbeFleet(plan) as fleet:
         await_samples(fleet, 4)
         fleet.stop()
     taken = [sample.probe for sample in sampled.read(plan.samples)]
-    asked = [path for _, path, _ in keystone.requests]
-    assert asked.count("/v3/auth/catalog") > taken.count("read")
-    assert asked.count("/v3/credentials") == taken.count("write")
+    paths = [path for _, path, _ in keystone.requests]
+    assert paths.count("/v3/auth/catalog") > taken.count("read")
+    assert paths.count("/v3/credentials") == taken.count("write")
 
 
 @pytest.mark.parametrize("connections", ["fresh", "kept"])
-def test_its_clients_connect_as_the_plan_says(connections: Connections, keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_plan_sets_the_connection_mode(connections: Connections, keystone: LittleCloud, tmp_path: Path) -> None:
     plan = plan_of(keystone, tmp_path, "token", "read", "write", connections=connections, deadline=5)
     assert Plan.from_data(json.loads(plan.as_line())) == plan
     with ProbeFleet(plan) as fleet:
@@ -192,33 +190,36 @@ def test_its_clients_connect_as_the_plan_says(connections: Connections, keystone
         fleet.stop()
     assert any(sample.ok for sample in sampled.read(plan.samples))
     ports = [port for _, _, port in keystone.requests]
-    # How many of the kept ones were under way at a time is the machine's load; never all of them.
+    # The number of keep-alive connections depends on the machine's load, but some are always reused.
     assert (len(set(ports)) == len(ports)) == (connections == "fresh")
-    assert (tmp_path / "prober.err").read_text() == "", "such as of connections that nobody closed"
+    assert (tmp_path / "prober.err").read_text() == "", "such as warnings about unclosed connections"
 
 
-def test_it_cannot_start(keystone: LittleCloud, tmp_path: Path) -> None:
-    with pytest.raises(DrillError, match="no token before the run: status 401"):
+def test_a_failed_start(keystone: LittleCloud, tmp_path: Path) -> None:
+    with pytest.raises(DrillError, match="status 401") as caught:
         ProbeFleet(plan_of(keystone, tmp_path, password="wrong"))
-    with pytest.raises(DrillError, match="no token before the run"):
+    assert caught.value.code == "PROBER-START-FAILED"
+    with pytest.raises(DrillError, match="ENOENT") as caught:
         ProbeFleet(plan_of(keystone, tmp_path, ca_file="/nowhere"))
+    assert caught.value.code == "PROBER-START-FAILED"
 
 
-def test_its_death_is_noticed(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_dead_prober_is_detected(keystone: LittleCloud, tmp_path: Path) -> None:
     with ProbeFleet(plan_of(keystone, tmp_path)) as fleet:
         await_samples(fleet, 1)
         os.kill(fleet.pids[0], signal.SIGKILL)
-        with pytest.raises(DrillError, match="ended by itself"):
+        with pytest.raises(DrillError) as caught:
             await_samples(fleet, 1000)
+        assert caught.value.code == "PROBER-DIED"
 
 
-def test_it_shows_no_password_and_ends_with_whoever_started_it(keystone: LittleCloud, tmp_path: Path) -> None:
-    """The end of its standard input means stop: no prober outlives a drill that was killed."""
+def test_the_prober_leaks_no_password_and_exits_with_its_parent(keystone: LittleCloud, tmp_path: Path) -> None:
+    """EOF on standard input means stop, so no prober outlives a killed drill."""
     with ProbeFleet(plan_of(keystone, tmp_path)) as fleet:
         (pid,) = fleet.pids
         seen = Path(f"/proc/{pid}/cmdline").read_bytes() + Path(f"/proc/{pid}/environ").read_bytes()
         await_samples(fleet, 3)
-        fleet.stop()  # closes the pipe, as the kernel does at a death
+        fleet.stop()  # closes the pipe, as the kernel does when the parent dies
         until = time.monotonic() + 20
         while Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z":
             assert time.monotonic() < until

@@ -1,4 +1,4 @@
-"""Block probes with the real program in a process of its own, as on a host; only librbd is a stand-in."""
+"""Block probes, with the real program in its own process as on a host. Only librbd is faked."""
 
 from __future__ import annotations
 
@@ -35,23 +35,23 @@ def ceph(tmp_path: Path) -> LittleCeph:
     return LittleCeph(tmp_path / "ceph")
 
 
-def test_a_block_is_known_in_full() -> None:
+def test_every_byte_of_a_block_is_checked() -> None:
     whole = block(RUN, 7, 3)
     assert len(whole) == BLOCK
     assert number(whole, RUN, 3) == 7
     assert number(whole, RUN, 4) is None, "of another slot"
     assert number(whole, bytes(16), 3) is None, "of another run"
-    assert number(whole[:2048] + block(RUN, 8, 3)[2048:], RUN, 3) is None, "half of it is another one"
+    assert number(whole[:2048] + block(RUN, 8, 3)[2048:], RUN, 3) is None, "torn"
     assert number(whole[:-1] + b"?", RUN, 3) is None
     assert number(bytes(BLOCK), RUN, 3) == NEVER
 
 
-def test_what_the_books_allow() -> None:
+def test_which_blocks_the_ledger_allows() -> None:
     def why(found: int | None, acked: int, issued: int) -> str:
         return missing(bytes(BLOCK) if found is None else block(RUN, found, 3), RUN, 3, acked, issued)
 
     assert why(7, 7, 7) == why(8, 7, 9) == why(9, 7, 9) == ""
-    assert why(None, NEVER, 9) == "", "of unknown outcome: neither lost nor kept"
+    assert why(None, NEVER, 9) == "", "an unacknowledged write may be missing"
     assert why(6, 7, 9) == "slot 3: holds 6, acknowledged was 7, issued 9"
     assert why(10, 7, 9)
     assert "holds nothing" in why(None, 0, 9)
@@ -114,7 +114,7 @@ def test_a_quiet_run_and_its_audit(keystone: LittleCloud, tmp_path: Path, ceph: 
     assert noise.clock_s < 0.1
     assert noise.starts == len(found)
     rounds = sum(one.probe == "block-write" for one in found)
-    # Prepared blocks are in the books too, where no round came over them.
+    # The ledger also has the prepared blocks that no round overwrote.
     assert {entry[1] for entry in books.entries} == {entry[2] for entry in books.entries} == {*range(1, rounds + 1)}
     assert len(books.entries) == rounds * LANES
     assert (books.probe, books.host) == ("block-write", "c1")
@@ -133,14 +133,14 @@ def test_a_stall_is_bracketed_and_its_blocks_are_accounted_for(
     keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph
 ) -> None:
     truth: list[float] = []
-    # Longer than a busy machine stands still: that would be a stall too.
+    # Longer than a busy machine's stalls, which would count too.
     deadline = 3
 
     def do(fleet: ProbeFleet) -> None:
         until(fleet, good(10, "block-write"))
         before = time.monotonic()
         truth.extend([before, ceph.become("blocked")])
-        # Known before it is over: a drill follows while nothing is answered.
+        # Timeouts are reported during the stall, so a drill can follow it live.
         until(fleet, lambda seen: sum(one.error == "deadline" for one in seen) >= 10)
         before = time.monotonic()
         truth.extend([before, ceph.become("up")])
@@ -153,14 +153,14 @@ def test_a_stall_is_bracketed_and_its_blocks_are_accounted_for(
     assert {one.error for one in bad} == {"deadline"}
     for one in bad:
         assert one.late is not None
-        assert one.late >= up_from, "answered after all, and known to be"
+        assert one.late >= up_from, "the late completion is recorded"
         assert one.end - one.intended >= deadline
-        assert one.end <= one.late, "it was known to be bad at its deadline, and may be answered just then"
+        assert one.end <= one.late, "it failed at its deadline, and may complete just then"
     slack = max(one.latency for one in writes if one.end < down_from) + 0.1
     slack += max(one.start - one.intended for one in writes)
     (outage,) = [each for each in outages(held(writes, 1.5), quiet_s=slack) if each.bad > 5]
     assert outage.upper_s is not None
-    # What was asked after that and came late is this machine's own slowness.
+    # Timeouts of later requests come from this machine's own slowness.
     end = max([up_by, *(one.intended for one in bad)])
     assert outage.lower_s <= end - down_from + slack
     assert outage.upper_s >= up_from - down_by
@@ -195,7 +195,7 @@ def test_a_refused_write_is_of_unknown_outcome(keystone: LittleCloud, tmp_path: 
     assert blocks.verify(ClientHost("c2", ceph), books)["bad"] == 0
 
 
-def test_what_is_never_answered_does_not_hold_up_the_end(
+def test_writes_that_never_complete_do_not_block_the_stop(
     keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph
 ) -> None:
     def do(fleet: ProbeFleet) -> None:
@@ -209,7 +209,7 @@ def test_what_is_never_answered_does_not_hold_up_the_end(
     assert last.upper_s is None
 
 
-def test_another_clock_is_taken_off(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_a_clock_offset_is_subtracted(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
     trial = ["unshare", "--time", "--monotonic", "9", "--fork", "true"]
     if subprocess.run(trial, capture_output=True, check=False).returncode:
         pytest.skip("needs a time namespace")
@@ -223,30 +223,30 @@ def test_another_clock_is_taken_off(keystone: LittleCloud, tmp_path: Path, ceph:
     assert 0 < noise.clock_s < 0.5
 
 
-def test_it_cannot_start(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_a_failed_start(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
     def nothing(fleet: ProbeFleet) -> None:
         return
 
     (ceph.folder / "volumes").rmdir()
-    with pytest.raises(DrillError, match=r"block-write on c1 could not start: LookupError: no pool volumes"):
+    with pytest.raises(DrillError, match=r"block-write on c1.*LookupError: no pool volumes"):
         probed(keystone, tmp_path, nothing, errand(ClientHost("c1", ceph)))
     with pytest.raises(HostError, match="no pool volumes"):
         blocks.remove(ClientHost("c1", ceph))
 
 
-def test_its_death_is_noticed(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_a_dead_program_is_detected(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
     def die(fleet: ProbeFleet) -> None:
         until(fleet, good(3, "block-write"))
         os.kill(fleet.pids[-1], signal.SIGKILL)
         until(fleet, lambda seen: False)
 
-    with pytest.raises(DrillError, match="block-write on c1 ended by itself"):
+    with pytest.raises(DrillError, match=r"block-write on c1.*-9"):
         probed(keystone, tmp_path, die, errand(ClientHost("c1", ceph)))
 
 
 @pytest.mark.parametrize("begun", [False, True])
-def test_it_ends_with_whoever_started_it(ceph: LittleCeph, begun: bool) -> None:
-    """The end of its standard input means stop, also while librbd waits for disks that do not answer."""
+def test_the_program_exits_with_its_caller(ceph: LittleCeph, begun: bool) -> None:
+    """EOF on standard input means stop, even while librbd is blocked."""
     request = {**errand(ClientHost("c1", ceph)).probe.request(), "interval_s": 0.05, "deadline_s": 0.2, "drain_s": 0.4}
     argv = ClientHost("c1", ceph).argv(COMMAND)
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
@@ -263,9 +263,9 @@ def test_it_ends_with_whoever_started_it(ceph: LittleCeph, begun: bool) -> None:
             while json.loads(process.stdout.readline())["sample"]["ok"]:
                 pass
         process.stdin.close()
-        said = process.stdout.read().splitlines()
+        output = process.stdout.read().splitlines()
         assert process.wait(20) == 0
     if begun:
-        assert json.loads(said[-1])["ended"]["unanswered"] > 0
+        assert json.loads(output[-1])["ended"]["unanswered"] > 0
     else:
-        assert said == []
+        assert output == []

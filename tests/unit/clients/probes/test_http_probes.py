@@ -1,4 +1,4 @@
-"""Each probe against a real HTTPS server: one connection, nothing tried twice, nothing but the right answer is good."""
+"""Each probe against a real HTTPS server: one connection, no retries, and only the correct response succeeds."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from fournines.drills import objects, rows
 from fournines.services import catalogue as services
 from fournines.state import Vault
 
-ASKED = [probe for probe in catalogue().values() if isinstance(probe, ApiProbe)]
-PROBES = [pytest.param(probe, id=probe.name) for probe in ASKED if not probe.on_request]
+API_PROBES = [probe for probe in catalogue().values() if isinstance(probe, ApiProbe)]
+PROBES = [pytest.param(probe, id=probe.name) for probe in API_PROBES if not probe.on_request]
 KINDS = pytest.mark.parametrize("connections", ["fresh", "kept"])
 
 
@@ -49,21 +49,21 @@ async def prepared(api: Api) -> None:
 
 
 def test_every_api_has_probes() -> None:
-    apis = [probe for probe in ASKED if not probe.guest_path]
-    asked = {probe.service for probe in apis}
+    apis = [probe for probe in API_PROBES if not probe.guest_path]
+    probed = {probe.service for probe in apis}
     written = {probe.service for probe in apis if probe.writes}
     public = {name for name, each in services().items() if any(endpoint.public for endpoint in each.endpoints)}
     default = {name for name in public if services()[name].by_default}
-    assert default <= asked <= public
-    # A dashboard keeps nothing but sessions.
+    assert default <= probed <= public
+    # A dashboard stores only sessions.
     assert default - written == {"horizon"}
     for probe in catalogue().values():
         assert 0 < probe.interval_s < probe.deadline_s
 
 
-def test_they_ask_little_enough() -> None:
+def test_the_total_request_rate_is_low() -> None:
     """A drill shares two cores with its lab."""
-    per_second = sum(1 / probe.interval_s for probe in ASKED)
+    per_second = sum(1 / probe.interval_s for probe in API_PROBES)
     assert per_second < 25
 
 
@@ -91,13 +91,13 @@ def test_good(probe: ApiProbe, keystone: LittleCloud) -> None:
         ("refuse", "refused", "fresh"),
     ],
 )
-def test_everything_else_is_bad_and_never_tried_twice(
+def test_failures_are_classified_and_never_retried(
     probe: ApiProbe, mode: Mode, kind: str, connections: Connections, keystone: LittleCloud
 ) -> None:
     with pytest.raises((ProbeError, aiohttp.ClientError, OSError)) as caught:
         once(probe, keystone, mode, connections=connections)
     assert describe(caught.value)[0] == kind
-    # aiohttp by itself repeats a GET whose connection was dropped: one request must stay one.
+    # By default aiohttp retries a GET whose connection was dropped.
     assert len(keystone.requests) == (0 if mode == "refuse" else 1)
 
 
@@ -153,32 +153,33 @@ def test_a_refused_token_is_a_failure_once_and_then_renewed(connections: Connect
     assert [path for _, path, _ in keystone.requests].count("/v3/auth/tokens") == 2
 
 
-def test_the_address_that_is_acknowledged_is_the_guest_s_own(keystone: LittleCloud) -> None:
+def test_dhcp_must_acknowledge_the_guests_own_address(keystone: LittleCloud) -> None:
     renew = api_probe("dhcp-renew")
     keystone.leased = "192.168.172.99"
     with pytest.raises(ProbeError, match=r"body: 192\.168\.172\.2 acknowledged 192\.168\.172\.99, not"):
         once(renew, keystone)
 
 
-def test_a_guest_is_asked_what_it_can_answer(keystone: LittleCloud) -> None:
+def test_probes_that_the_guest_does_not_support_are_skipped(keystone: LittleCloud) -> None:
     every = [*catalogue().values()]
-    asking = {probe.name for probe in every if probe.guest_path}
-    assert asking == {"guest-http", "guest-write", "dhcp-renew", "attach"}
+    guest_probes = {probe.name for probe in every if probe.guest_path}
+    assert guest_probes == {"guest-http", "guest-write", "dhcp-renew", "attach"}
     assert answerable(keystone.api(), every) == (every, [])
     keystone.guest_lacks.add("/cgi-bin/renew")
     probes, (note,) = answerable(keystone.api(), every)
     assert {*every} - {*probes} == {catalogue()["dhcp-renew"]}
-    assert note.startswith("dhcp-renew was not made: the demo's guest is of an older image; nines demo --delete")
+    assert note.startswith("dhcp-renew ")
+    assert "nines demo --delete" in note
     keystone.become("error")
-    assert answerable(keystone.api(), every) == (every, []), "what is wrong with it the baseline says"
+    assert answerable(keystone.api(), every) == (every, []), "the baseline reports a broken guest"
     keystone.become("refuse")
     assert answerable(keystone.api(), every) == (every, [])
     probes, notes = answerable(keystone.api(guest=""), every)
-    assert ({probe.name for probe in every} - {probe.name for probe in probes}, notes) == (asking, [])
+    assert ({probe.name for probe in every} - {probe.name for probe in probes}, notes) == (guest_probes, [])
 
 
 def test_rows_are_found_and_removed_and_no_others(keystone: LittleCloud) -> None:
-    writing = [probe for probe in ASKED if probe.rows]
+    writing = [probe for probe in API_PROBES if probe.rows]
     for probe in writing:
         keystone.tables.add(probe.name, "yours", "an image of yours", "ec2")
 

@@ -1,4 +1,4 @@
-"""Connections that are kept open: reused when they may be, never after anything went wrong, and nothing tried twice."""
+"""Keep-alive connections: reused when allowed, never after a failure, and without retries."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ from fournines.state import Vault
 
 READ, WRITE, GUEST_HTTP = api_probe("read"), api_probe("write"), api_probe("guest-http")
 CATALOGUE = b'{"catalog": [{"type": "identity"}]}'
-UNASKED = b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(CATALOGUE), CATALOGUE)
-CLOSING = UNASKED.replace(b"\r\n\r\n", b"\r\nConnection: close\r\n\r\n")
+UNSOLICITED = b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(CATALOGUE), CATALOGUE)
+CLOSING = UNSOLICITED.replace(b"\r\n\r\n", b"\r\nConnection: close\r\n\r\n")
 CLOSES: list[Callable[[asyncio.Transport], None]] = [lambda each: each.close(), lambda each: each.abort()]
-"""With a goodbye, and without."""
+"""A graceful close and an abort."""
 
 
 def run(keystone: LittleCloud, work: Callable[[Session], Awaitable[None]]) -> None:
-    """With a token, and the connection by which it came kept open."""
+    """Run `work` with a token, whose connection is still open."""
 
     async def begin() -> None:
         async with asyncio.timeout(60), Session(keystone.api(), "kept") as session:
@@ -38,7 +38,7 @@ def run(keystone: LittleCloud, work: Callable[[Session], Awaitable[None]]) -> No
 
 
 def ports(keystone: LittleCloud) -> list[int]:
-    """Of each request, the client's: one for each connection."""
+    """The client port of each request, which identifies its connection."""
     return [port for _, _, port in keystone.requests]
 
 
@@ -53,11 +53,11 @@ def test_one_connection_serves_one_request_after_the_other(keystone: LittleCloud
 
 
 def test_a_drills_requests_do_not_wait_for_each_other(keystone: LittleCloud) -> None:
-    """Starts are open-loop: none waits while others hang until their deadlines, though all were of one API."""
+    """Probes are open-loop: the pool has room even when all requests to one API hang until their deadlines."""
     asked = [probe for probe in catalogue().values() if isinstance(probe, ApiProbe)]
     for service in {probe.service for probe in asked}:
-        under_way = sum(probe.deadline_s / probe.interval_s + 1 for probe in asked if probe.service == service)
-        assert under_way <= _connections.POOL / 2, "also at twice the rate"
+        pending = sum(probe.deadline_s / probe.interval_s + 1 for probe in asked if probe.service == service)
+        assert pending <= _connections.POOL / 2, "also at twice the rate"
 
     async def work(session: Session) -> None:
         await asyncio.to_thread(keystone.become, "hang")
@@ -73,7 +73,7 @@ def test_a_drills_requests_do_not_wait_for_each_other(keystone: LittleCloud) -> 
     run(keystone, work)
 
 
-def test_the_guest_is_asked_on_fresh_ones(keystone: LittleCloud) -> None:
+def test_guest_requests_use_fresh_connections(keystone: LittleCloud) -> None:
     async def work(session: Session) -> None:
         for seq in range(3):
             await GUEST_HTTP.once(session, seq)
@@ -83,21 +83,21 @@ def test_the_guest_is_asked_on_fresh_ones(keystone: LittleCloud) -> None:
     run(keystone, work)
 
 
-def test_one_that_the_server_closed_is_not_taken_again(keystone: LittleCloud) -> None:
+def test_a_connection_closed_by_the_server_is_not_reused(keystone: LittleCloud) -> None:
     async def work(session: Session) -> None:
         for close in CLOSES:
             await READ.once(session, 0)
             assert await asyncio.to_thread(keystone.on_connections, close, last=True) == 1
             await READ.once(session, 1)
         assert len(ports(keystone)) == 4
-        assert len(set(ports(keystone))) == 3, "of which the second serves both sides of the loop"
+        assert len(set(ports(keystone))) == 3, "the second connection spans both iterations"
 
     run(keystone, work)
 
 
-@pytest.mark.parametrize(("answer", "kind"), [(UNASKED[:-1], "deadline"), (CLOSING, "")], ids=["half", "close"])
-def test_one_whose_answer_does_not_allow_it_is_not_taken_again(answer: bytes, kind: str, keystone: LittleCloud) -> None:
-    """Half of an answer until the deadline, and a whole one that says it is the last (RFC 9112, 9.6)."""
+@pytest.mark.parametrize(("answer", "kind"), [(UNSOLICITED[:-1], "deadline"), (CLOSING, "")], ids=["half", "close"])
+def test_a_connection_is_reused_only_if_its_response_allows(answer: bytes, kind: str, keystone: LittleCloud) -> None:
+    """A partial response until the deadline, and a complete one with `Connection: close` (RFC 9112, 9.6)."""
 
     async def work(session: Session) -> None:
         await asyncio.to_thread(keystone.become, "hang")
@@ -122,14 +122,14 @@ def test_one_whose_answer_does_not_allow_it_is_not_taken_again(answer: bytes, ki
     run(keystone, work)
 
 
-def test_who_closes_first_is_the_client() -> None:
-    """As HAProxy has it: without a timeout for keep-alive, that of a request holds."""
+def test_the_client_closes_idle_connections_before_haproxy() -> None:
+    """Without `timeout http-keep-alive`, HAProxy applies `timeout http-request`."""
     text = (Path(__file__).parents[3] / "golden/lab/c1/etc/haproxy/haproxy.cfg").read_text()
     said = dict(re.findall(r"timeout (http-keep-alive|http-request) (\d+)s", text))
     assert float(said.get("http-keep-alive", said["http-request"])) / 2 >= _connections.IDLE_S
 
 
-def test_one_that_was_idle_for_long_is_not_taken_again(keystone: LittleCloud, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_long_idle_connection_is_not_reused(keystone: LittleCloud, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_connections, "IDLE_S", 0.3)
 
     async def work(session: Session) -> None:
@@ -144,13 +144,13 @@ def test_one_that_was_idle_for_long_is_not_taken_again(keystone: LittleCloud, mo
 @pytest.mark.parametrize("probe", [READ, WRITE], ids=lambda probe: probe.name)
 @pytest.mark.parametrize("close", CLOSES, ids=["close", "abort"])
 @pytest.mark.parametrize("turns", [0, 1])
-def test_a_request_lost_between_the_servers_close_and_ours_has_failed(
+def test_a_request_that_races_with_the_servers_close_fails(
     turns: int, probe: ApiProbe, close: Callable[[asyncio.Transport], None], keystone: LittleCloud
 ) -> None:
     async def work(session: Session) -> None:
         await READ.once(session, 0)
         keystone.requests.clear()
-        # Not in a thread: our loop must not run, or it would notice. In one turn it does, just before it writes a body.
+        # Block our event loop, so that it misses the close. After one turn it notices just before writing a body.
         keystone.on_connections(close)
         time.sleep(0.2)
         for _ in range(turns):
@@ -166,7 +166,7 @@ def test_a_request_lost_between_the_servers_close_and_ours_has_failed(
 
 @pytest.mark.parametrize("probe", [READ, WRITE], ids=lambda probe: probe.name)
 @pytest.mark.parametrize("mode", ["drop", "hang"])
-def test_one_that_dies_with_a_request_is_not_taken_again_and_nothing_is_asked_twice(
+def test_a_connection_that_fails_a_request_is_dropped_without_a_retry(
     mode: Mode, probe: ApiProbe, keystone: LittleCloud
 ) -> None:
     async def work(session: Session) -> None:
@@ -186,12 +186,12 @@ def test_one_that_dies_with_a_request_is_not_taken_again_and_nothing_is_asked_tw
     run(keystone, work)
 
 
-def test_what_was_not_asked_for_is_no_answer(keystone: LittleCloud) -> None:
-    """A good one even: aiohttp by itself takes it for the answer to the next request, and the server may be dead."""
+def test_unsolicited_data_is_not_taken_for_a_response(keystone: LittleCloud) -> None:
+    """By default aiohttp takes it for the response to the next request, even though the server may be dead."""
 
     async def work(session: Session) -> None:
         await READ.once(session, 0)
-        assert await asyncio.to_thread(keystone.on_connections, lambda each: each.write(UNASKED)) == 1
+        assert await asyncio.to_thread(keystone.on_connections, lambda each: each.write(UNSOLICITED)) == 1
         await asyncio.sleep(0.2)
         await asyncio.to_thread(keystone.become, "error")
         with pytest.raises(ProbeError, match="status 503"):
@@ -201,8 +201,8 @@ def test_what_was_not_asked_for_is_no_answer(keystone: LittleCloud) -> None:
     run(keystone, work)
 
 
-def test_a_wrong_answer_that_came_whole_is_no_reason_to_close(keystone: LittleCloud) -> None:
-    """A balancer that answers 503 for a dead server keeps its client: so does the client."""
+def test_a_complete_error_response_keeps_the_connection(keystone: LittleCloud) -> None:
+    """A load balancer that returns 503 for a dead server keeps the connection open, and so does the client."""
 
     async def work(session: Session) -> None:
         await asyncio.to_thread(keystone.become, "error")
@@ -214,7 +214,7 @@ def test_a_wrong_answer_that_came_whole_is_no_reason_to_close(keystone: LittleCl
     run(keystone, work)
 
 
-def test_with_a_new_authority_no_old_connection_is_used(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_no_connection_is_reused_after_a_ca_change(keystone: LittleCloud, tmp_path: Path) -> None:
     renewed = Vault(tmp_path / "renewed")
     known = Path(keystone.ca_file)
 
@@ -233,7 +233,7 @@ def test_with_a_new_authority_no_old_connection_is_used(keystone: LittleCloud, t
     run(keystone, work)
 
 
-def test_it_ends_with_nothing_left_open(keystone: LittleCloud, caplog: pytest.LogCaptureFixture) -> None:
+def test_closing_the_session_leaves_nothing_open(keystone: LittleCloud, caplog: pytest.LogCaptureFixture) -> None:
     async def begin() -> None:
         async with asyncio.timeout(60), Session(keystone.api(), "kept") as session:
             await session.prepare(10)
@@ -246,7 +246,7 @@ def test_it_ends_with_nothing_left_open(keystone: LittleCloud, caplog: pytest.Lo
                 await asyncio.sleep(0.01)
         assert asyncio.all_tasks() == {asyncio.current_task()}
 
-    gc.collect()  # what earlier tests left is theirs
+    gc.collect()  # flush the warnings of earlier tests
     with warnings.catch_warnings(record=True) as said:
         warnings.simplefilter("always")
         asyncio.run(begin(), debug=True)

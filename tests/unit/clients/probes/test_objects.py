@@ -1,8 +1,9 @@
-"""What probes store: made ready, audited and removed; and the S3 client of round trips, at the same server."""
+"""The probes' objects: setup, audit and cleanup. Also the round trips' S3 client, against the same server."""
 
 from __future__ import annotations
 
 import asyncio
+import re
 import time
 from collections.abc import Mapping
 from types import SimpleNamespace
@@ -21,7 +22,7 @@ from fournines.errors import DrillError
 from fournines.model.cloud import Endpoint
 from fournines.model.names import MARK
 
-ASKING = [catalogue()["s3-get"], catalogue()["s3-put"]]
+S3_PROBES = [catalogue()["s3-get"], catalogue()["s3-put"]]
 
 
 def stored(keystone: LittleCloud, number: int) -> str:
@@ -32,26 +33,29 @@ def stored(keystone: LittleCloud, number: int) -> str:
     return asyncio.run(run())
 
 
-def test_objects_are_made_ready_found_and_removed(keystone: LittleCloud) -> None:
+def test_objects_are_set_up_found_and_removed(keystone: LittleCloud) -> None:
     api = keystone.api()
     assert objects.ready(api, [catalogue()["token"]]) == 0
-    assert keystone.requests == [], "no probe asks for objects"
-    assert objects.ready(api, ASKING) == 0
+    assert keystone.requests == [], "no probe uses objects"
+    assert objects.ready(api, S3_PROBES) == 0
     keys = [stored(keystone, 7)]
     assert keystone.objects is not None
     keystone.objects.update({f"old-{n}": b"" for n in range(7)})
-    assert objects.lost(api, [*keys, "old-1", "never"]) == {"old-1": "other content", "never": "not there"}
-    assert objects.ready(api, ASKING) == 9, "also what a drill that was killed has left"
+    lost = objects.lost(api, [*keys, "old-1", "never"])
+    assert set(lost) == {"old-1", "never"}
+    assert ["content" in lost[key] for key in ("old-1", "never")] == [True, False]
+    assert objects.ready(api, S3_PROBES) == 9, "including the leftovers of a killed drill"
     assert list(keystone.objects) == ["fournines-probe-read"]
-    assert objects.remove(api, ASKING) == 1
+    assert objects.remove(api, S3_PROBES) == 1
     assert (keystone.objects, keystone.keys) == (None, {})
     keystone.become("error")
-    with pytest.raises(DrillError, match="bucket ready: status 503"):
-        objects.ready(api, ASKING)
+    with pytest.raises(DrillError, match=r"bucket.*status 503") as caught:
+        objects.ready(api, S3_PROBES)
+    assert caught.value.code == "PROBE-REQUEST-FAILED"
 
 
 def test_another_key_is_refused(keystone: LittleCloud) -> None:
-    objects.ready(keystone.api(), ASKING)
+    objects.ready(keystone.api(), S3_PROBES)
     with pytest.raises(DrillError, match="status 401"):
         objects.lost(keystone.api(secret="another one"), ["fournines-probe-read"])
 
@@ -62,18 +66,22 @@ def test_the_audit(keystone: LittleCloud) -> None:
     def look(acknowledged: Mapping[str, tuple[str, ...]]) -> tuple[str, str]:
         return audit.look(Evidence(cloud, {}, {}, acknowledged, keystone.api()))  # pyright: ignore[reportArgumentType]
 
-    objects.ready(keystone.api(), ASKING)
+    objects.ready(keystone.api(), S3_PROBES)
     keys = tuple(stored(keystone, number) for number in range(5))
-    kept = {"write": ("a",), "s3-put": keys}
-    assert look(kept) == ("ok", "all 5 read back")
+    written = {"write": ("a",), "s3-put": keys}
+    verdict, detail = look(written)
+    assert (verdict, re.findall(r"\b\d+\b", detail)) == ("ok", ["5"])
     assert look({"write": ("a",)})[0] == "unknown", "a row is no object"
     assert look({"s3-put": ()})[0] == "unknown"
     assert keystone.objects is not None
     del keystone.objects[keys[2]]
-    assert look(kept) == ("fail", f"of 5 acknowledged objects 1 are lost, such as {keys[2]}: not there")
+    verdict, detail = look(written)
+    assert verdict == "fail"
+    assert keys[2] in detail
+    assert sorted(re.findall(r"\b\d+\b", detail.replace(keys[2], ""))) == ["1", "5"]
     keystone.become("error")
-    with pytest.raises(DrillError, match="could not read the probes' objects back: status 503"):
-        look(kept)
+    with pytest.raises(DrillError, match=r"objects.*status 503"):
+        look(written)
 
 
 def test_the_client_of_round_trips(keystone: LittleCloud, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -84,16 +92,16 @@ def test_the_client_of_round_trips(keystone: LittleCloud, monkeypatch: pytest.Mo
     cloud = SimpleNamespace(region="RegionOne", url=lambda _: url, endpoints={"radosgw": endpoint})  # pyright: ignore[reportUnknownLambdaType]
     http = SimpleNamespace(verify=keystone.ca_file)
     at: Any = SimpleNamespace(cloud=cloud, http=http, until=time.monotonic() + 120, one_request=65)
-    objects.ready(keystone.api(), ASKING)
+    objects.ready(keystone.api(), S3_PROBES)
     client = s3(at, "radosgw", MARK, SECRET)
-    assert client.meta.config.read_timeout == 65, "as patient as the client that it is made of"
+    assert client.meta.config.read_timeout == 65, "inherited from the round trip's client"
     client.put_object(Bucket=MARK, Key="key", Body=b"whole")
     assert client.get_object(Bucket=MARK, Key="key")["Body"].read() == b"whole"
     keystone.become("error")
     keystone.requests.clear()
     with pytest.raises(failures(), match="503"):
         client.get_object(Bucket=MARK, Key="key")
-    assert len(keystone.requests) == 1, "one try"
+    assert len(keystone.requests) == 1, "no retry"
     at.until = time.monotonic() + 0.2
     keystone.become("hang")
     with pytest.raises(failures(), match=r"[Tt]imeout"):

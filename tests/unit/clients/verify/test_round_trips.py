@@ -1,4 +1,4 @@
-"""Round trips by the real SDK over real HTTPS, against a Keystone that can be broken; the other APIs are the lab's."""
+"""Round trips with the real SDK over HTTPS, against a fake Keystone. Lab tests cover the other APIs."""
 
 from __future__ import annotations
 
@@ -28,20 +28,20 @@ from fournines.model.cloud import Cloud, Endpoint
 from fournines.services import catalogue as services
 from fournines.state import State, Vault
 
-# What the SDK deprecates in itself.
+# The SDK's warnings about its own deprecated calls.
 pytestmark = pytest.mark.filterwarnings("ignore::Warning:openstack.*")
 
 
 @pytest.fixture
 def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> State:
     monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
-    # It must not come between us and the VIP.
+    # The client must ignore this proxy.
     monkeypatch.setenv("HTTPS_PROXY", "http://127.0.0.1:1")
     return State("lab")
 
 
 class Keystone(http.server.ThreadingHTTPServer):
-    """Issues tokens, knows them, keeps projects; the first `sick` requests get a 503."""
+    """Issues and validates tokens and stores projects. The first `failing` requests get a 503."""
 
     daemon_threads = True
 
@@ -52,9 +52,9 @@ class Keystone(http.server.ThreadingHTTPServer):
         context.load_cert_chain(vault.ca_file.with_name("api.pem"), vault.ca_file.with_name("api.key"))
         self.socket = context.wrap_socket(self.socket, server_side=True)
         self.password = password
-        self.sick = 0
-        self.forgets = False
-        self.keeps = False
+        self.failing = 0
+        self.rejects_tokens = False
+        self.ignores_deletes = False
         self.hangs = 0.0
         self.projects: dict[str, dict[str, Any]] = {}
 
@@ -63,7 +63,7 @@ class Keystone(http.server.ThreadingHTTPServer):
         return f"https://127.0.0.1:{self.server_port}/v3"
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """Clients that do not trust us hang up; that is their right."""
+        """Ignore clients that reject our certificate and disconnect."""
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -86,7 +86,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         path, _, query = self.path.partition("?")
         if path == "/v3/auth/tokens":
-            known = self.headers["X-Subject-Token"] == "t1" and not self.server.forgets
+            known = self.headers["X-Subject-Token"] == "t1" and not self.server.rejects_tokens
             self.reply(200 if known else 404, {"token": {}})
         elif path == "/v3/projects":
             name = query.partition("name=")[2]
@@ -98,14 +98,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.reply(200, {"version": {"id": "v3.14", "status": "stable", "links": links}})
 
     def do_DELETE(self) -> None:
-        if not self.server.keeps:
+        if not self.server.ignores_deletes:
             self.server.projects.pop(self.path.rpartition("/")[2])
         self.reply(204)
 
     def reply(self, status: int, body: dict[str, Any] | None = None, headers: dict[str, str] | None = None) -> None:
         time.sleep(self.server.hangs)
-        if self.server.sick > 0:
-            self.server.sick -= 1
+        if self.server.failing > 0:
+            self.server.failing -= 1
             status, body, headers = 503, {"error": {"message": "not now", "code": 503}}, {}
         data = json.dumps(body).encode() if body is not None else b""
         self.send_response(status)
@@ -117,7 +117,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(data)
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Nothing."""
+        """Log nothing."""
 
 
 def serving(server: Keystone) -> Generator[Keystone]:
@@ -136,7 +136,7 @@ def keystone(state: State) -> Generator[Keystone]:
 
 
 def cloud_at(port: int, *more: str) -> Cloud:
-    """The default cloud with its VIP on this machine, and of its APIs only Keystone; and `more`."""
+    """The default cloud with a loopback VIP, and with only Keystone and `more` as APIs."""
     lab = load("lab")
     management = replace(lab.networks["management"], vip=IPv4Address("127.0.0.1"))
     known = replace(lab.services["keystone"], endpoints=(Endpoint("keystone", port, "/v3", "identity"),))
@@ -145,58 +145,59 @@ def cloud_at(port: int, *more: str) -> Cloud:
 
 
 def fails(cloud: Cloud, state: State, *words: str) -> None:
-    """Keystone's round trip fails, and these words are said of it. A busy machine gets more time to come that far."""
+    """Keystone's round trip fails with these words in its detail. A busy machine gets longer deadlines to get there."""
     for bound in (1, 4, 16):
         (found,) = verify(cloud, state.vault(), silent, bound)
         assert found.ok is False
         assert state.vault().password("admin") not in found.detail
-        with pytest.raises(WaitError, match="keystone"):
+        with pytest.raises(WaitError, match="keystone") as caught:
             proved([found])
+        assert caught.value.code == "VERIFY-FAILED"
         if all(word in found.detail for word in words):
             return
     pytest.fail(found.detail)
 
 
 def test_every_api_has_a_round_trip() -> None:
-    """Of those that run in every cloud; another one is told as not verified until somebody writes it."""
+    """Required for default services. Any other one is reported as not verified."""
     public = {name for name, each in services().items() if any(endpoint.public for endpoint in each.endpoints)}
     assert {name for name in public if services()[name].by_default} <= set(catalogue()) <= public
 
 
-def test_a_good_one_leaves_nothing_behind(state: State, keystone: Keystone) -> None:
+def test_a_successful_round_trip_leaves_nothing_behind(state: State, keystone: Keystone) -> None:
     keystone.projects["other"] = {"id": "other", "name": "yours"}
     keystone.projects["old"] = {"id": "old", "name": NAME}
     events: list[Event] = []
     (found,) = verify(cloud_at(keystone.server_port), state.vault(), events.append)
     assert (found.service, found.ok) == ("keystone", True), found.detail
-    assert set(keystone.projects) == {"other"}, "nor what a killed run has left"
+    assert set(keystone.projects) == {"other"}, "the leftovers of a killed run are deleted too"
     assert [event.kind for event in events if event.kind != "wait"] == ["start", "note", "done"]
     assert events[-2].text.startswith("keystone ")
     proved([found])
 
 
-def test_its_connections_end_with_it(state: State, keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A campaign makes it after each drill, in one process: it would run out of files."""
+def test_connections_are_closed_afterwards(state: State, keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A campaign verifies after each drill in one process, and would run out of file descriptors."""
     monkeypatch.setattr(Handler, "protocol_version", "HTTP/1.1")
     threads = threading.active_count()
     (found,) = verify(cloud_at(keystone.server_port), state.vault())
     assert found.ok
     end = time.monotonic() + 20
     while threading.active_count() > threads:
-        assert time.monotonic() < end, "the server still has one"
+        assert time.monotonic() < end, "a connection is still open"
         time.sleep(0.05)
     handlers = logging.getLogger("keystoneauth").handlers.copy()
     verify(cloud_at(keystone.server_port), state.vault())
-    assert logging.getLogger("keystoneauth").handlers == handlers, "nor does anything else grow"
+    assert logging.getLogger("keystoneauth").handlers == handlers, "log handlers do not accumulate"
 
 
-def test_it_waits_for_a_cloud_that_is_nearly_there(state: State, keystone: Keystone) -> None:
-    keystone.sick = 3
+def test_transient_errors_are_retried(state: State, keystone: Keystone) -> None:
+    keystone.failing = 3
     (found,) = verify(cloud_at(keystone.server_port), state.vault())
     assert found.ok
 
 
-def test_what_has_no_round_trip_is_not_verified(state: State, keystone: Keystone) -> None:
+def test_a_service_without_a_round_trip_is_not_verified(state: State, keystone: Keystone) -> None:
     found = verify(cloud_at(keystone.server_port, "zaqar"), state.vault())
     assert [(each.service, each.ok) for each in found] == [("keystone", True), ("zaqar", None)]
     proved(found)
@@ -208,27 +209,27 @@ def test_a_wrong_password(state: State, keystone: Keystone) -> None:
 
 
 def test_a_token_that_another_keystone_does_not_know(state: State, keystone: Keystone) -> None:
-    keystone.forgets = True
+    keystone.rejects_tokens = True
     fails(cloud_at(keystone.server_port), state, "404")
 
 
-def test_what_is_deleted_must_be_gone(state: State, keystone: Keystone) -> None:
-    keystone.keeps = True
+def test_a_deleted_project_must_be_gone(state: State, keystone: Keystone) -> None:
+    keystone.ignores_deletes = True
     fails(cloud_at(keystone.server_port), state, "still there")
 
 
-def test_nobody_listens(state: State) -> None:
+def test_connection_refused(state: State) -> None:
     fails(cloud_at(1), state, "Connection refused", "https://127.0.0.1:1/v3")
 
 
-def test_a_hanging_api_ends_at_the_bound(state: State, keystone: Keystone) -> None:
+def test_a_hanging_api_fails_at_the_deadline(state: State, keystone: Keystone) -> None:
     keystone.hangs = 20
     began = time.monotonic()
     fails(cloud_at(keystone.server_port), state, "timed out")
     assert time.monotonic() - began < 15
 
 
-def test_a_request_is_given_up_when_its_client_says(state: State, keystone: Keystone) -> None:
+def test_the_request_timeout_is_per_client(state: State, keystone: Keystone) -> None:
     keystone.hangs, cloud, until = 0.5, cloud_at(keystone.server_port), time.monotonic() + 120
     with closing(clients(cloud, state.vault(), until, 0.05)()) as hasty, pytest.raises(failures(), match="timed out"):
         hasty.http.get(keystone.url)
@@ -236,7 +237,7 @@ def test_a_request_is_given_up_when_its_client_says(state: State, keystone: Keys
         assert patient.http.get(keystone.url).ok
 
 
-def test_a_certificate_of_another_authority_is_refused(state: State, tmp_path: Path) -> None:
+def test_a_certificate_from_another_ca_is_refused(state: State, tmp_path: Path) -> None:
     for server in serving(Keystone(Vault(tmp_path / "other"), state.vault().password("admin"))):
         fails(cloud_at(server.server_port), state, "CERTIFICATE_VERIFY_FAILED")
 

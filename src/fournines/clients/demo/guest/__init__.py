@@ -1,13 +1,15 @@
-"""A guest that is small enough for a lab, and says what a drill asks: did it boot, has it its lease, is that on disk?
+"""A guest image that is small enough for a lab, and reports its boot, DHCP lease and disk writes to drills.
 
-`image` builds it, `status` reads what it answers over HTTP. What runs in it lies in `inside/`, as it is sent there:
+`image` builds it, and `status` parses its HTTP responses. `inside/` holds the files that run in the guest. They are
+copied verbatim and are part of the image's digest, so even a changed comment forces a new image.
 
     init.sh       prepares the machine; BusyBox's init then runs what `inittab` lists
     dhcp.sh       applies leases
-    metadata.sh   asks Nova's metadata who it is
-    count.sh      counts seconds on its disk
-    status.sh     answers GET /
-    write.sh      answers GET /cgi-bin/write
-    renew.sh      answers GET /cgi-bin/renew
-    since.sh      the time that an answer took
+    metadata.sh   fetches the guest's id and host name from Nova's metadata service
+    count.sh      increments a counter on disk every second
+    status.sh     handles GET /
+    write.sh      handles GET /cgi-bin/write
+    renew.sh      handles GET /cgi-bin/renew
+    disks.sh      handles GET /cgi-bin/disks
+    since.sh      measures elapsed time
 """

@@ -1,4 +1,4 @@
-"""An initial RAM disk: a cpio archive in the format `newc`, which is what Linux unpacks."""
+"""Writes an initramfs: a cpio archive in the `newc` format."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ class Entry:
     path: str
     """Without a leading `/`."""
     mode: int
-    """As of stat(2): kind and permissions."""
+    """File type and permissions, as in stat(2)."""
     content: bytes = b""
-    """A file's bytes, or where a link leads."""
+    """A file's bytes, or a symlink's target."""
 
 
 def folder(path: str) -> Entry:
@@ -32,7 +32,7 @@ def link(path: str, target: str) -> Entry:
 
 
 def archive(entries: Iterable[Entry]) -> bytes:
-    """The archive, not compressed. Folders come before what lies in them; the same entries give the same bytes."""
+    """The uncompressed archive, reproducible. List each folder before its contents."""
     made = bytearray()
     for number, entry in enumerate(entries, 1):
         made += _record(number, entry)
@@ -42,7 +42,7 @@ def archive(entries: Iterable[Entry]) -> bytes:
 def _record(number: int, entry: Entry) -> bytes:
     name = entry.path.encode() + b"\0"
     links = 2 if stat.S_ISDIR(entry.mode) else 1
-    # Inode, mode, user, group, links, time, size, device, device of a node, length of the name, checksum.
+    # inode, mode, uid, gid, nlink, mtime, size, device major and minor, rdev major and minor, name size, checksum
     fields = (number, entry.mode, 0, 0, links, 0, len(entry.content), 0, 0, 0, 0, len(name), 0)
     return _padded(b"070701" + b"".join(b"%08X" % field for field in fields) + name) + _padded(entry.content)
 

@@ -1,15 +1,15 @@
-"""The guest's disk: a raw file, because Ceph clones only those, of a kernel, BusyBox and our scripts.
+"""Builds the guest image from a kernel, BusyBox and our scripts. It is raw, because Ceph clones only raw images.
 
-    images/guest/HASH/disk.raw      the disk, sparse: boot record, FAT with kernel and initrd, ext4 for the guest's own
-    images/guest/HASH/recipe.json   what it was made from; HASH is its digest
-    images/guest/HASH/build.log     what mmdebstrap and the tools said
-    images/guest/.build-HASH/, .lock, debs/   as `mmdebstrap` keeps them, apart from those of the lab's image
+    images/guest/HASH/disk.raw      the sparse disk: MBR, FAT with kernel and initrd, ext4 for the guest's data
+    images/guest/HASH/recipe.json   the build inputs; HASH is their digest
+    images/guest/HASH/build.log     the output of mmdebstrap
+    images/guest/.build-HASH/, .lock, debs/   working files of `mmdebstrap`, separate from the lab image's
 
-Debian's packages are unpacked and never configured, which takes seconds, and their own mkfs and boot loader run in
-there: this machine needs only mmdebstrap. Nothing is mounted: SYSLINUX installs itself into a file.
+Debian's packages are only unpacked, which takes seconds. Their mkfs and boot loader run in a chroot, so this machine
+needs only mmdebstrap. The image is never mounted: SYSLINUX installs into a file.
 
-The disk boots by BIOS and is `/dev/vda` (virtio-blk) of a machine with at least 96 MB. It may be larger than the image,
-as a volume is: what comes after the second partition is not used.
+The disk boots by BIOS as `/dev/vda` (virtio-blk) on a machine with at least 96 MB. It may be larger than the image, as
+a volume is; the space after the second partition is unused.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from fournines.state import images_folder
 
 _STAGE = "guest"
 _FORMAT = 1
-"""Raise it when the same recipe comes out differently."""
+"""Increment when the same recipe produces a different image."""
 _PACKAGES = (
     "base-files",
     "busybox-static",
@@ -55,23 +55,23 @@ _MODULES = (
     "button",
     "evdev",
 )
-"""Modules or built in, which differs between kernels. The last two are for the power button."""
+"""Loadable or built in, depending on the kernel. The last two are for the power button."""
 _PARAMETERS = (
     "console=ttyS0",
     "quiet",
     "panic=5",
     "mitigations=off",
-    # But no tsc=reliable: on full cores Linux may measure its processor wrong, and must then take another clock.
+    # No tsc=reliable: under CPU contention Linux may miscalibrate the TSC, and must be able to switch clocksource.
     "no_timer_check",
-    # Linux leaves it running once it has a better timer, and qemu woke 250 times a second for nobody.
+    # Linux leaves the HPET running even when unused, which wakes qemu 250 times a second.
     "hpet=disable",
-    # Emulated, each new process is costly: its pages are cleared once, and its code is found where it was translated.
+    # New processes are costly under emulation: zero their pages only once, and let qemu reuse translated code.
     "init_on_alloc=0",
     "norandmaps",
     "cgroup_disable=memory",
     "random.trust_cpu=on",
-    # Its boot is part of each outage that it is asked through, and these save 40 %. Virtio needs no interrupt line, but
-    # Linux had ACPI work one out for each of Nova's seven devices; and the guest neither traces nor encrypts.
+    # These cut the boot time, which counts into measured outages, by 40 %. Virtio needs no legacy IRQ, yet ACPI routes
+    # one for each of Nova's seven devices; and the guest uses neither tracing nor crypto.
     "acpi=noirq",
     "nokaslr",
     "cryptomgr.notests",
@@ -88,18 +88,18 @@ mcopy -i boot.fat vmlinuz initrd syslinux.cfg ::
 syslinux --install boot.fat
 mke2fs -q -t ext4 -b 1024 -m 0 -L nines-guest -E lazy_itable_init=0,lazy_journal_init=0 data.ext4 {data}M
 """
-"""Runs in the unpacked packages. SYSLINUX looks for its partition where `-h` says, in sectors."""
+"""Runs in the chroot. `-h` gives SYSLINUX the partition's offset, in sectors."""
 
 
 @dataclass(frozen=True, slots=True)
 class Recipe:
-    """What the guest is made from."""
+    """The inputs of the image build."""
 
     suite: str
     packages: tuple[str, ...]
     modules: tuple[str, ...]
     parameters: tuple[str, ...]
-    """Of the kernel."""
+    """The kernel command line."""
     partitions: tuple[disk.Partition, ...]
     tools: str
     inside: dict[str, str]
@@ -115,7 +115,6 @@ class Recipe:
 
 
 def recipe() -> Recipe:
-    """The guest's recipe."""
     folder = files("fournines.clients.demo.guest").joinpath("inside")
     inside = {one.name: one.read_text(encoding="utf-8") for one in folder.iterdir() if one.is_file()}
     boot, data = _PARTITIONS
@@ -124,23 +123,25 @@ def recipe() -> Recipe:
 
 
 def folder() -> Path:
-    """Where guests are kept."""
+    """The cache folder of guest images."""
     return images_folder() / "guest"
 
 
 def ensure(observer: Observer) -> Path:
-    """The raw disk of the guest, built when there is none; never write to it. Needs root.
+    """The path of the raw guest image, built if it is not cached. Never write to it. Building needs root.
 
-    Raises NinesError with what is missing here, or with the end of the log.
+    Raises NinesError naming a missing prerequisite, or with the tail of the log.
     """
     wanted = recipe()
     built = folder() / wanted.digest / "disk.raw"
     if built.is_file():
         return built
     if os.geteuid():
-        raise NinesError("building the guest needs root", "run it as root")
+        raise NinesError("building the guest image needs root", "run it as root", code="DEMO-IMAGE-PREREQUISITE")
     if not shutil.which("mmdebstrap"):
-        raise NinesError("building the guest needs mmdebstrap", "apt-get install mmdebstrap")
+        raise NinesError(
+            "building the guest image needs mmdebstrap", "apt-get install mmdebstrap", code="DEMO-IMAGE-PREREQUISITE"
+        )
     folder().mkdir(parents=True, exist_ok=True)
     with mmdebstrap.locked(folder(), _STAGE, observer):
         if not built.is_file():
@@ -151,20 +152,20 @@ def ensure(observer: Observer) -> Path:
 
 def _build(wanted: Recipe, observer: Observer) -> None:
     start = time.monotonic()
-    observer(Event("start", _STAGE, "a kernel, BusyBox and our scripts on a disk"))
-    making = folder() / f".build-{wanted.digest}"
+    observer(Event("start", _STAGE, "building the guest image"))
+    staging = folder() / f".build-{wanted.digest}"
     debs = folder() / "debs"
-    making.mkdir()
+    staging.mkdir()
     debs.mkdir(exist_ok=True)
-    (making / "recipe.json").write_text(wanted.text() + "\n")
-    root = making / "root"
+    (staging / "recipe.json").write_text(wanted.text() + "\n")
+    root = staging / "root"
     options = (f"--extract-hook={mmdebstrap.keep(debs)}",)
-    log = making / "build.log"
+    log = staging / "build.log"
     status = mmdebstrap.run(
         mmdebstrap.command(wanted.suite, "extract", wanted.packages, root, debs, options), log, _STAGE, observer
     )
     if status:
-        raise mmdebstrap.failure("the guest", status, log)
+        raise mmdebstrap.failure("the guest image", status, log)
     work = root / "build"
     work.mkdir()
     kernel = _only(root / "boot", "vmlinuz-*")
@@ -173,7 +174,7 @@ def _build(wanted: Recipe, observer: Observer) -> None:
     (work / "syslinux.cfg").write_text(
         f"DEFAULT guest\nLABEL guest\n LINUX vmlinuz\n INITRD initrd\n APPEND {' '.join(wanted.parameters)}\n"
     )
-    log = making / "tools.log"
+    log = staging / "tools.log"
     status = mmdebstrap.run(
         (*mmdebstrap.OWN, f"--mount-proc={root}/proc", "chroot", str(root), "sh", "-c", wanted.tools),
         log,
@@ -181,20 +182,23 @@ def _build(wanted: Recipe, observer: Observer) -> None:
         observer,
     )
     if status:
-        raise NinesError(f"making the guest's file systems failed (exit {status}); {log}:\n{log.read_text()[-600:]}")
+        raise NinesError(
+            f"creating the guest's file systems failed (exit {status}); {log}:\n{log.read_text()[-600:]}",
+            code="DEMO-IMAGE-BUILD-FAILED",
+        )
     code = (root / "usr/lib/SYSLINUX/mbr.bin").read_bytes()
     parts = zip(wanted.partitions, (work / "boot.fat", work / "data.ext4"), strict=True)
-    disk.write(making / "disk.raw", disk.boot_record(code, _SIGNATURE, wanted.partitions), list(parts))
+    disk.write(staging / "disk.raw", disk.boot_record(code, _SIGNATURE, wanted.partitions), list(parts))
     shutil.rmtree(root)
-    making.rename(folder() / wanted.digest)
+    staging.rename(folder() / wanted.digest)
     observer(Event("done", _STAGE, wanted.digest, seconds=time.monotonic() - start))
 
 
 def initrd(wanted: Recipe, root: Path) -> bytes:
-    """The initial RAM disk, which the guest never leaves. `root` has the unpacked packages."""
+    """The initramfs, which stays the guest's root file system. `root` has the unpacked packages."""
     loaded = modules.needed(_only(root / "usr/lib/modules", "*"), wanted.modules)
     scripts = {name: text.encode() for name, text in wanted.inside.items() if name.endswith(".sh")}
-    answers = {"status.sh": "index.cgi", "write.sh": "write", "renew.sh": "renew", "disks.sh": "disks"}
+    handlers = {"status.sh": "index.cgi", "write.sh": "write", "renew.sh": "renew", "disks.sh": "disks"}
     folders = (
         "bin",
         "data",
@@ -215,11 +219,11 @@ def initrd(wanted: Recipe, root: Path) -> bytes:
             cpio.link("bin/sh", "busybox"),
             cpio.link("init", "bin/busybox"),
             cpio.file("etc/inittab", wanted.inside["inittab"].encode()),
-            # What BusyBox's acpid runs when the power button is pressed.
+            # BusyBox's acpid runs this when the power button is pressed.
             cpio.file("etc/acpi/PWRF/00000080", b"#!/bin/sh\npoweroff\n", 0o755),
             *(cpio.file(f"lib/guest/{name}", text, 0o755) for name, text in scripts.items()),
             # BusyBox's httpd runs index.cgi for a folder without an index.
-            *(cpio.link(f"www/cgi-bin/{name}", f"/lib/guest/{script}") for script, name in answers.items()),
+            *(cpio.link(f"www/cgi-bin/{name}", f"/lib/guest/{script}") for script, name in handlers.items()),
             cpio.file("lib/modules/order", "".join(f"{name}.ko\n" for name in loaded).encode()),
             *(cpio.file(f"lib/modules/{name}.ko", module) for name, module in loaded.items()),
         ]
@@ -230,6 +234,8 @@ def _only(folder: Path, pattern: str) -> Path:
     found = list(folder.glob(pattern))
     if len(found) != 1:
         raise NinesError(
-            f"expected one {pattern} in {folder}, found {len(found)}", "report it: Debian's kernel changed"
+            f"expected one {pattern} in {folder}, found {len(found)}",
+            "report it: Debian's kernel changed",
+            code="DEMO-IMAGE-BUILD-FAILED",
         )
     return found[0]

@@ -1,4 +1,4 @@
-"""Which kernel modules a machine needs, and in which order they can be loaded."""
+"""Resolves kernel module dependencies and load order."""
 
 from __future__ import annotations
 
@@ -11,10 +11,9 @@ from fournines.errors import NinesError
 
 
 def needed(kernel: Path, names: Iterable[str]) -> dict[str, bytes]:
-    """Those modules and what they depend on: name -> the module, each after its dependencies.
+    """These modules and their dependencies in load order: name -> content.
 
-    `kernel` is a folder of /lib/modules of Debian. What is built into the kernel is left out. Raises NinesError for a
-    name that the kernel does not know.
+    `kernel` is a folder in Debian's /lib/modules. Built-in modules are omitted. Raises NinesError for an unknown name.
     """
     files = {_name(path.name): path for path in kernel.glob("kernel/**/*.ko.xz")}
     built_in = {_name(line) for line in (kernel / "modules.builtin").read_text().split()}
@@ -25,7 +24,9 @@ def needed(kernel: Path, names: Iterable[str]) -> dict[str, bytes]:
             return
         if name not in files:
             raise NinesError(
-                f"the kernel {kernel.name} has no module {name}", "its name may have changed; see _MODULES"
+                f"the kernel {kernel.name} has no module {name}",
+                "its name may have changed; see _MODULES",
+                code="DEMO-IMAGE-BUILD-FAILED",
             )
         module = lzma.decompress(files[name].read_bytes())
         for dependency in depends(module):
@@ -38,11 +39,11 @@ def needed(kernel: Path, names: Iterable[str]) -> dict[str, bytes]:
 
 
 def depends(module: bytes) -> list[str]:
-    """What a module says that it needs, in its section .modinfo."""
-    said = re.search(rb"\0depends=([^\0]*)\0", module)
-    return [_name(name) for name in said[1].decode().split(",") if name] if said else []
+    """The dependencies in the module's .modinfo section."""
+    match = re.search(rb"\0depends=([^\0]*)\0", module)
+    return [_name(name) for name in match[1].decode().split(",") if name] if match else []
 
 
 def _name(path: str) -> str:
-    """As the kernel calls it: no folder, no suffix, `_` for `-`."""
+    """The kernel's name for a module: no folder, no suffix, `_` for `-`."""
     return path.rpartition("/")[2].partition(".")[0].replace("-", "_")

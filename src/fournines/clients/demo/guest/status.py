@@ -1,9 +1,9 @@
-"""What the guest answers over HTTP.
+"""Parses the guest's HTTP responses.
 
-GET /                  Status, as JSON
-GET /cgi-bin/write     {"microseconds": 8123}, once a write is on its disk; 503 when the disk refused it
-GET /cgi-bin/disks     {"disks": ["d8e02d56-2648-49a3-"]}, the serials of those that answer a read just now
-GET /cgi-bin/renew     Renewal, as JSON, once a DHCP server has acknowledged its address; 503 when none did
+GET /                  `GuestStatus`, as JSON
+GET /cgi-bin/write     {"microseconds": 8123} after a synced write; 503 if the write failed
+GET /cgi-bin/disks     {"disks": ["d8e02d56-2648-49a3-"]}, the serials of the disks that are readable now
+GET /cgi-bin/renew     `Renewal`, as JSON, after a DHCPACK for the guest's address; 503 if none came
 """
 
 from __future__ import annotations
@@ -20,101 +20,103 @@ _Kind = TypeVar("_Kind")
 
 @dataclass(frozen=True, slots=True)
 class Lease:
-    """What DHCP gave it last."""
+    """The guest's latest DHCP lease."""
 
     address: str
-    """With the length of its prefix, such as `10.0.2.15/24`."""
+    """With the prefix length, such as `10.0.2.15/24`."""
     mtu: int
-    """What the interface really has."""
+    """The interface's actual MTU."""
     routes: str
-    """`NETWORK GATEWAY` in turn, parted by blanks; the gateway 0.0.0.0 is the link itself."""
+    """Space-separated `NETWORK GATEWAY` pairs. The gateway 0.0.0.0 means on-link."""
     server: str
     seconds: int
-    """How long it holds, from `age` seconds ago."""
+    """The lease time, counted from `age` seconds ago."""
     renewals: int
-    """How often a lease was renewed since it booted."""
+    """Renewals since boot."""
     age: float
     """Seconds since it was bound or renewed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Renewal:
-    """What a DHCP server acknowledged when the guest asked all of them for its own address."""
+    """The DHCPACK for a broadcast request of the guest's own address."""
 
     address: str
     server: str
     seconds: float
-    """From the start of the client that asked to the acknowledgement."""
+    """From the start of the DHCP client to the acknowledgement."""
 
 
 @dataclass(frozen=True, slots=True)
 class GuestStatus:
-    """One answer of a guest about itself."""
+    """One status report of a guest."""
 
     hostname: str
-    """By metadata, else by DHCP, else `guest`."""
+    """From metadata, else from DHCP, else `guest`."""
     boot_id: str
-    """Another one after each boot of its kernel; the same after a live migration."""
+    """Changes with each boot, and survives a live migration."""
     uuid: str | None
-    """Of the server, by metadata; None as long as no metadata came."""
+    """The Nova server id; None until metadata has been fetched."""
     uptime: float
     """Seconds since its kernel started."""
     lease: Lease | None
-    """None without a lease that holds."""
+    """None without a valid lease."""
     counter: int | None
-    """The highest count that its disk acknowledged: whatever happens, it must not be seen lower after that. Rises once
-    a second. None until its disk is mounted and read."""
+    """The highest count that the disk has acknowledged. It rises once a second and must never decrease. None until the
+    disk is mounted and read."""
     counter_age: float | None
-    """Seconds since the disk acknowledged it: grows while the disk stalls or refuses. Without a counter, since it looks
-    for its disk; None before that."""
+    """Seconds since the disk acknowledged the counter; grows while the disk stalls or fails. Without a counter: seconds
+    since the first mount attempt, and None before that."""
     disk_error: str
-    """Why the last try failed; empty when it did not."""
+    """The error of the last attempt; empty after a success."""
 
 
 def parse(body: str | bytes) -> GuestStatus:
-    """The answer to GET /. Raises NinesError for anything else."""
-    return _read(body, "", _status)
+    """Parse the response to GET /. Raises NinesError if it is invalid."""
+    return _read(body, "status", _status)
 
 
 def written(body: str | bytes) -> float:
-    """The answer to GET /cgi-bin/write: how many seconds write and fsync took. Raises NinesError for anything else."""
-    return _read(body, " after a write", lambda said: _get(said, "microseconds", int) / 1e6)
+    """Parse the response to GET /cgi-bin/write: seconds for write and fsync. Raises NinesError if it is invalid."""
+    return _read(body, "write", lambda data: _get(data, "microseconds", int) / 1e6)
 
 
 def disks(body: str | bytes) -> list[str]:
-    """The answer to GET /cgi-bin/disks: serials, the first 20 characters of volumes' ids.
+    """Parse the response to GET /cgi-bin/disks: serials, the first 20 characters of volume ids.
 
-    Raises NinesError for anything else.
+    Raises NinesError if it is invalid.
     """
-    return _read(body, " about disks", _disks)
+    return _read(body, "disks", _disks)
 
 
 def renewed(body: str | bytes) -> Renewal:
-    """The answer to GET /cgi-bin/renew. Raises NinesError for anything else."""
+    """Parse the response to GET /cgi-bin/renew. Raises NinesError if it is invalid."""
     return _read(
         body,
-        " about DHCP",
-        lambda said: Renewal(
-            _get(said, "address", str), _get(said, "server", str), _get(said, "microseconds", int) / 1e6
+        "DHCP",
+        lambda data: Renewal(
+            _get(data, "address", str), _get(data, "server", str), _get(data, "microseconds", int) / 1e6
         ),
     )
 
 
-def _read(body: str | bytes, about: str, take: Callable[[Mapping[str, Any]], _Kind]) -> _Kind:
+def _read(body: str | bytes, topic: str, take: Callable[[Mapping[str, Any]], _Kind]) -> _Kind:
     try:
         return take(_mapping(json.loads(body)))
     except (KeyError, TypeError, ValueError) as error:
-        raise NinesError(f"not what a guest answers{about} ({error!r}): {body[:200]!r}") from error
+        raise NinesError(
+            f"invalid {topic} response from the guest ({error!r}): {body[:200]!r}", code="DEMO-BAD-RESPONSE"
+        ) from error
 
 
-def _status(said: Mapping[str, Any]) -> GuestStatus:
-    uptime = _get(said, "uptime", float)
-    lease, disk = said["lease"], said["disk"]
+def _status(data: Mapping[str, Any]) -> GuestStatus:
+    uptime = _get(data, "uptime", float)
+    lease, disk = data["lease"], data["disk"]
     counted = _mapping(disk) if disk is not None else None
     return GuestStatus(
-        hostname=_get(said, "hostname", str),
-        boot_id=_get(said, "boot_id", str),
-        uuid=_get(said, "uuid", str) or None,
+        hostname=_get(data, "hostname", str),
+        boot_id=_get(data, "boot_id", str),
+        uuid=_get(data, "uuid", str) or None,
         uptime=uptime,
         lease=_lease(_mapping(lease), uptime) if lease is not None else None,
         counter=_get(counted, "counter", int) if counted and counted["counter"] is not None else None,
@@ -123,22 +125,22 @@ def _status(said: Mapping[str, Any]) -> GuestStatus:
     )
 
 
-def _disks(said: Mapping[str, Any]) -> list[str]:
-    found = said["disks"]
+def _disks(data: Mapping[str, Any]) -> list[str]:
+    found = data["disks"]
     if not isinstance(found, list) or not all(isinstance(each, str) for each in cast("list[object]", found)):
         raise TypeError(f"disks is {found!r}")
     return cast("list[str]", found)
 
 
-def _lease(said: Mapping[str, Any], uptime: float) -> Lease:
+def _lease(data: Mapping[str, Any], uptime: float) -> Lease:
     return Lease(
-        address=_get(said, "address", str),
-        mtu=_get(said, "mtu", int),
-        routes=_get(said, "routes", str),
-        server=_get(said, "server", str),
-        seconds=_get(said, "seconds", int),
-        renewals=_get(said, "renewals", int),
-        age=uptime - _get(said, "at", float),
+        address=_get(data, "address", str),
+        mtu=_get(data, "mtu", int),
+        routes=_get(data, "routes", str),
+        server=_get(data, "server", str),
+        seconds=_get(data, "seconds", int),
+        renewals=_get(data, "renewals", int),
+        age=uptime - _get(data, "at", float),
     )
 
 
@@ -148,8 +150,8 @@ def _mapping(value: Any) -> Mapping[str, Any]:
     return cast(Mapping[str, Any], value)
 
 
-def _get(said: Mapping[str, Any], key: str, kind: type[_Kind]) -> _Kind:
-    value = said[key]
+def _get(data: Mapping[str, Any], key: str, kind: type[_Kind]) -> _Kind:
+    value = data[key]
     if kind is float and type(value) is int:
         value = float(value)
     if type(value) is not kind:

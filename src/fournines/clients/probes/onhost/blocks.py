@@ -1,13 +1,13 @@
-"""Numbered blocks of an RBD image, by librbd without a cache: what it acknowledges is on the disks of every copy.
+"""Writes and reads numbered blocks of an RBD image through uncached librbd, so an ack means all replicas have them.
 
-A block of 4 KiB says in its head which run wrote it, its number and its slot; the head's SHA-256 fills the rest. So
-each block is known in full, and one that is half old or of another slot is told from a whole one.
+A 4 KiB block starts with a header (run, number, slot), and the header's SHA-256 fills the rest. The whole content is
+thus predictable, and a torn or misplaced block is detected.
 
-The image has `lanes` objects with `depth` slots each. Round k writes block k + 1 into slot k % depth of every lane: a
-round meets as many placement groups as a small image can, and each slot has one write under way at most.
-`Blocks` keeps the books: of each slot, the highest number that was issued and the highest that was acknowledged.
+The image has `lanes` objects with `depth` slots each. Round k writes block k + 1 into slot k % depth of every lane. A
+round thus touches as many placement groups as a small image can, and each slot has at most one write in flight.
+`Blocks` keeps a ledger (`books`) with each slot's highest issued and highest acknowledged number.
 
-One image, one writer, no exclusive lock: the lock of a writer that died would hold up the next one for 30 s.
+Each image has one writer and no exclusive lock, since a dead writer's lock would block the next one for 30 s.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from fournines.clients.probes.onhost.rhythm import BusyError, Rhythm, Round, Wire
+from fournines.clients.probes.onhost.rhythm import BusyError, Channel, Round, Scheduler
 
 BLOCK = 4096
 OBJECT = 4 << 20
@@ -44,7 +44,7 @@ def block(run: bytes, seq: int, slot: int) -> bytes:
 
 
 def number(data: bytes, run: bytes, slot: int) -> int | None:
-    """The number of a whole block of that run and slot; NEVER where nothing was written; None for anything else."""
+    """The number of an intact block of this run and slot; NEVER if nothing was written; None for anything else."""
     if data == bytes(BLOCK):
         return NEVER
     seq = _HEAD.unpack_from(data)[2]
@@ -52,7 +52,7 @@ def number(data: bytes, run: bytes, slot: int) -> int | None:
 
 
 def missing(data: bytes, run: bytes, slot: int, acked: int, issued: int) -> str:
-    """Why this is not what the books say that it must be; empty when it is."""
+    """How the block contradicts the ledger; empty if it does not."""
     found = number(data, run, slot)
     if found is None:
         return f"slot {slot}: torn or foreign, acknowledged was {acked}"
@@ -64,15 +64,15 @@ def missing(data: bytes, run: bytes, slot: int, acked: int, issued: int) -> str:
 
 @dataclass(slots=True)
 class Slot:
-    """One entry of the books."""
+    """One ledger entry."""
 
     acked: int = NEVER
     issued: int = NEVER
-    waits: bool = False
+    pending: bool = False
 
 
 class Blocks:
-    """An open image and its books."""
+    """An open image and its ledger."""
 
     def __init__(self, image: Any, run: bytes, lanes: int, depth: int) -> None:
         self._image = image
@@ -83,75 +83,75 @@ class Blocks:
         self.slots: dict[int, Slot] = {}
 
     def prepare(self) -> None:
-        """Block 0 into the first slot of each lane: connections are made, and there is something to read."""
+        """Write block 0 into the first slot of each lane, which opens the connections and gives reads their data."""
         for lane in self._lanes:
             slot = lane * self._depth
             self._image.write(block(self._run, 0, slot), place(slot, self._depth))
             self.slots[slot] = Slot(acked=0, issued=0)
 
-    def write(self, one: Round, rhythm: Rhythm) -> None:
-        """Begin to write the round's blocks."""
+    def write(self, one: Round, rhythm: Scheduler) -> None:
+        """Start the round's writes."""
         slots = [lane * self._depth + one.seq % self._depth for lane in self._lanes]
         with self._lock:
-            if waiting := [slot for slot in slots if (book := self.slots.get(slot)) and book.waits]:
+            if waiting := [slot for slot in slots if (entry := self.slots.get(slot)) and entry.pending]:
                 raise BusyError(f"{len(waiting)} of its slots still wait for an older block")
             for slot in slots:
-                book = self.slots.setdefault(slot, Slot())
-                book.issued, book.waits = one.seq + 1, True
+                entry = self.slots.setdefault(slot, Slot())
+                entry.issued, entry.pending = one.seq + 1, True
         for slot in slots:
             data = block(self._run, one.seq + 1, slot)
-            # The callback holds the data until librbd has let go of it.
+            # The callback keeps the data alive until librbd has released it.
             done = partial(self._written, one, rhythm, slot, data)
             try:
                 self._image.aio_write(data, place(slot, self._depth), done)
             except Exception as error:
-                # What came of it is unknown: its slot is not used again.
-                rhythm.answered(one, type(error).__name__, str(error))
+                # The outcome is unknown, so the slot is never reused.
+                rhythm.complete(one, type(error).__name__, str(error))
 
-    def _written(self, one: Round, rhythm: Rhythm, slot: int, data: bytes, completion: Any) -> None:
+    def _written(self, one: Round, rhythm: Scheduler, slot: int, data: bytes, completion: Any) -> None:
         code = int(completion.get_return_value())
         with self._lock:
-            book = self.slots[slot]
-            book.waits = False
+            entry = self.slots[slot]
+            entry.pending = False
             if code >= 0:
-                book.acked = one.seq + 1
-        rhythm.answered(one, *failure(code))
+                entry.acked = one.seq + 1
+        rhythm.complete(one, *failure(code))
 
-    def read(self, one: Round, rhythm: Rhythm) -> None:
-        """Begin to read the block 0 of each lane."""
+    def read(self, one: Round, rhythm: Scheduler) -> None:
+        """Start reading block 0 of each lane."""
         for lane in self._lanes:
             slot = lane * self._depth
             try:
-                self._image.aio_read(place(slot, self._depth), BLOCK, partial(self._have_read, one, rhythm, slot))
+                self._image.aio_read(place(slot, self._depth), BLOCK, partial(self._read_done, one, rhythm, slot))
             except Exception as error:
-                rhythm.answered(one, type(error).__name__, str(error))
+                rhythm.complete(one, type(error).__name__, str(error))
 
-    def _have_read(self, one: Round, rhythm: Rhythm, slot: int, completion: Any, data: bytes | None) -> None:
+    def _read_done(self, one: Round, rhythm: Scheduler, slot: int, completion: Any, data: bytes | None) -> None:
         code = int(completion.get_return_value())
         if code >= 0 and (data is None or len(data) != BLOCK or number(data, self._run, slot) != 0):
-            rhythm.answered(one, "wrong block", f"slot {slot}")
+            rhythm.complete(one, "wrong block", f"slot {slot}")
         else:
-            rhythm.answered(one, *failure(code))
+            rhythm.complete(one, *failure(code))
 
     def books(self) -> list[tuple[int, int, int]]:
         """(slot, acknowledged, issued) of every slot that was ever written."""
         with self._lock:
-            return [(slot, book.acked, book.issued) for slot, book in sorted(self.slots.items())]
+            return [(slot, entry.acked, entry.issued) for slot, entry in sorted(self.slots.items())]
 
 
 def place(slot: int, depth: int) -> int:
-    """Where in the image."""
+    """The slot's byte offset in the image."""
     return slot // depth * OBJECT + slot % depth * BLOCK
 
 
 def failure(code: int) -> tuple[str, str]:
-    """What a return value below 0 is called in samples."""
+    """The (kind, detail) that a sample records for a negative return value."""
     return (errno.errorcode.get(-code, f"error {-code}"), os.strerror(-code)) if code < 0 else ("", "")
 
 
 @contextlib.contextmanager
 def pool(request: dict[str, Any]) -> Generator[Any]:
-    """The pool, by the host's own configuration and keyring."""
+    """Open the pool with the host's own configuration and keyring."""
     rados: Any = importlib.import_module("rados")
     conf = {"rbd_cache": "false", "client_mount_timeout": "30"}
     cluster = rados.Rados(conffile="/etc/ceph/ceph.conf", rados_id=request["user"], conf=conf)
@@ -167,8 +167,8 @@ def pool(request: dict[str, Any]) -> Generator[Any]:
 
 
 def probe(request: dict[str, Any]) -> None:
-    """Rounds of writes or reads on an image made for it."""
-    wire = Wire()
+    """Run rounds of writes or reads on a new image."""
+    channel = Channel()
     rbd: Any = importlib.import_module("rbd")
     with contextlib.ExitStack() as stack:
         try:
@@ -180,22 +180,22 @@ def probe(request: dict[str, Any]) -> None:
             blocks = Blocks(image, bytes.fromhex(request["run"]), request["lanes"], request["depth"])
             blocks.prepare()
         except Exception as error:
-            wire.say(failed=f"{type(error).__name__}: {error}")
-            wire.close()
+            channel.send(failed=f"{type(error).__name__}: {error}")
+            channel.close()
             os._exit(1)
-        wire.say(ready=True)
-        rhythm = Rhythm(wire, request["interval_s"], request["deadline_s"], request["lanes"])
+        channel.send(ready=True)
+        rhythm = Scheduler(channel, request["interval_s"], request["deadline_s"], request["lanes"])
         act = blocks.write if request["verb"] == "write" else blocks.read
-        ended = rhythm.run(wire.t0(), lambda one: act(one, rhythm), request["drain_s"])
+        ended = rhythm.run(channel.t0(), lambda one: act(one, rhythm), request["drain_s"])
         books = blocks.books() if request["verb"] == "write" else []
-        wire.say(ended=ended | {"books": books})
-        wire.close()
+        channel.send(ended=ended | {"books": books})
+        channel.close()
         if ended["unanswered"]:
             os._exit(0)  # closing would wait for them
 
 
 def verify(request: dict[str, Any]) -> dict[str, Any]:
-    """Read every slot of the books back: how many were looked at, how many are not as they must be, such as."""
+    """Read every slot in the ledger back. Returns the counts of checked, acknowledged and bad slots, with examples."""
     rbd: Any = importlib.import_module("rbd")
     run, depth = bytes.fromhex(request["run"]), request["depth"]
     books: list[tuple[int, int, int]] = request["books"]
@@ -215,7 +215,7 @@ def verify(request: dict[str, Any]) -> dict[str, Any]:
 
 
 def remove(request: dict[str, Any]) -> dict[str, Any]:
-    """Remove the images whose names begin so. One whose user died lately is busy for half a minute: left for later."""
+    """Remove the images with this prefix. One whose client just died stays busy for 30 s, and is left for later."""
     rbd: Any = importlib.import_module("rbd")
     removed: list[str] = []
     busy: list[str] = []
@@ -235,7 +235,7 @@ def remove(request: dict[str, Any]) -> dict[str, Any]:
 
 def main() -> None:
     request: dict[str, Any] = json.loads(sys.stdin.buffer.readline())
-    # Also where a library waits for a cluster that does not answer, and whoever asked is gone.
+    # Exit even if a library blocks on a dead cluster and the caller is gone.
     signal.alarm(int(request["limit_s"]))
     if request["do"] == "probe":
         probe(request)

@@ -1,11 +1,12 @@
-"""Open loop on a host: rounds of requests begin at fixed times, each on its own, and every round is a line.
+"""The open-loop scheduler for host probes: rounds of requests start at fixed times, and each round yields a sample.
 
-Standard input, a JSON object a line: `{"clock": n}` at any time; once `{"t0": T}`; its end means stop, also by the
-death of whoever holds it. Standard output: `{"ready": true}` or `{"failed": why}`; `{"clock": n, "here": now}`;
-`{"sample": {...}}`; last `{"ended": {...}}`. Times are this host's CLOCK_MONOTONIC; who listens converts them.
+The protocol is JSON lines. Standard input carries `{"clock": n}` at any time and `{"t0": T}` once; EOF means stop, so
+the program also stops when its caller dies. Standard output carries `{"ready": true}` or `{"failed": why}`, `{"clock":
+n, "here": now}`, `{"sample": {...}}`, and finally `{"ended": {...}}`. Times are this host's CLOCK_MONOTONIC; the caller
+converts them.
 
-Round k begins at T + k * interval and is good when all of its requests are answered within the deadline. A round that
-is not gets its line when the deadline passes; when it is answered after all, the line comes again with `late`.
+Round k starts at T + k * interval, and succeeds if all its requests complete within the deadline. Otherwise its sample
+is sent at the deadline, and again with `late` if it completes after all.
 """
 
 from __future__ import annotations
@@ -26,8 +27,8 @@ TICK_S = 0.02
 STALL_S = 0.1
 
 
-class Wire:
-    """Lines out and in, each by a thread of its own: a slow reader must not delay a start."""
+class Channel:
+    """Reads and writes protocol lines in separate threads, so that a slow reader cannot delay a round."""
 
     def __init__(self) -> None:
         self.stop = threading.Event()
@@ -38,16 +39,16 @@ class Wire:
         self._writer.start()
         threading.Thread(target=self._read, daemon=True).start()
 
-    def say(self, **data: Any) -> None:
+    def send(self, **data: Any) -> None:
         self._lines.put(json.dumps(data, separators=(",", ":")))
 
     def t0(self) -> float:
-        """When the first round begins; waits until that is said."""
+        """Wait for the start time of the first round, and return it."""
         self._begun.wait()
         return self._t0
 
     def close(self) -> None:
-        """Returns when everything is said."""
+        """Flush all output."""
         self._lines.put(None)
         self._writer.join()
 
@@ -56,15 +57,15 @@ class Wire:
             try:
                 print(line, flush=True)
             except OSError:
-                os._exit(1)  # nobody listens
+                os._exit(1)  # the caller is gone
 
     def _read(self) -> None:
         for line in iter(sys.stdin.buffer.readline, b""):
-            said = json.loads(line)
-            if "clock" in said:
-                self.say(clock=said["clock"], here=time.monotonic())
-            if "t0" in said:
-                self._t0 = float(said["t0"])
+            message = json.loads(line)
+            if "clock" in message:
+                self.send(clock=message["clock"], here=time.monotonic())
+            if "t0" in message:
+                self._t0 = float(message["t0"])
                 self._begun.set()
         if not self._begun.is_set():
             os._exit(0)  # the main thread may hang in a library that waits for its cluster
@@ -73,29 +74,29 @@ class Wire:
 
 @dataclass(slots=True)
 class Round:
-    """One intended start."""
+    """The requests of one scheduled start."""
 
     seq: int
     intended: float
     start: float
     left: int
-    """Requests not answered yet."""
+    """Requests still pending."""
     end: float = 0.0
-    """When its line was said; 0: not yet."""
+    """When its sample was sent; 0 until then."""
     error: str = ""
     detail: str = ""
 
 
 class BusyError(Exception):
-    """Its place is still taken by a request that waits."""
+    """The round's slot is still occupied by a pending request."""
 
 
-class Rhythm:
-    """Begins rounds and writes down how they went."""
+class Scheduler:
+    """Starts rounds and reports their outcomes."""
 
-    def __init__(self, wire: Wire, interval_s: float, deadline_s: float, width: int) -> None:
-        """`width`: requests of a round."""
-        self._wire = wire
+    def __init__(self, channel: Channel, interval_s: float, deadline_s: float, width: int) -> None:
+        """`width` is the number of requests per round."""
+        self._channel = channel
         self._interval_s = interval_s
         self._deadline_s = deadline_s
         self._width = width
@@ -103,19 +104,19 @@ class Rhythm:
         self._open: dict[int, Round] = {}
 
     def run(self, t0: float, begin: Callable[[Round], None], drain_s: float) -> dict[str, Any]:
-        """Until the wire says stop; then waits for what is open, `drain_s` seconds at most. What it says at its end.
+        """Run until stopped, then wait up to `drain_s` seconds for pending rounds. Returns the final report.
 
-        `begin` starts the round's requests without waiting for them, and raises BusyError, having started none, or
-        reports each by `answered`, once, from any thread.
+        `begin` starts a round's requests without waiting. It either raises BusyError before starting any, or calls
+        `complete` once for each, from any thread.
         """
-        # An instrument comes first. With autogroup the kernel compares sessions before it looks at nice values.
+        # Raise the CPU priority. With autogroup scheduling, nice values only apply within a session.
         with contextlib.suppress(OSError):
             os.setpriority(os.PRIO_PROCESS, 0, -15)
         with contextlib.suppress(OSError), open("/proc/self/autogroup", "w", encoding="ascii") as file:
             file.write("-15")
         stalls: list[tuple[float, float]] = []
         seq, open_max = 0, 0
-        while not self._wire.stop.is_set():
+        while not self._channel.stop.is_set():
             now, due = time.monotonic(), t0 + seq * self._interval_s
             if now >= due:
                 self._begin(Round(seq, due, now, self._width), begin)
@@ -124,7 +125,7 @@ class Rhythm:
                 continue
             self._expire(now)
             until = now + min(due - now, TICK_S)
-            self._wire.stop.wait(until - now)
+            self._channel.stop.wait(until - now)
             if (over := time.monotonic() - until) > STALL_S:
                 stalls.append((until, over))
         end = time.monotonic() + drain_s
@@ -136,8 +137,8 @@ class Rhythm:
         cpu_s = round(used.ru_utime + used.ru_stime, 3)
         return {"stalls": stalls, "open_max": open_max, "cpu_s": cpu_s, "unanswered": len(self._open)}
 
-    def answered(self, one: Round, error: str = "", detail: str = "") -> None:
-        """One of its requests is done; `error` when not as it had to be."""
+    def complete(self, one: Round, error: str = "", detail: str = "") -> None:
+        """Record that one request of the round is done, with `error` if it failed."""
         now = time.monotonic()
         with self._lock:
             one.left -= 1
@@ -147,14 +148,14 @@ class Rhythm:
                 return
             self._open.pop(one.seq, None)
             overdue = now - one.intended > self._deadline_s
-            again = one.end > 0
+            reported = one.end > 0
             one.end = one.end or now
-        if again and one.error:
-            return  # not in time, and not right either: nothing to add
+        if reported and one.error:
+            return  # already reported as a timeout
         if overdue and not one.error:
-            self._tell(one, "deadline", f"answered after {now - one.intended:.2f} s", late=now)
+            self._report(one, "deadline", f"completed after {now - one.intended:.2f} s", late=now)
         else:
-            self._tell(one, one.error, one.detail)
+            self._report(one, one.error, one.detail)
 
     def _begin(self, one: Round, begin: Callable[[Round], None]) -> None:
         with self._lock:
@@ -165,7 +166,7 @@ class Rhythm:
             with self._lock:
                 del self._open[one.seq]
             one.end = time.monotonic()
-            self._tell(one, "deadline", str(error))
+            self._report(one, "deadline", str(error))
 
     def _expire(self, now: float) -> None:
         with self._lock:
@@ -173,9 +174,9 @@ class Rhythm:
             for one in overdue:
                 one.end = time.monotonic()
         for one in overdue:
-            self._tell(one, "deadline", "")
+            self._report(one, "deadline", "")
 
-    def _tell(self, one: Round, error: str, detail: str, late: float | None = None) -> None:
+    def _report(self, one: Round, error: str, detail: str, late: float | None = None) -> None:
         sample = {"seq": one.seq, "intended": one.intended, "start": one.start, "end": one.end, "ok": not error}
         more = {"error": error, "detail": detail[:300], "late": late}
-        self._wire.say(sample=sample | {key: value for key, value in more.items() if value})
+        self._channel.send(sample=sample | {key: value for key, value in more.items() if value})

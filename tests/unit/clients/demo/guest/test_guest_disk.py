@@ -27,12 +27,13 @@ def test_the_boot_record_has_its_partitions_where_they_are_written() -> None:
     ]
 
 
-def test_a_boot_program_never_reaches_the_table() -> None:
-    with pytest.raises(NinesError, match="441 bytes; 440 fit"):
+def test_boot_code_must_not_overlap_the_partition_table() -> None:
+    with pytest.raises(NinesError, match=r"441 .* 440") as caught:
         disk.boot_record(bytes(441), 1, PARTITIONS)
+    assert caught.value.code == "DEMO-IMAGE-BUILD-FAILED"
 
 
-def test_a_disk_is_its_parts_with_holes(tmp_path: Path) -> None:
+def test_the_disk_is_a_sparse_concatenation_of_its_partitions(tmp_path: Path) -> None:
     boot, data = tmp_path / "boot", tmp_path / "data"
     boot.write_bytes(b"B" * 5000 + bytes(3 * disk.MIB - 5000))
     data.write_bytes(bytes(2 * disk.MIB - 1) + b"D")
@@ -44,13 +45,14 @@ def test_a_disk_is_its_parts_with_holes(tmp_path: Path) -> None:
     assert made.stat().st_blocks * 512 < disk.MIB
 
 
-def test_a_part_of_another_size_is_refused(tmp_path: Path) -> None:
+def test_a_partition_image_of_the_wrong_size_is_refused(tmp_path: Path) -> None:
     (tmp_path / "boot").write_bytes(bytes(100))
-    with pytest.raises(NinesError, match="has 100 bytes"):
+    with pytest.raises(NinesError, match="100 bytes") as caught:
         disk.write(tmp_path / "disk.raw", bytes(512), [(PARTITIONS[0], tmp_path / "boot")])
+    assert caught.value.code == "DEMO-IMAGE-BUILD-FAILED"
 
 
-def test_the_archive_is_as_the_kernel_wants_it() -> None:
+def test_the_archive_is_valid_newc() -> None:
     made = cpio.archive([cpio.folder("bin"), cpio.file("bin/abc", b"12345", 0o755), cpio.link("init", "bin/abc")])
     seen: list[tuple[str, int, bytes]] = []
     at = 0

@@ -22,7 +22,7 @@ def test_the_digest_follows_every_script() -> None:
         assert changed.digest != made.digest
 
 
-def test_what_inittab_and_scripts_name_is_there() -> None:
+def test_every_referenced_script_exists() -> None:
     made = image.recipe()
     named = {word for line in made.inside["inittab"].splitlines() for word in line.replace(":", " ").split()}
     assert {f"/lib/guest/{name}" for name in ("init.sh", "dhcp.sh", "count.sh", "metadata.sh")} <= named
@@ -31,16 +31,17 @@ def test_what_inittab_and_scripts_name_is_there() -> None:
     assert {"since.sh", "renew.sh"} <= called <= {*made.inside}
 
 
-def test_a_disk_fits_what_was_asked_for() -> None:
+def test_the_disk_is_at_most_64_mib() -> None:
     assert disk.size(image.recipe().partitions) <= 64 * disk.MIB
 
 
-def test_one_that_is_built_needs_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_cached_image_needs_no_build_tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NINES_STATE", str(tmp_path))
     monkeypatch.setenv("PATH", "")
     monkeypatch.setattr("os.geteuid", lambda: 0)
-    with pytest.raises(NinesError, match="needs mmdebstrap"):
+    with pytest.raises(NinesError, match="mmdebstrap") as caught:
         image.ensure(silent)
+    assert caught.value.code == "DEMO-IMAGE-PREREQUISITE"
     path = tmp_path / "images/guest" / image.recipe().digest / "disk.raw"
     path.parent.mkdir(parents=True)
     path.touch()
@@ -58,7 +59,7 @@ def kernel(folder: Path, **depends: str) -> Path:
     return made
 
 
-def test_modules_come_after_what_they_need(tmp_path: Path) -> None:
+def test_modules_come_after_their_dependencies(tmp_path: Path) -> None:
     made = kernel(tmp_path, virtio_net="net-failover,virtio_ring", net_failover="failover", failover="", virtio_rng="")
     assert list(modules.needed(made, ["virtio-rng", "virtio_net", "ext4", "failover"])) == [
         "virtio_rng",
@@ -68,8 +69,9 @@ def test_modules_come_after_what_they_need(tmp_path: Path) -> None:
     ]
 
 
-def test_a_module_that_is_gone_is_an_error(tmp_path: Path) -> None:
-    with pytest.raises(NinesError, match="no module virtio_blk"):
+def test_a_missing_module_is_an_error(tmp_path: Path) -> None:
+    with pytest.raises(NinesError, match="module virtio_blk") as caught:
         modules.needed(kernel(tmp_path), ["virtio_blk"])
-    with pytest.raises(NinesError, match="no module failover"):
+    assert caught.value.code == "DEMO-IMAGE-BUILD-FAILED"
+    with pytest.raises(NinesError, match="module failover"):
         modules.needed(kernel(tmp_path / "x", virtio_net="failover"), ["virtio_net"])
