@@ -1,4 +1,4 @@
-"""The cloud's certificates: what the vault holds, and what the hosts really show."""
+"""The cloud's certificates: those in the vault, compared with those that the hosts serve."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from typing import Any
 
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
-from fournines.services import catalogue
+from fournines.services import Remark, catalogue
 from fournines.state import Vault
 
 WARN = 30
-"""Days before its end from which a certificate is a problem. `nines apply` renews it from then on, if all hosts are
-there."""
+"""Days before expiry from which a certificate is a problem. `nines apply` renews it from then on, if all hosts are
+reachable."""
 _DAY = 86400
-_REFUSED = re.compile(r"CERTIFICATE_VERIFY_FAILED\] certificate verify failed: ([^(]*[^( ])")
-"""How Python's ssl says that it was shown a certificate and did not trust it, and why."""
+_VERIFY_FAILED = re.compile(r"CERTIFICATE_VERIFY_FAILED\] certificate verify failed: ([^(]*[^( ])")
+"""Python's ssl error for a certificate that fails verification. The group is the reason."""
 
 
 def names(cloud: Cloud) -> dict[str, dict[str, str]]:
-    """Every certificate that some daemon shows -> its hosts -> the service that shows it there."""
+    """Certificate name -> host -> the service that presents the certificate there."""
     found: dict[str, dict[str, str]] = {}
     for name, placement in cloud.services.items():
         if placement.strategy.supervisor != "elsewhere":
@@ -33,70 +33,82 @@ def names(cloud: Cloud) -> dict[str, dict[str, str]]:
 
 
 def ends(cloud: Cloud, vault: Vault) -> dict[str, float]:
-    """When each one ends that the vault has for a daemon, and the authority's as `ca`: seconds since 1970."""
-    held = vault.certificates()
-    return {name: held[name].not_valid_after_utc.timestamp() for name in ("ca", *names(cloud)) if name in held}
+    """The expiry (Unix time) of each daemon certificate in the vault, and of the CA as `ca`."""
+    issued = vault.certificates()
+    return {name: issued[name].not_valid_after_utc.timestamp() for name in ("ca", *names(cloud)) if name in issued}
 
 
 def of(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> dict[str, dict[str, Any]]:
-    """By name, the authority's own as `ca`: {hosts, not_after (ISO 8601), days_left, refused, problems}; makes none.
+    """The object that `nines certs --json` prints. See `check`."""
+    return check(cloud, vault, views)[0]
 
-    `not_after` is the earliest of what the vault holds and the good ones that hosts show; it and `days_left` are null
-    when there is none yet. `refused` are the hosts that show one that is not trusted, such as an expired one: that is a
-    problem however their service is, which may be ill of just that. That a host cannot be asked, or that a service
-    which is not healthy shows none, is not a problem of its certificate.
+
+def check(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> tuple[dict[str, dict[str, Any]], list[Remark]]:
+    """The state of each certificate by name (the CA as `ca`), and all problems with their codes. Issues nothing.
+
+    A state is {hosts, not_after (ISO 8601), days_left, refused, problems}. `not_after` is the earliest expiry among the
+    vault's certificate and the valid ones that hosts serve; it and `days_left` are null before the first is issued.
+
+    `refused` lists the hosts whose certificate fails verification. That is a problem even if the service is unhealthy,
+    since it may be the cause. An unreachable host, or an unhealthy service that serves none, is no certificate problem.
     """
-    held = vault.certificates()
+    issued = vault.certificates()
     found: dict[str, dict[str, Any]] = {}
+    all_problems: list[Remark] = []
     for name, hosts in {"ca": dict.fromkeys((host.name for host in cloud.hosts), ""), **names(cloud)}.items():
-        ends = [held[name].not_valid_after_utc.timestamp()] if name in held else []
-        problems: list[str] = []
+        ends = [issued[name].not_valid_after_utc.timestamp()] if name in issued else []
+        problems: list[Remark] = []
         refused: list[str] = []
         for host, service in hosts.items():
-            shown = views[host].certificates.get(name)
+            served = views[host].certificates.get(name)
             member = views[host].services.get(service)
-            if shown is not None and (why := _REFUSED.search(shown.seen)):
+            if served is not None and (why := _VERIFY_FAILED.search(served.seen)):
                 refused.append(host)
-                mend = ": nines certs rotate" if "expired" in why[1] else ""
-                problems.append(f"{host}'s certificate {name} is refused ({why[1]}){mend}")
+                remedy = ": nines certs rotate" if "expired" in why[1] else ""
+                line = f"certificate {name} on {host} fails verification ({why[1]}){remedy}"
+                problems.append(Remark(line, trouble=True, code="CERT-VERIFY-FAILED"))
                 continue
-            if shown is None or (member is not None and member.health is not None and not member.health.ok):
+            if served is None or (member is not None and member.health is not None and not member.health.ok):
                 continue
-            if not shown.ok:
-                problems.append(f"{host} shows no good certificate {name}: {' '.join(shown.seen.split())[:160]}")
+            if not served.ok:
+                line = f"{host} serves no valid certificate {name}: {' '.join(served.seen.split())[:160]}"
+                problems.append(Remark(line, trouble=True, code="CERT-NOT-SERVED"))
                 continue
-            seen = json.loads(shown.seen)
+            seen = json.loads(served.seen)
             ends.append(float(seen["not_after"]))
-            if name not in held or held[name].serial_number != int(seen["serial"], 16):
-                problems.append(f"{host} shows another certificate {name} than the vault's: nines apply")
+            if name not in issued or issued[name].serial_number != int(seen["serial"], 16):
+                line = f"certificate {name} on {host} differs from the vault's: nines apply"
+                problems.append(Remark(line, trouble=True, code="CERT-MISMATCH"))
         end = dt.datetime.fromtimestamp(min(ends), dt.UTC) if ends else None
         left = int((end - dt.datetime.now(dt.UTC)).total_seconds() // _DAY) if end else None
-        # One that ends with the authority cannot be renewed: that one's line tells.
-        last = name != "ca" and "ca" in held and end == held["ca"].not_valid_after_utc
-        if left is not None and left < WARN and not last:
-            when = f"ends in {left} days" if left >= 0 else "has ended"
-            mend = "it needs a new vault" if name == "ca" else "nines certs rotate"
-            problems.append(f"the certificate {name} {when}: {mend}")
+        # A certificate that expires with the CA cannot be renewed; the CA's own line reports it.
+        expires_with_ca = name != "ca" and "ca" in issued and end == issued["ca"].not_valid_after_utc
+        if left is not None and left < WARN and not expires_with_ca:
+            when = f"expires in {left} days" if left >= 0 else "has expired"
+            remedy = "it needs a new vault" if name == "ca" else "nines certs rotate"
+            line = f"certificate {name} {when}: {remedy}"
+            problems.append(Remark(line, trouble=True, code="CERT-CA-EXPIRING" if name == "ca" else "CERT-EXPIRING"))
         found[name] = {
             "hosts": list(hosts),
             "not_after": end.isoformat(timespec="seconds") if end else None,
             "days_left": left,
             "refused": refused,
-            "problems": problems,
+            "problems": [each.text for each in problems],
         }
-    return found
+        all_problems += problems
+    return found, all_problems
 
 
 def text(found: Mapping[str, Mapping[str, Any]], away: Sequence[str]) -> str:
-    """A line each, then which hosts could not be asked, then what is wrong."""
+    """A line per certificate, then the unreachable hosts, then the problems."""
     width = max(len(name) for name in found)
-    lines = [f"{name:<{width}}  {_end(one):<21}  {', '.join(one['hosts'])}" for name, one in found.items()]
+    lines = [f"{name:<{width}}  {_expiry(one):<21}  {', '.join(one['hosts'])}" for name, one in found.items()]
     if away:
-        lines.append(f"no answer from {', '.join(away)}: what is shown there was not seen")
+        lines.append(f"not checked on unreachable hosts: {', '.join(away)}")
     return "\n".join([*lines, *(problem for one in found.values() for problem in one["problems"])])
 
 
-def _end(one: Mapping[str, Any]) -> str:
+def _expiry(one: Mapping[str, Any]) -> str:
     if one["refused"] or one["days_left"] is None:
         return f"{'refused' if one['refused'] else 'none yet':>9}"
     return f"{one['days_left']:>4} days  {one['not_after'][:10]}"

@@ -1,4 +1,4 @@
-"""What a drill reads from an inspection of the cloud. Pure: views in, names out."""
+"""Pure queries over an inspection of the cloud: health, leaders and placement."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
 
 Views = Mapping[str, HostView]
-"""Host name -> what was seen of it."""
+"""Host name -> result of its inspection."""
 
 PACEMAKER, GALERA, MON, OSD, L3 = "pacemaker", "galera", "ceph", "ceph-osd", "neutron-l3"
 AGENT, SWITCH, DHCP = "compute-agent", "openvswitch", "neutron-dhcp"
 
 
 def facts(views: Views, host: str, service: str) -> Mapping[str, Any] | None:
-    """What that member says of itself; None when it could not be asked or said nothing."""
+    """The facts that this member reports; None if the host is unreachable or reports none."""
     view = views.get(host)
     if view is None or not view.reachable or service not in view.services:
         return None
@@ -27,20 +27,20 @@ def facts(views: Views, host: str, service: str) -> Mapping[str, Any] | None:
 
 @dataclass(frozen=True, slots=True)
 class Trouble:
-    """Who is not well."""
+    """An unreachable host or an unhealthy service."""
 
     host: str
     service: str
-    """Empty: the host itself, which does not answer."""
+    """Empty if the host itself is unreachable."""
     why: str
 
     def __str__(self) -> str:
-        who = f"{self.service} on {self.host}: " if self.service else f"{self.host} does not answer: "
-        return f"{who}{self.why}".removesuffix(": ")
+        subject = f"{self.service} on {self.host}: " if self.service else f"{self.host} is unreachable: "
+        return f"{subject}{self.why}".removesuffix(": ")
 
 
 def troubles(views: Views, cloud: Cloud, only: str | None = None) -> list[Trouble]:
-    """Who is not well, of all hosts or of `only` one. Empty when all is well."""
+    """Unreachable hosts and unhealthy services, on all hosts or on `only` one."""
     found: list[Trouble] = []
     for host in cloud.hosts:
         if only not in (None, host.name):
@@ -54,70 +54,70 @@ def troubles(views: Views, cloud: Cloud, only: str | None = None) -> list[Troubl
                 continue
             service = view.services.get(placement.name)
             if service is None:
-                found.append(Trouble(host.name, placement.name, "not seen"))
+                found.append(Trouble(host.name, placement.name, "not inspected"))
             elif service.health is not None and not service.health.ok:
-                seen = one_line(service.health.seen)[:200]
-                found.append(Trouble(host.name, placement.name, seen or "not healthy"))
+                output = one_line(service.health.seen)[:200]
+                found.append(Trouble(host.name, placement.name, output or "not healthy"))
     return found
 
 
 def unhealthy(views: Views, cloud: Cloud, only: str | None = None) -> list[str]:
-    """As `troubles`, one line each: `c1 does not answer`, `galera on c2: Joining`."""
+    """`troubles` as lines: `c1 is unreachable`, `galera on c2: Joining`."""
     return [str(each) for each in troubles(views, cloud, only)]
 
 
 def in_short(found: Sequence[Trouble]) -> str:
-    """Of one trouble all, of several only who they are: `c3; galera on c1, c2; nova on c1`."""
+    """A single problem in full; several by name only: `c3; galera on c1, c2; nova on c1`."""
     if len(found) == 1:
         return str(found[0])
     hosts: dict[str, list[str]] = {}
     for each in found:
         hosts.setdefault(each.service, []).append(each.host)
-    silent = hosts.pop("", [])
-    return "; ".join([*silent, *(f"{service} on {', '.join(names)}" for service, names in hosts.items())])
+    unreachable = hosts.pop("", [])
+    return "; ".join([*unreachable, *(f"{service} on {', '.join(names)}" for service, names in hosts.items())])
 
 
 def vip_holders(views: Views, cloud: Cloud) -> tuple[list[str], list[str]]:
-    """(hosts that carry the VIP, hosts that could not be asked)."""
-    said = {host.name: facts(views, host.name, PACEMAKER) for host in cloud.services[PACEMAKER].hosts}
-    holders = [name for name, fact in said.items() if fact and fact.get("vip") is True]
-    return holders, [name for name, fact in said.items() if fact is None or not isinstance(fact.get("vip"), bool)]
+    """(hosts that hold the VIP, hosts whose state is unknown)."""
+    reported = {host.name: facts(views, host.name, PACEMAKER) for host in cloud.services[PACEMAKER].hosts}
+    holders = [name for name, fact in reported.items() if fact and fact.get("vip") is True]
+    return holders, [name for name, fact in reported.items() if fact is None or not isinstance(fact.get("vip"), bool)]
 
 
 def writers(views: Views, cloud: Cloud) -> list[str]:
-    """Database members to which any host's local proxy leads, in the spec's order."""
+    """The database members that any host's local proxy routes to, in cloud file order."""
     members = [host.name for host in cloud.services[GALERA].hosts]
     named = {(facts(views, host.name, GALERA) or {}).get("writer") for host in cloud.hosts}
     return [name for name in members if name in named]
 
 
 def mon_leaders(views: Views, cloud: Cloud) -> list[str]:
-    """Monitors that any of them calls the leader, in the spec's order."""
+    """The Ceph monitors that any monitor reports as leader, in cloud file order."""
     mons = members(cloud, MON)
     named = {(facts(views, name, MON) or {}).get("leader") for name in mons}
     return [name for name in mons if name in named]
 
 
 def routers(views: Views, cloud: Cloud) -> tuple[Mapping[str, list[str]], list[str]]:
-    """(router -> hosts on which it is active, hosts that could not be asked)."""
-    said = {name: facts(views, name, L3) for name in members(cloud, L3)}
-    known = sorted({router for fact in said.values() for router in (fact or {}).get("ready", ())})
-    claimed = {name: (fact or {}).get("active", ()) for name, fact in said.items()}
+    """(router -> hosts on which it is active, hosts whose state is unknown)."""
+    reported = {name: facts(views, name, L3) for name in members(cloud, L3)}
+    known = sorted({router for fact in reported.values() for router in (fact or {}).get("ready", ())})
+    claimed = {name: (fact or {}).get("active", ()) for name, fact in reported.items()}
     active = {router: [name for name, own in claimed.items() if router in own] for router in known}
-    return active, [name for name, fact in said.items() if fact is None]
+    return active, [name for name, fact in reported.items() if fact is None]
 
 
 def router_hosts(views: Views, cloud: Cloud) -> list[str]:
-    """Hosts on which a router is active, in the spec's order."""
+    """The hosts with an active router, in cloud file order."""
     active, _ = routers(views, cloud)
     return [name for name in members(cloud, L3) if any(name in hosts for hosts in active.values())]
 
 
 def guests(views: Views, cloud: Cloud) -> tuple[Mapping[str, list[str]], list[str]]:
-    """(host -> ids of the guests that have a process there, hosts that could not be asked)."""
-    said = {name: facts(views, name, AGENT) for name in members(cloud, AGENT)}
-    running = {name: list((fact or {}).get("running", ())) for name, fact in said.items()}
-    return running, [name for name, fact in said.items() if fact is None]
+    """(host -> ids of the guests that have a process there, hosts whose state is unknown)."""
+    reported = {name: facts(views, name, AGENT) for name in members(cloud, AGENT)}
+    running = {name: list((fact or {}).get("running", ())) for name, fact in reported.items()}
+    return running, [name for name, fact in reported.items() if fact is None]
 
 
 def members(cloud: Cloud, service: str) -> list[str]:

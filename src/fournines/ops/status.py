@@ -1,9 +1,9 @@
-"""How a cloud is, for `nines status`: one JSON-ready object, and a table of it that fits 80 columns."""
+"""The data of `nines status`: one JSON-ready object. `status_table` draws it."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from threading import Timer
 from typing import Any
@@ -15,72 +15,78 @@ from fournines.errors import NinesError
 from fournines.hosts import Fleet, Power
 from fournines.model.cloud import Cloud, Host
 from fournines.ops import certs
-from fournines.ops.maintain import in_maintenance, lines
+from fournines.ops.maintain import in_maintenance
 from fournines.parallel import parallel
 from fournines.services import Remark, catalogue
 from fournines.state import State
 
 Views = Mapping[str, HostView]
-_SOON_S = 6.0
+_NOTICE_AFTER_S = 6.0
 
 
 def look(cloud: Cloud, state: State, fleet: Fleet) -> dict[str, Any]:
-    """`of` the cloud as it is now. BMCs are asked meanwhile: where a rack is dead, both take long to say so."""
-    late = Timer(_SOON_S, print, [f"not all have answered yet; {BOUND:g} s at most"], {"file": sys.stderr})
-    late.daemon = True
-    late.start()
+    """Inspect the cloud and return its status. BMCs are queried concurrently: in a dead rack both time out."""
+    notice = Timer(_NOTICE_AFTER_S, print, [f"waiting for hosts, at most {BOUND:g} s"], {"file": sys.stderr})
+    notice.daemon = True
+    notice.start()
     try:
         with ThreadPoolExecutor(1) as pool:
             powers = pool.submit(_powers, cloud, fleet)
             views = inspect(cloud, fleet)
     finally:
-        late.cancel()
+        notice.cancel()
     return of(cloud, state, powers.result(), views)
 
 
 def of(cloud: Cloud, state: State, powers: Mapping[str, str], views: Views) -> dict[str, Any]:
-    """The contract of `nines status --json`; `problems` is empty when all is well, and `ok` says so. `powers`: of the
-    hosts that have a BMC, what it says: on, off, or unknown."""
+    """The object that `nines status --json` prints.
+
+    `problems` and `remarks` are texts; `ok` means that there are no problems. `lines` has the same texts with their
+    codes, problems first. `powers` maps each host that has a BMC to on, off or unknown.
+    """
     holders = [name for name in views if _facts(views, name, "pacemaker").get("vip") is True]
     hosts = {host.name: _host(host, views[host.name], powers.get(host.name)) for host in cloud.hosts}
     quorum = _quorum(cloud, views)
-    # What stops everything comes first.
-    problems: list[str] = []
-    if "pacemaker" in cloud.services and len(holders) != 1:
-        problems.append(f"the VIP {cloud.vip} is on {' and '.join(holders) if holders else 'no host'}")
-    problems += [f"{name} has no quorum: {each['detail']}" for name, each in quorum.items() if not each["ok"]]
-    problems += _troubles(hosts)
-    clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
-    problems += [error.message for error in clocks(clock_off)]
-    problems += _unreached(views)
     remarks = list(_remarks(cloud, views))
-    problems += [remark.text for remark in remarks if remark.trouble]
-    held = certs.of(cloud, state.vault(), views)
-    problems += [problem for each in held.values() for problem in each["problems"]]
+    certificates, certificate_problems = certs.check(cloud, state.vault(), views)
+    clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
+    # Cloud-wide problems come first.
+    problems = [
+        *_vip_problems(cloud, holders),
+        *_quorum_problems(quorum),
+        *_host_problems(hosts),
+        *_service_problems(hosts),
+        *(Remark(error.message, trouble=True, code=error.code) for error in clocks(clock_off)),
+        *_proxy_problems(views),
+        *(remark for remark in remarks if remark.trouble),
+        *certificate_problems,
+    ]
+    notes = [remark for remark in remarks if not remark.trouble]
     return {
         "cloud": cloud.name,
         "ok": not problems,
-        "problems": problems,
+        "problems": [each.text for each in problems],
         "vip": {"address": cloud.vip, "holders": holders},
         "quorum": quorum,
-        "remarks": [remark.text for remark in remarks if not remark.trouble],
+        "remarks": [each.text for each in notes],
+        "lines": [{"code": each.code, "text": each.text, "problem": each.trouble} for each in (*problems, *notes)],
         "maintenance": in_maintenance(cloud, views),
         "hosts": hosts,
-        "certificates": held,
+        "certificates": certificates,
         "clouds_yaml": str(state.clouds_yaml) if state.clouds_yaml.exists() else None,
     }
 
 
 def _powers(cloud: Cloud, fleet: Fleet) -> dict[str, str]:
-    def ask(host: Power) -> str:
+    def query(host: Power) -> str:
         try:
             return host.power()
         except NinesError:
             return "unknown"
 
     found = {host.name: fleet[host.name] for host in cloud.hosts if host.bmc}
-    switched = {name: host for name, host in found.items() if isinstance(host, Power)}
-    return dict(zip(switched, parallel(ask, switched.values()), strict=True))
+    with_bmc = {name: host for name, host in found.items() if isinstance(host, Power)}
+    return dict(zip(with_bmc, parallel(query, with_bmc.values()), strict=True))
 
 
 def _host(host: Host, view: HostView, power: str | None) -> dict[str, Any]:
@@ -105,31 +111,52 @@ def _service(view: ServiceView) -> dict[str, Any]:
     }
 
 
-def _troubles(hosts: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Hosts that are gone, then services that are not healthy; hosts with the same trouble share a line."""
-    gone: list[str] = []
-    sick: dict[tuple[str, str], list[str]] = {}
+def _vip_problems(cloud: Cloud, holders: Sequence[str]) -> Iterable[Remark]:
+    if "pacemaker" not in cloud.services:
+        return
+    if not holders:
+        yield Remark(f"the VIP {cloud.vip} is on no host", trouble=True, code="VIP-NOT-ACTIVE")
+    elif len(holders) > 1:
+        yield Remark(f"the VIP {cloud.vip} is on {' and '.join(holders)}", trouble=True, code="VIP-DUPLICATE")
+
+
+def _quorum_problems(quorum: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
+    for name, each in quorum.items():
+        if not each["ok"]:
+            yield Remark(f"{name} has no quorum: {each['detail']}", trouble=True, code="SERVICE-NO-QUORUM")
+
+
+def _host_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
     for name, host in hosts.items():
         if host["power"] == "off":
-            gone.append(f"{name} is powered off")
+            yield Remark(f"{name} is powered off", trouble=True, code="HOST-POWERED-OFF")
         elif not host["reachable"]:
-            who = f"{name} and its BMC" if host["power"] == "unknown" else name
-            gone.append(f"{who} cannot be reached: {host['why']}")
-        gone += [f"{name}: {_line(each)}" for each in host["ails"]]
-        for service, seen in host["services"].items():
-            if seen["ok"] is False:
-                sick.setdefault((service, _line(seen["seen"])), []).append(name)
-    return gone + [f"{service} on {', '.join(names)} is not healthy: {seen}" for (service, seen), names in sick.items()]
+            subject = f"{name} and its BMC are" if host["power"] == "unknown" else f"{name} is"
+            yield Remark(f"{subject} unreachable: {host['why']}", trouble=True, code="HOST-UNREACHABLE")
+        for each in host["ails"]:
+            yield Remark(f"{name}: {_line(each)}", trouble=True, code="HOST-DEGRADED")
+
+
+def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
+    """Failed health checks. Hosts with the same output share a line."""
+    failed: dict[tuple[str, str], list[str]] = {}
+    for name, host in hosts.items():
+        for service, state in host["services"].items():
+            if state["ok"] is False:
+                failed.setdefault((service, _line(state["seen"])), []).append(name)
+    for (service, output), names in failed.items():
+        text = f"{service} on {', '.join(names)} is not healthy: {output}"
+        yield Remark(text, trouble=True, code="SERVICE-UNHEALTHY")
 
 
 def _quorum(cloud: Cloud, views: Views) -> dict[str, dict[str, Any]]:
-    """Of each service that can say so: whether enough of its members agree, by what they say themselves."""
+    """The quorum of each service that has one, as reported by its members."""
     found: dict[str, dict[str, Any]] = {}
     for name, placement in cloud.services.items():
         members = [host.name for host in placement.hosts]
-        judged = catalogue()[name].quorum({member: _facts(views, member, name) for member in members})
-        if members and judged:
-            serving, detail = judged
+        quorum = catalogue()[name].quorum({member: _facts(views, member, name) for member in members})
+        if members and quorum:
+            serving, detail = quorum
             found[name] = {"ok": 2 * serving > len(members), "members": serving, "of": len(members), "detail": detail}
     return found
 
@@ -143,14 +170,16 @@ def _remarks(cloud: Cloud, views: Views) -> Iterable[Remark]:
         yield from catalogue()[name].remarks(cloud, facts)
 
 
-def _unreached(views: Views) -> list[str]:
-    """What hosts cannot reach by their own proxy."""
+def _proxy_problems(views: Views) -> Iterable[Remark]:
+    """Services for which a host's local HAProxy has no backend."""
     cut: dict[str, list[str]] = {}
     for host in views:
         for service, members in _facts(views, host, "haproxy-local").items():
             if members == 0:
                 cut.setdefault(service, []).append(host)
-    return [f"{', '.join(hosts)}: no way to {service} through haproxy-local" for service, hosts in cut.items()]
+    for service, hosts in cut.items():
+        text = f"{', '.join(hosts)}: haproxy-local has no {service} backend available"
+        yield Remark(text, trouble=True, code="SERVICE-NO-BACKEND")
 
 
 def _facts(views: Views, host: str, service: str) -> Mapping[str, Any]:
@@ -164,75 +193,10 @@ def _line(text: str) -> str:
 
 
 def show(found: Mapping[str, Any]) -> None:
-    """Prints it."""
+    """Print the status on the terminal."""
+    # Imported here, so that `--json` does not load rich.
     from rich.console import Console
 
+    from fournines.ops.status_table import draw
+
     draw(found, Console(highlight=False, emoji=False))
-
-
-def draw(found: Mapping[str, Any], console: Any) -> None:
-    """Services down, hosts across; with more hosts than fit, hosts down."""
-    from rich.table import Table
-    from rich.text import Text
-
-    hosts: Mapping[str, Any] = found["hosts"]
-    services = list(dict.fromkeys(name for host in hosts.values() for name in host["services"]))
-    table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="dim")
-    if sum(max(len(name), 11) + 2 for name in hosts) + 14 <= console.width:
-        table.add_column("")
-        for name in hosts:
-            table.add_column(name, no_wrap=True)
-        table.add_row("address", *(host["address"] for host in hosts.values()))
-        table.add_row("power", *(_power(host) for host in hosts.values()))
-        table.add_row("VIP", *("holds it" if name in found["vip"]["holders"] else "" for name in hosts))
-        for service in services:
-            table.add_row(service, *(_mark(host, service) for host in hosts.values()))
-    else:
-        for heading in ("host", "address", "power", "VIP", "not healthy"):
-            table.add_column(heading, overflow="fold")
-        for name, host in hosts.items():
-            sick = ", ".join(service for service, seen in host["services"].items() if seen["ok"] is False)
-            vip = "holds it" if name in found["vip"]["holders"] else ""
-            table.add_row(name, host["address"], _power(host), vip, Text(sick, style="red"))
-    console.print(table)
-    quorum = "; ".join(f"{name} {each['detail']}" for name, each in found["quorum"].items())
-    if quorum:
-        console.print(f"quorum: {quorum}", markup=False)
-    for remark in [*lines(found["maintenance"]), *found["remarks"]]:
-        console.print(remark, markup=False)
-    days = {name: each["days_left"] for name, each in found["certificates"].items() if each["days_left"] is not None}
-    if refused := [name for name, each in found["certificates"].items() if each["refused"]]:
-        console.print(f"certificates: {len(days)}, {len(refused)} refused", markup=False)
-    elif days:
-        first = min(days, key=lambda name: days[name])
-        console.print(f"certificates: {len(days)}, {first} ends first, in {days[first]} days", markup=False)
-    if found["clouds_yaml"]:
-        console.print(f"clients: OS_CLIENT_CONFIG_FILE={found['clouds_yaml']}", markup=False, soft_wrap=True)
-    for problem in found["problems"]:
-        console.print(Text(problem, style="red"), soft_wrap=True)
-    if found["ok"]:
-        console.print(Text(f"{found['cloud']} is well.", style="green"))
-
-
-def _power(host: Mapping[str, Any]) -> Any:
-    from rich.text import Text
-
-    if host["power"] == "off":
-        return Text("off", style="red")
-    if not host["reachable"]:
-        return Text("unreachable", style="red")
-    return Text(host["power"] or "reachable")
-
-
-def _mark(host: Mapping[str, Any], service: str) -> Any:
-    from rich.text import Text
-
-    if service not in host["services"]:
-        return Text("" if host["reachable"] else "?", style="dim")
-    match host["services"][service]["ok"]:
-        case True:
-            return Text("ok", style="green")
-        case False:
-            return Text("NOT HEALTHY", style="red")
-        case _:
-            return Text("-", style="dim")

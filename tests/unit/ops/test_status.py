@@ -1,9 +1,10 @@
-"""What `nines status` says, for recorded views."""
+"""`nines status` for recorded inspection results."""
 
 from __future__ import annotations
 
 import io
 import json
+import re
 import threading
 import time
 from collections.abc import Mapping
@@ -20,7 +21,8 @@ from fournines.deploy.inspect import HostView, ServiceView
 from fournines.errors import HostError
 from fournines.hosts import Fleet
 from fournines.model.cloud import Cloud
-from fournines.ops import certs, status
+from fournines.ops import certs, status, status_table
+from fournines.services import Remark
 from fournines.state import State
 
 PACEMAKER = {"vip": False, "quorate": True, "online": ["c1", "c2", "c3"]}
@@ -58,7 +60,7 @@ def member(facts: Mapping[str, Any] | None = None, ok: bool = True, seen: str = 
     return ServiceView(Seen(ok, seen, 0.1), facts, "")
 
 
-def well(name: str) -> HostView:
+def healthy(name: str) -> HostView:
     if name in STORAGE:
         return storage()
     if name in OTHERS:
@@ -80,25 +82,60 @@ def storage(slow: tuple[dict[str, Any], ...] = (), **ceph: Any) -> HostView:
     return HostView(True, "", {"ceph": member(CEPH | ceph), "ceph-mgr": member(), "ceph-osd": osds})
 
 
-GONE = HostView(False, "no answer within 10 s", {})
+GONE = HostView(False, "timed out after 10 s", {})
 
 
 def views(**others: HostView) -> dict[str, HostView]:
-    return {name: others.get(name, well(name)) for name in HOSTS}
+    return {name: others.get(name, healthy(name)) for name in HOSTS}
 
 
 def drawn(found: Mapping[str, Any], width: int = 80) -> str:
     console = Console(record=True, width=width, file=io.StringIO(), highlight=False)
-    status.draw(found, console)
+    status_table.draw(found, console)
     return console.export_text()
 
 
 def of(cloud: Cloud, state: State, seen: dict[str, HostView], off: str = "") -> dict[str, Any]:
-    seen = {name: seen.get(name, well(name)) for name in HOSTS}
+    seen = {name: seen.get(name, healthy(name)) for name in HOSTS}
     return status.of(cloud, state, {name: "off" if name == off else "on" for name in seen}, seen)
 
 
-def test_all_well(cloud: Cloud, state: State) -> None:
+def assert_problems(found: Mapping[str, Any], *expected: tuple[str | None, ...]) -> None:
+    """Exactly these problems, each as (code, *values in its text). The code is None where another package owns it."""
+    lines = [line for line in found["lines"] if line["problem"]]
+    assert [line["text"] for line in lines] == found["problems"]
+    assert len(lines) == len(expected), lines
+    for line, (code, *values) in zip(lines, expected, strict=True):
+        assert code in (None, line["code"]), line
+        assert all(value in line["text"] for value in values), line
+
+
+def test_lines_have_every_problem_and_remark_with_its_code(
+    cloud: Cloud, state: State, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    remarks = [Remark("a note", code="A-NOTE"), Remark("[red]bad", True, "A-PROBLEM"), Remark("uncoded", True)]
+    monkeypatch.setattr(status, "_remarks", lambda *_: remarks)
+    monkeypatch.setattr(status, "clocks", lambda _: [HostError("g1", "skew", code="A-CLOCK")])
+    found = of(cloud, state, views(g2=GONE), off="g2")
+    assert found["lines"] == [
+        {"code": "HOST-POWERED-OFF", "text": "g2 is powered off", "problem": True},
+        {"code": "A-CLOCK", "text": "g1: skew", "problem": True},
+        {"code": "A-PROBLEM", "text": "[red]bad", "problem": True},
+        {"code": "", "text": "uncoded", "problem": True},
+        {"code": "A-NOTE", "text": "a note", "problem": False},
+    ]
+    assert found["problems"] + found["remarks"] == [line["text"] for line in found["lines"]]
+    printed = drawn(found).splitlines()
+    assert "a note" in printed
+    assert printed[-4:] == [
+        "g2 is powered off [HOST-POWERED-OFF]",
+        "g1: skew [A-CLOCK]",
+        "[red]bad [A-PROBLEM]",
+        "uncoded",
+    ]
+
+
+def test_a_healthy_cloud(cloud: Cloud, state: State) -> None:
     state.clouds_yaml.write_text("")
     found = of(cloud, state, views())
     assert (found["ok"], found["problems"]) == (True, [])
@@ -117,8 +154,8 @@ def test_all_well(cloud: Cloud, state: State) -> None:
     assert json.loads(json.dumps(found)) == found
     text = drawn(found)
     assert max(len(line) for line in text.splitlines() if "OS_CLIENT_CONFIG_FILE" not in line) <= 80
-    assert "lab is well." in text
-    assert "writer c1" in text
+    assert text.splitlines()[-1] == "lab is healthy."
+    assert found["quorum"]["galera"]["detail"] in " ".join(text.split())
 
 
 def test_one_host_without_power_leaves_quorum(cloud: Cloud, state: State) -> None:
@@ -137,42 +174,43 @@ def test_one_host_without_power_leaves_quorum(cloud: Cloud, state: State) -> Non
         for name in two
     }
     found = of(cloud, state, views(c3=GONE, **left), off="c3")
-    assert found["problems"] == ["c3 is powered off"]
+    assert_problems(found, ("HOST-POWERED-OFF", "c3"))
     assert not found["ok"]
     assert [each["ok"] for each in found["quorum"].values()] == [True] * 5
-    assert "c3 is powered off" in drawn(found)
+    assert "[HOST-POWERED-OFF]" in drawn(found)
 
 
-def test_bmcs_are_asked_while_hosts_are(cloud: Cloud, state: State, monkeypatch: pytest.MonkeyPatch) -> None:
-    """In a dead rack both take half a minute to say nothing."""
-    asked = threading.Event()
+def test_bmcs_and_hosts_are_queried_concurrently(cloud: Cloud, state: State, monkeypatch: pytest.MonkeyPatch) -> None:
+    """In a dead rack, each takes half a minute to time out."""
+    queried = threading.Event()
 
     class Dead:
         def power(self) -> str:
-            asked.set()
-            raise HostError("c1", "its BMC does not answer")
+            queried.set()
+            raise HostError("c1", "its BMC is unreachable")
 
         power_on = power_off = power
 
     def inspected(cloud: Cloud, fleet: Fleet) -> dict[str, HostView]:
-        assert asked.wait(20)
+        assert queried.wait(20)
         return views(c1=GONE)
 
     monkeypatch.setattr(status, "inspect", inspected)
     fleet: Any = dict.fromkeys(HOSTS, Dead())
-    problems = status.look(cloud, state, fleet)["problems"]
-    assert "c1 and its BMC cannot be reached: no answer within 10 s" in problems
+    assert_problems(status.look(cloud, state, fleet), ("HOST-UNREACHABLE", "c1", "BMC", GONE.why))
 
 
-@pytest.mark.parametrize(("holding", "said"), [((), "no host"), (("c1", "c3"), "c1 and c3")])
-def test_the_vip_is_on_one_host(cloud: Cloud, state: State, holding: tuple[str, ...], said: str) -> None:
+@pytest.mark.parametrize(
+    ("holding", "problem"), [((), ("VIP-NOT-ACTIVE",)), (("c1", "c3"), ("VIP-DUPLICATE", "c1", "c3"))]
+)
+def test_the_vip_is_on_one_host(cloud: Cloud, state: State, holding: tuple[str, ...], problem: tuple[str, ...]) -> None:
     seen = {
         name: HostView(
-            True, "", dict(well(name).services) | {"pacemaker": member(PACEMAKER | {"vip": name in holding})}
+            True, "", dict(healthy(name).services) | {"pacemaker": member(PACEMAKER | {"vip": name in holding})}
         )
         for name in ("c1", "c2", "c3")
     }
-    assert of(cloud, state, seen)["problems"] == [f"the VIP 10.71.0.10 is on {said}"]
+    assert_problems(of(cloud, state, seen), (*problem, "10.71.0.10"))
 
 
 @pytest.mark.parametrize(
@@ -186,86 +224,91 @@ def test_the_vip_is_on_one_host(cloud: Cloud, state: State, holding: tuple[str, 
         ("etcd", ETCD | {"leader": None, "errors": ["etcdserver: no leader"]}),
     ],
 )
-def test_a_lost_quorum_is_told(cloud: Cloud, state: State, service: str, facts: dict[str, Any]) -> None:
+def test_lost_quorum(cloud: Cloud, state: State, service: str, facts: dict[str, Any]) -> None:
     seen = {
-        name: HostView(True, "", dict(well(name).services) | {service: member(facts)}) for name in ("c1", "c2", "c3")
+        name: HostView(True, "", dict(healthy(name).services) | {service: member(facts)}) for name in ("c1", "c2", "c3")
     }
     found = of(cloud, state, seen)
     assert not found["ok"]
     assert not found["quorum"][service]["ok"]
+    assert [line["text"].split()[0] for line in found["lines"] if line["code"] == "SERVICE-NO-QUORUM"] == [service]
 
 
 def test_two_primary_components_are_no_quorum(cloud: Cloud, state: State) -> None:
-    alone = HostView(True, "", dict(well("c3").services) | {"galera": member(GALERA | {"uuid": "another"})})
-    assert of(cloud, state, views(c3=alone))["quorum"]["galera"]["detail"] == "2 primary components"
+    alone = HostView(True, "", dict(healthy("c3").services) | {"galera": member(GALERA | {"uuid": "another"})})
+    galera = of(cloud, state, views(c3=alone))["quorum"]["galera"]
+    assert not galera["ok"]
+    assert "2 primary" in galera["detail"].lower()
 
 
-def test_a_host_that_reaches_no_member_by_its_own_proxy_is_told(cloud: Cloud, state: State) -> None:
-    cut = HostView(True, "", dict(well("c1").services) | {"haproxy-local": member({"galera": 0, "etcd": 2})})
-    assert of(cloud, state, views(c1=cut))["problems"] == ["c1: no way to galera through haproxy-local"]
+def test_a_local_proxy_without_a_backend(cloud: Cloud, state: State) -> None:
+    cut = HostView(True, "", dict(healthy("c1").services) | {"haproxy-local": member({"galera": 0, "etcd": 2})})
+    assert_problems(of(cloud, state, views(c1=cut)), ("SERVICE-NO-BACKEND", "c1", "galera"))
 
 
-def test_what_is_not_healthy_is_told_with_what_was_seen(cloud: Cloud, state: State) -> None:
-    sick = HostView(True, "", dict(well("c1").services) | {"keystone": member(ok=False, seen="status 503\nbad")})
-    found = of(cloud, state, views(c1=sick))
-    assert found["problems"] == ["keystone on c1 is not healthy: status 503 bad"]
+def test_an_unhealthy_service_is_shown_with_its_checks_output(cloud: Cloud, state: State) -> None:
+    unhealthy = HostView(
+        True, "", dict(healthy("c1").services) | {"keystone": member(ok=False, seen="status 503\nbad")}
+    )
+    found = of(cloud, state, views(c1=unhealthy))
+    assert_problems(found, ("SERVICE-UNHEALTHY", "keystone on c1", "status 503 bad"))
     assert "NOT HEALTHY" in drawn(found, width=150)
     assert "keystone" in drawn(found)
 
 
-def test_of_a_check_that_fell_over_its_last_word_is_told(cloud: Cloud, state: State) -> None:
+def test_a_traceback_is_reduced_to_its_last_line(cloud: Cloud, state: State) -> None:
     traceback = 'Traceback (most recent call last):\n  File "x", line 1\nTimeoutExpired: crm_mon timed out after 8 s\n'
-    hung = HostView(True, "", dict(well("c1").services) | {"keystone": member(ok=False, seen=traceback)})
-    problems = of(cloud, state, views(c1=hung))["problems"]
-    assert problems == ["keystone on c1 is not healthy: TimeoutExpired: crm_mon timed out after 8 s"]
+    hung = HostView(True, "", dict(healthy("c1").services) | {"keystone": member(ok=False, seen=traceback)})
+    found = of(cloud, state, views(c1=hung))
+    assert_problems(found, ("SERVICE-UNHEALTHY", "keystone on c1", ": TimeoutExpired: crm_mon timed out after 8 s"))
+    assert "File" not in found["problems"][0]
 
 
-def test_what_ails_a_host_whose_daemons_all_answer_is_told(cloud: Cloud, state: State) -> None:
-    ill = replace(well("c2"), ails=("/ takes no writes: Read-only file system",))
-    found = of(cloud, state, views(c2=ill, g1=replace(well("g1"), clock_off=-31.0), g2=GONE))
-    assert found["problems"] == [
-        "c2: / takes no writes: Read-only file system",
-        "g2 cannot be reached: no answer within 10 s",
-        "g1: its clock is 31 s behind this machine's: other hosts would refuse its tokens and certificates, "
-        "and count its services as gone",
-    ]
+def test_host_problems_are_shown_although_all_daemons_are_healthy(cloud: Cloud, state: State) -> None:
+    degraded = replace(healthy("c2"), ails=("/ is not writable: Read-only file system",))
+    found = of(cloud, state, views(c2=degraded, g1=replace(healthy("g1"), clock_off=-31.0), g2=GONE))
+    assert_problems(
+        found,
+        ("HOST-DEGRADED", "c2", degraded.ails[0]),
+        ("HOST-UNREACHABLE", "g2", GONE.why),
+        (None, "g1", "31 s behind"),
+    )
+    assert "BMC" not in found["problems"][1]
 
 
-def test_room_after_a_failure_and_who_suffers_are_told(cloud: Cloud, state: State) -> None:
+def test_ceph_capacity_and_slow_clients(cloud: Cloud, state: State) -> None:
     found = of(cloud, state, views())
-    assert found["remarks"] == [
-        "ceph: HEALTH_OK; placement groups: 25 active+clean",
-        "ceph: 2.0 of 48.0 GiB used; no host to spare: the copies of a dead one are not made again until it is back",
-    ]
+    health, capacity = found["remarks"]
+    assert re.search(r"HEALTH_OK.* 25 active\+clean", health)
+    assert re.search(r"2\.0 of 48\.0 GiB.*spare", capacity)
     waits = {"client": "client.4217", "address": "10.71.2.12", "seconds": 31.4, "what": "osd_op(...)"}
-    sick = storage((waits,), health="HEALTH_WARN", warnings=["OSD_DOWN: 1 osds down"], fits=False)
-    found = of(cloud, state, views(s1=sick))
-    assert found["problems"] == [
-        "ceph: OSD_DOWN: 1 osds down",
-        "ceph: 2.0 of 48.0 GiB used; when a host dies, its copies do NOT fit on the others: add disks",
-        "ceph: client.cinder on c2 waits for 1 requests, the oldest for 31 s",
-    ]
+    unhealthy = storage((waits,), health="HEALTH_WARN", warnings=["OSD_DOWN: 1 osds down"], fits=False)
+    found = of(cloud, state, views(s1=unhealthy))
+    assert_problems(
+        found,
+        (None, "OSD_DOWN: 1 osds down"),
+        (None, "2.0 of 48.0 GiB", "disks"),
+        (None, "client.cinder", "c2", " 1 ", "31 s"),
+    )
     text = drawn(found)
     assert max(len(line) for line in text.splitlines() if not line.startswith("ceph: ")) <= 80
 
 
-def test_a_database_that_takes_no_writes_is_not_well(cloud: Cloud, state: State) -> None:
-    """It is synced, and every request that changes something fails."""
+def test_a_read_only_database_is_a_problem(cloud: Cloud, state: State) -> None:
+    """The member is Synced, yet every write request fails."""
     facts = GALERA | {"refuses": ["read_only=ON"]}
-    locked = HostView(True, "", dict(well("c1").services) | {"galera": member(facts)})
-    assert of(cloud, state, views(c1=locked))["problems"] == [
-        'the database on c1 refuses clients: read_only=ON: nines ssh c1 -- mariadb -e "SET GLOBAL read_only = OFF"'
-    ]
+    locked = HostView(True, "", dict(healthy("c1").services) | {"galera": member(facts)})
+    assert_problems(of(cloud, state, views(c1=locked)), (None, "c1", "read_only=ON", "SET GLOBAL read_only = OFF"))
 
 
-def test_a_ceph_that_says_nothing_is_not_well(cloud: Cloud, state: State) -> None:
-    """A mon answers for itself, also when the cluster does not."""
-    mute = storage(health=None, error="TimedOut: error connecting to the cluster")
-    found = of(cloud, state, views(**dict.fromkeys(STORAGE, mute)))
-    assert found["problems"] == ["ceph: nobody knows how it is: TimedOut: error connecting to the cluster"]
+def test_unknown_ceph_health_is_a_problem(cloud: Cloud, state: State) -> None:
+    """A mon reports its own state even when the cluster does not respond."""
+    no_cluster = storage(health=None, error="TimedOut: error connecting to the cluster")
+    found = of(cloud, state, views(**dict.fromkeys(STORAGE, no_cluster)))
+    assert_problems(found, (None, "ceph", "TimedOut: error connecting to the cluster"))
 
 
-def test_many_hosts_go_down_the_page(cloud: Cloud, state: State) -> None:
+def test_many_hosts_get_a_row_each(cloud: Cloud, state: State) -> None:
     found = of(cloud, state, views())
     found["hosts"] = {f"compute{number}": found["hosts"]["c1"] for number in range(30)}
     text = drawn(found)
@@ -276,16 +319,15 @@ def test_many_hosts_go_down_the_page(cloud: Cloud, state: State) -> None:
 def test_nothing_is_reachable(cloud: Cloud, state: State) -> None:
     found = of(cloud, state, dict.fromkeys(HOSTS, GONE))
     assert not found["ok"]
-    assert found["problems"][0] == "the VIP 10.71.0.10 is on no host"
-    assert found["problems"].index("galera has no quorum: 0 of 3 ready") < found["problems"].index(
-        "c1 cannot be reached: no answer within 10 s"
-    )
+    codes = [line["code"] for line in found["lines"]]
+    assert codes[: 6 + len(HOSTS)] == ["VIP-NOT-ACTIVE", *["SERVICE-NO-QUORUM"] * 5, *["HOST-UNREACHABLE"] * len(HOSTS)]
+    assert "0 of 3" in found["quorum"]["galera"]["detail"]
     assert found["clouds_yaml"] is None
     drawn(found)
 
 
-def shown(state: State, *names: str) -> dict[str, Seen]:
-    """What a host shows that has what the vault holds."""
+def served(state: State, *names: str) -> dict[str, Seen]:
+    """The certificate checks of a host that serves the vault's certificates."""
     held = state.vault().certificates()
     return {
         name: Seen(
@@ -302,23 +344,23 @@ def shown(state: State, *names: str) -> dict[str, Seen]:
     }
 
 
-def showing(state: State, **others: dict[str, Seen]) -> dict[str, HostView]:
-    """All well, the vault holding certificates that end within a year and hosts showing them."""
+def serving(state: State, **others: dict[str, Seen]) -> dict[str, HostView]:
+    """Healthy controllers that serve the vault's newly issued certificates."""
     vault = state.vault()
     names = ["api", *(f"{service}-{host}" for service in ("galera", "rabbitmq") for host in ("c1", "c2", "c3"))]
     for name in names:
         vault.certificate(name, [name])
     return {
         host: replace(
-            well(host),
-            certificates=shown(state, "api", f"galera-{host}", f"rabbitmq-{host}") | others.get(host, {}),
+            healthy(host),
+            certificates=served(state, "api", f"galera-{host}", f"rabbitmq-{host}") | others.get(host, {}),
         )
         for host in ("c1", "c2", "c3")
     }
 
 
 def test_certificates_are_listed_with_the_days_they_have_left(cloud: Cloud, state: State) -> None:
-    found = of(cloud, state, showing(state))
+    found = of(cloud, state, serving(state))
     assert found["problems"] == []
     listed = found["certificates"]
     assert list(listed)[:4] == ["ca", "api", "etcd-c1", "etcd-c2"]
@@ -326,39 +368,42 @@ def test_certificates_are_listed_with_the_days_they_have_left(cloud: Cloud, stat
     assert listed["galera-c2"]["hosts"] == ["c2"]
     assert (listed["api"]["days_left"], listed["ca"]["days_left"]) == (396, 3649)
     assert json.loads(json.dumps(found)) == found
-    assert "certificates: 8, api ends first, in 396 days" in drawn(found)
+    assert re.search(r"certificates: 8, api .* 396 days", drawn(found))
 
 
-def test_a_certificate_near_its_end_is_a_problem(cloud: Cloud, state: State) -> None:
+def test_an_expiring_certificate_is_a_problem(cloud: Cloud, state: State) -> None:
     soon = json.dumps({"not_after": time.time() + 10.5 * 86400, "serial": "1"})
-    found = of(cloud, state, showing(state, c2={"galera-c2": Seen(True, soon, 0.1)}))
-    assert found["certificates"]["galera-c2"]["days_left"] == 10, "what a host shows counts, not what the vault holds"
-    assert found["problems"] == [
-        "c2 shows another certificate galera-c2 than the vault's: nines apply",
-        "the certificate galera-c2 ends in 10 days: nines certs rotate",
-    ]
+    found = of(cloud, state, serving(state, c2={"galera-c2": Seen(True, soon, 0.1)}))
+    assert found["certificates"]["galera-c2"]["days_left"] == 10, "the served certificate counts, not the vault's"
+    assert_problems(
+        found,
+        ("CERT-MISMATCH", "galera-c2", "on c2", "nines apply"),
+        ("CERT-EXPIRING", "galera-c2", "10 days", "nines certs rotate"),
+    )
+    assert found["certificates"]["galera-c2"]["problems"] == found["problems"]
 
 
-def ill_broker(seen: dict[str, HostView]) -> dict[str, HostView]:
+def unhealthy_broker(seen: dict[str, HostView]) -> dict[str, HostView]:
     services = dict(seen["c3"].services) | {"rabbitmq": member(RABBITMQ, ok=False, seen="refused")}
     return seen | {"c3": replace(seen["c3"], services=services)}
 
 
-def test_that_no_certificate_is_shown_is_a_problem_of_a_healthy_service_only(cloud: Cloud, state: State) -> None:
-    seen = showing(state, c3={"rabbitmq-c3": Seen(False, "timed out", 0.1)})
-    assert of(cloud, state, seen)["problems"] == ["c3 shows no good certificate rabbitmq-c3: timed out"]
-    assert of(cloud, state, ill_broker(seen))["problems"] == ["rabbitmq on c3 is not healthy: refused"]
+def test_a_missing_certificate_is_a_problem_only_for_a_healthy_service(cloud: Cloud, state: State) -> None:
+    seen = serving(state, c3={"rabbitmq-c3": Seen(False, "timed out", 0.1)})
+    assert_problems(of(cloud, state, seen), ("CERT-NOT-SERVED", "rabbitmq-c3", "timed out"))
+    assert_problems(of(cloud, state, unhealthy_broker(seen)), ("SERVICE-UNHEALTHY", "rabbitmq on c3", "refused"))
 
 
 @pytest.mark.parametrize(
-    ("why", "mend"), [("certificate has expired", ": nines certs rotate"), ("certificate is not yet valid", "")]
+    ("why", "remedy"), [("certificate has expired", ": nines certs rotate"), ("certificate is not yet valid", "")]
 )
-def test_a_refused_certificate_is_told_also_of_a_service_that_is_ill(
-    cloud: Cloud, state: State, why: str, mend: str
+def test_a_failed_verification_is_a_problem_also_for_an_unhealthy_service(
+    cloud: Cloud, state: State, why: str, remedy: str
 ) -> None:
-    said = f"[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: {why} (_ssl.c:1029)"
-    found = of(cloud, state, ill_broker(showing(state, c3={"rabbitmq-c3": Seen(False, said, 0.1)})))
-    assert found["problems"][1:] == [f"c3's certificate rabbitmq-c3 is refused ({why}){mend}"]
-    assert "certificates: 8, 1 refused" in drawn(found)
+    output = f"[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: {why} (_ssl.c:1029)"
+    found = of(cloud, state, unhealthy_broker(serving(state, c3={"rabbitmq-c3": Seen(False, output, 0.1)})))
+    assert_problems(found, ("SERVICE-UNHEALTHY", "rabbitmq"), ("CERT-VERIFY-FAILED", "rabbitmq-c3", "on c3"))
+    assert found["problems"][1].endswith(f"({why}){remedy}")
+    assert "certificates: 8, 1 failing" in drawn(found)
     listed = [line.split() for line in certs.text(found["certificates"], ()).splitlines()]
-    assert ["rabbitmq-c3", "refused", "c3"] in listed, "the days of the vault's are not those of what is shown"
+    assert ["rabbitmq-c3", "refused", "c3"] in listed, "the vault's days do not apply to the served one"

@@ -1,4 +1,4 @@
-"""Which guests can leave a host while they run. Pure."""
+"""Decides which guests to live-migrate next. Pure."""
 
 from __future__ import annotations
 
@@ -6,18 +6,18 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 _RUNNING, _PAUSED = 1, 3
-"""Nova's power states. Any other one is of a guest that does not run."""
+"""Nova power states. In any other state the guest is not running."""
 
 
 @dataclass(frozen=True, slots=True)
 class Guest:
-    """One guest, as Nova's administrator sees it."""
+    """One guest, as Nova's admin API lists it."""
 
     id: str
     name: str
     status: str
     task: str | None
-    """What Nova is doing with it just now."""
+    """Nova's task state."""
     power: int
 
     @property
@@ -26,7 +26,7 @@ class Guest:
 
     @property
     def movable(self) -> bool:
-        """It can be told to migrate. A paused one migrates as well, and stays paused."""
+        """Whether it can be live-migrated. A paused guest migrates too, and stays paused."""
         return self.status in ("ACTIVE", "PAUSED") and self.task is None
 
     @property
@@ -36,15 +36,15 @@ class Guest:
 
 @dataclass(frozen=True, slots=True)
 class Guests:
-    """The guests of a host, by what becomes of them."""
+    """The guests of a host, classified for a drain."""
 
     moving: tuple[Guest, ...]
-    """On their way already."""
+    """Already migrating."""
     movable: tuple[Guest, ...]
     cold: tuple[Guest, ...]
-    """Do not run: they stay, and miss nothing."""
+    """Not running: they stay on the host."""
     stuck: tuple[Guest, ...]
-    """Run, or are about to, and cannot be moved as they are: being built, rescued, resized, in error."""
+    """Running or about to, in a state that cannot migrate: building, rescued, resized or in error."""
 
 
 def sort(guests: Iterable[Guest]) -> Guests:
@@ -66,18 +66,18 @@ def sort(guests: Iterable[Guest]) -> Guests:
 
 @dataclass(frozen=True, slots=True)
 class Next:
-    """What is to be done about a host's guests now."""
+    """The next step of a drain."""
 
     start: tuple[Guest, ...]
     failed: tuple[Guest, ...]
-    """Were told to move, and are here again: Nova could not."""
+    """Still on the host after their migration was requested."""
 
 
-def following(now: Guests, tried: Iterable[str], at_once: int) -> Next:
-    """`tried`: ids of those that were told to move. At most `at_once` are on their way at a time."""
+def next_step(now: Guests, tried: Iterable[str], at_once: int) -> Next:
+    """`tried` has the ids whose migration was requested. At most `at_once` migrations run at a time."""
     before = set(tried)
     failed = tuple(guest for guest in (*now.movable, *now.stuck, *now.cold) if guest.id in before)
     fresh = [guest for guest in now.movable if guest.id not in before]
     room = max(0, at_once - len(now.moving))
-    # No more are sent after those that could not leave: the next ones could not either, most often.
+    # Start no more after a failure: the remaining guests would most likely fail too.
     return Next(() if failed else tuple(fresh[:room]), failed)

@@ -1,5 +1,6 @@
-"""The host's servers of APIs: they take no new connections, by which load balancers take other hosts' at once, and end
-what they have. A reboot opens them again; they are closed so that no way of switching the host off costs a request.
+"""API servers: they refuse new connections, so load balancers fail over at once, and finish their open requests.
+
+The host can then be powered off in any way without a failed request. A reboot reopens the servers.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from fournines.services.openstack.common.uwsgi import out_of_service
 
 
 def servers(cloud: Cloud, host: str) -> dict[str, str]:
-    """ADDRESS:PORT of each server there to which a load balancer leads -> its endpoint."""
+    """ADDRESS:PORT of each load-balanced server on the host -> its endpoint."""
     return {
         f"{own.management}:{endpoint.port}": endpoint.name
         for placement in cloud.services.values()
@@ -26,9 +27,9 @@ def servers(cloud: Cloud, host: str) -> dict[str, str]:
 
 class Api(Duty):
     name = "api"
-    # It is in the host's memory, and a reboot takes it away.
+    # The state is only in the host's memory, and a reboot clears it.
     mark = None
-    # The others ask them.
+    # The other duties use the APIs.
     after = ("compute", "network", "storage", "control")
 
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
@@ -36,11 +37,9 @@ class Api(Duty):
 
     def take(self, site: Site, host: str) -> Sequence[str]:
         own = servers(site.cloud, host)
-        said = site.run(host, out_of_service(own, out=True))
-        open_still = [name for server, name in own.items() if f" {server} " in said]
-        return (
-            [f"{', '.join(open_still)}: clients still have connections to it, such as consoles"] if open_still else []
-        )
+        output = site.run(host, out_of_service(own, out=True))
+        still_open = [name for server, name in own.items() if f" {server} " in output]
+        return [f"{', '.join(still_open)}: client connections are still open, such as consoles"] if still_open else []
 
     def give(self, site: Site, host: str) -> None:
         site.run(host, out_of_service(servers(site.cloud, host), out=False))

@@ -1,5 +1,6 @@
-"""Compute: the host gets no new guests, and those that run are live-migrated to wherever Nova's scheduler chooses. By
-the same mark instance HA knows that it must not fence the host while it reboots, once no guest runs there any more.
+"""Compute: disables nova-compute and live-migrates running guests to hosts that Nova's scheduler picks.
+
+The same mark stops instance HA from fencing the host during its reboot, once no guest runs there.
 """
 
 from __future__ import annotations
@@ -13,17 +14,17 @@ from fournines.errors import NinesError, WaitError
 from fournines.events import Event
 from fournines.model.cloud import Cloud
 from fournines.ops.maintain import REASON, Duty, Views
-from fournines.ops.maintain._guests import Guest, Guests, following, sort
-from fournines.ops.maintain.site import Site, asked, told_to
+from fournines.ops.maintain._guests import Guest, Guests, next_step, sort
+from fournines.ops.maintain.site import Site, api_read, api_write
 
 SERVICE = "nova-compute"
 AT_ONCE = 2
-"""Nova itself sends one after the other (`max_concurrent_live_migrations`); the next one is then ready to go."""
-ONE_S = 1800.0
-"""In which one of the guests must have left; Nova gives a migration up sooner or later by its own timeouts."""
+"""Nova migrates one guest at a time (`max_concurrent_live_migrations`); the second is queued and ready."""
+MIGRATION_S = 1800.0
+"""The timeout of one migration. Nova also aborts a migration eventually, by its own timeouts."""
 _POLL_S = 1.0
 _ASYNCHRONOUS = "2.34"
-"""From this microversion on Nova answers at once, and checks afterwards."""
+"""From this microversion on, Nova responds at once and runs its pre-checks asynchronously."""
 
 
 class Compute(Duty):
@@ -35,45 +36,51 @@ class Compute(Duty):
 
     def possible(self, site: Site, host: str, views: Views) -> None:
         sdk = site.client().sdk
-        found = asked(lambda: list(sdk.compute.services(binary=SERVICE)))
+        found = api_read(lambda: list(sdk.compute.services(binary=SERVICE)))
         own = next((each for each in found if each.host == host), None)
         if own is None:
-            raise NinesError(f"Nova knows no {SERVICE} on {host}", "nines apply")
+            raise _not_registered(host)
         if own.status != "enabled" and not (own.disabled_reason or "").startswith(REASON):
             why = own.disabled_reason or "no reason given"
             remedy = f"openstack compute service set --enable {host} {SERVICE}, then run it again"
-            raise NinesError(f"{SERVICE} on {host} was disabled by somebody else: {why}", remedy)
-        guests = asked(lambda: _guests(sdk, host))
+            raise NinesError(
+                f"{SERVICE} on {host} is already disabled: {why}", remedy, code="MAINTAIN-ALREADY-DISABLED"
+            )
+        guests = api_read(lambda: _guests(sdk, host))
         if guests.stuck:
             names = "; ".join(guest.text for guest in guests.stuck)
-            remedy = "wait for those that are being worked on; confirm, unrescue, stop or delete the others"
-            raise NinesError(f"guests on {host} run and cannot be migrated as they are: {names}", remedy)
+            raise NinesError(
+                f"guests on {host} cannot be live-migrated in their current state: {names}",
+                "wait for running tasks; confirm the resize of, unrescue, stop or delete the other guests",
+                code="MAINTAIN-GUEST-STUCK",
+            )
         others = [each for each in found if each.host != host and each.status == "enabled" and each.state == "up"]
         if not others and (guests.movable or guests.moving):
             raise NinesError(
-                f"no other compute host is enabled and up: {len(guests.movable)} guests of {host} have no place to go",
+                f"cannot migrate {len(guests.movable)} guests from {host}: no other compute host is enabled and up",
                 "add a compute host to the cloud file and apply it, or stop the guests",
+                code="MAINTAIN-NO-COMPUTE-HOST",
             )
 
     def take(self, site: Site, host: str) -> Sequence[str]:
         sdk = site.client().sdk
         _enable(sdk, host, reason=REASON)
-        cold = _Leaving(site, sdk, host).all()
-        return [f"{guest.text} does not run, and stays" for guest in cold]
+        cold = _Drain(site, sdk, host).all()
+        return [f"{guest.text} is not running and stays on the host" for guest in cold]
 
     def give(self, site: Site, host: str) -> None:
-        site.well(self.name, host)
+        site.wait_healthy(self.name, host)
         sdk = site.client().sdk
 
         def down() -> str:
-            return "" if asked(lambda: _service(sdk, host)).state == "up" else f"Nova to see {SERVICE} up"
+            return "" if api_read(lambda: _service(sdk, host)).state == "up" else f"Nova to report {SERVICE} up"
 
         site.wait(self.name, 120, down, f"nines logs {host} {SERVICE}")
         _enable(sdk, host, reason=None)
 
 
-class _Leaving:
-    """Guests on their way from one host."""
+class _Drain:
+    """The live migration of all guests from one host."""
 
     def __init__(self, site: Site, sdk: Any, host: str) -> None:
         self.site, self.sdk, self.host = site, sdk, host
@@ -81,21 +88,22 @@ class _Leaving:
         self.refused: dict[str, str] = {}
 
     def all(self) -> tuple[Guest, ...]:
-        """Those that do not run are still there in the end. Raises NinesError naming who could not leave."""
+        """Returns the stopped guests, which stay. Raises NinesError naming the guests that failed to migrate."""
         while True:
-            now = asked(lambda: _guests(self.sdk, self.host))
-            step = following(now, self.tried, AT_ONCE)
+            now = api_read(lambda: _guests(self.sdk, self.host))
+            step = next_step(now, self.tried, AT_ONCE)
             for guest in step.start:
                 self._start(guest)
-            self._tell(now)
+            self._report(now)
             if not now.moving and not step.start:
                 break
             time.sleep(_POLL_S)
         if step.failed or now.stuck:
             names = "; ".join(f"{each.text}: {self._why(each)}" for each in dict.fromkeys((*step.failed, *now.stuck)))
             raise NinesError(
-                f"could not be migrated from {self.host}: {names}",
-                f"nines logs {self.host} {SERVICE}; is there room on other hosts?",
+                f"live migration from {self.host} failed: {names}",
+                f"see nines logs {self.host} {SERVICE}, and check the capacity of the other hosts",
+                code="MAINTAIN-MIGRATION-FAILED",
             )
         return now.cold
 
@@ -107,17 +115,20 @@ class _Leaving:
             if answer.status_code >= 400:
                 self.refused[guest.id] = " ".join(answer.text.split())[:200]
         except failures() as error:
-            # It may have been heard all the same: the next look says so.
+            # Nova may have accepted the request anyway; the next poll shows that.
             self.refused[guest.id] = " ".join(str(error).split())[:200]
 
-    def _tell(self, now: Guests) -> None:
+    def _report(self, now: Guests) -> None:
         for guest in now.moving:
-            # One that an earlier run sent counts from now.
+            # A migration that an earlier run started is timed from now.
             seconds = time.monotonic() - self.tried.setdefault(guest.id, time.monotonic())
-            self.site.observer(Event("wait", "compute", f"{guest.name} to leave", self.host, seconds))
-            if seconds > ONE_S:
-                remedy = f"openstack server migration list --server {guest.id}: it can be aborted or forced there"
-                raise WaitError(f"{guest.text} is still migrating after {seconds:.0f} s", remedy)
+            self.site.observer(Event("wait", "compute", f"{guest.name} to migrate", self.host, seconds))
+            if seconds > MIGRATION_S:
+                raise WaitError(
+                    f"{guest.text} is still migrating after {seconds:.0f} s",
+                    f"abort or force-complete it: openstack server migration list --server {guest.id}",
+                    code="MAINTAIN-MIGRATION-TIMEOUT",
+                )
 
     def _why(self, guest: Guest) -> str:
         if guest.id in self.refused:
@@ -126,23 +137,27 @@ class _Leaving:
             found = [each for each in self.sdk.compute.migrations() if each.server_id == guest.id]
         except failures():
             found = []
-        return f"its migration is said to be {found[0].status}" if found else "Nova gave no reason"
+        return f"migration status {found[0].status}" if found else "Nova gave no reason"
 
 
 def _service(sdk: Any, host: str) -> Any:
-    """Raises NinesError where Nova knows none."""
+    """Raises NinesError if the service is not registered."""
     for each in sdk.compute.services(binary=SERVICE, host=host):
         return each
-    raise NinesError(f"Nova knows no {SERVICE} on {host}", "nines apply")
+    raise _not_registered(host)
+
+
+def _not_registered(host: str) -> NinesError:
+    return NinesError(f"{SERVICE} on {host} is not registered in Nova", "nines apply", code="MAINTAIN-NOT-REGISTERED")
 
 
 def _enable(sdk: Any, host: str, *, reason: str | None) -> None:
-    """Or disable it, where there is a reason."""
-    found = asked(lambda: _service(sdk, host))
+    """Enable the service, or disable it if a reason is given."""
+    found = api_read(lambda: _service(sdk, host))
     if reason is None:
-        told_to(lambda: sdk.compute.enable_service(found))
+        api_write(lambda: sdk.compute.enable_service(found))
     elif found.status == "enabled":
-        told_to(lambda: sdk.compute.disable_service(found, disabled_reason=reason))
+        api_write(lambda: sdk.compute.disable_service(found, disabled_reason=reason))
 
 
 def _guests(sdk: Any, host: str) -> Guests:
@@ -150,6 +165,6 @@ def _guests(sdk: Any, host: str) -> Guests:
     return sort(
         Guest(each.id, each.name or each.id, each.status, each.task_state, int(each.power_state or 0))
         for each in listed
-        # Nova lists one that has just left once more.
+        # Nova may still list a guest that has just migrated away.
         if each.compute_host == host
     )

@@ -1,7 +1,7 @@
 """Manual fencing of compute hosts: the operator confirms that a host is powered off, and its guests are evacuated.
 
-A BMC draws its power from its host, so both may die together, and then no fence can succeed. The confirmation goes to
-the running copy of instance HA, which holds it in memory until the host answers again. It names the outage that
+A BMC draws its power from its host, so both may die together, and then fencing cannot succeed. The confirmation goes to
+the running copy of instance HA, which holds it in memory until the host responds again. It names the outage that
 instance HA had seen before the host was probed from here, so it is void if the host came back in between.
 """
 
@@ -16,7 +16,7 @@ from fournines.errors import HostError, NinesError
 from fournines.events import Event
 from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Command
-from fournines.ops.maintain.lost import give_up, refuse_if_on, voters
+from fournines.ops.maintain.lost import force_quorum, refuse_if_on, voters
 from fournines.ops.maintain.site import Site
 from fournines.parallel import parallel
 from fournines.programs import on_host
@@ -26,7 +26,7 @@ _SERVICE = instance_ha.InstanceHa.name
 _WITNESSES = 3
 """Hosts on each network that probe a lost host."""
 _NOTICED_S = 120.0
-"""Until instance HA runs, and has missed the host often enough."""
+"""The timeout for instance HA to run and to declare the host down."""
 
 
 def protected(cloud: Cloud, names: Sequence[str]) -> list[str]:
@@ -45,23 +45,25 @@ def at_stake(names: Sequence[str]) -> str:
 
 
 def declare_lost(site: Site, names: Sequence[str]) -> tuple[str, ...]:
-    """`give_up` the controllers among these hosts and `confirm_off` the compute hosts; returns the controllers that go
-    on. Raises NinesError."""
+    """`force_quorum` without the controllers among these hosts, and `confirm_off` the compute hosts.
+
+    Returns the remaining controllers. Raises NinesError.
+    """
     computes, members = protected(site.cloud, names), voters(site.cloud)
     left = members
     if others := [name for name in names if name in members or name not in computes]:
-        # Nothing is given up for a command that will be refused. Instance HA may itself be waiting for a controller.
+        # Run all checks before forcing quorum. Quorum comes first, since instance HA may be waiting for a controller.
         _refuse_if_alive(site, computes)
-        left = give_up(site, others)
+        left = force_quorum(site, others)
     if computes:
         confirm_off(site, computes, left)
     return left
 
 
 def confirm_off(site: Site, names: Sequence[str], controllers: Sequence[str]) -> None:
-    """Returns when Ceph and Nova refuse these hosts; the evacuation then proceeds as after a fence. Idempotent.
+    """Returns once Ceph and Nova block these hosts; the evacuation then proceeds as after a fence. Idempotent.
 
-    Raises NinesError, with nothing changed, while one of them answers or its BMC says On; WaitError.
+    Raises NinesError, with nothing changed, while one of them responds or its BMC reports On; or WaitError.
     """
     began = time.monotonic()
     site.observer(Event("start", "confirm", ", ".join(names)))
@@ -75,16 +77,17 @@ def confirm_off(site: Site, names: Sequence[str], controllers: Sequence[str]) ->
         _, facts = _running(site, [runner])
         if ended := [name for name in names if facts and facts.get("outages", {}).get(name) != outages[name]]:
             raise NinesError(
-                f"the confirmation for {ended[0]} is void: the host answered, or instance HA was restarted",
+                f"the confirmation for {ended[0]} is void: the host responded, or instance HA was restarted",
                 "see nines status; if the host is still off, run it again",
+                code="LOST-CONFIRMATION-VOID",
             )
         # A host in maintenance has no running guests, and is left as it is.
         seen = facts.get("hosts", ())
         done = {each["name"] for each in seen if each["maintained"] or (each["fenced"] and each["barred"])}
         waiting = [name for name in names if name not in done]
-        return f"Ceph and Nova to refuse {', '.join(waiting)}" if waiting else ""
+        return f"Ceph and Nova to block {', '.join(waiting)}" if waiting else ""
 
-    # A fence attempt that is under way ends first.
+    # A fence attempt in progress must finish first.
     bound = site.cloud.timers.fence_timeout + _NOTICED_S
     site.wait("confirm", bound, left, f"see nines logs {runner} {_SERVICE}")
     site.observer(Event("done", "confirm", ", ".join(names), seconds=time.monotonic() - began))
@@ -100,46 +103,53 @@ def _outages(site: Site, names: Sequence[str], controllers: Sequence[str]) -> tu
         if not runner:
             return "instance HA to run on a controller"
         if "hosts" in facts and "outages" not in facts:
-            raise NinesError(f"instance HA on {runner} is of an older release", "nines apply, then run it again")
+            raise NinesError(
+                f"instance HA on {runner} is from an older release",
+                "nines apply, then run it again",
+                code="LOST-OLD-RELEASE",
+            )
         seen = {each["name"] for each in facts.get("hosts", ())}
         outages = facts.get("outages", {})
-        heard = [name for name in names if name not in outages or name not in seen]
-        return f"instance HA to report {', '.join(heard)} as down {facts.get('problem', '')}".strip() if heard else ""
+        pending = [name for name in names if name not in outages or name not in seen]
+        return (
+            f"instance HA to report {', '.join(pending)} as down {facts.get('problem', '')}".strip() if pending else ""
+        )
 
     site.wait("confirm", _NOTICED_S, left, "nothing was confirmed; see nines status")
     return runner, outages
 
 
 def _running(site: Site, controllers: Sequence[str]) -> tuple[str, Mapping[str, Any]]:
-    """The one of these on which instance HA runs, and its facts; empty where it runs on none."""
+    """The controller that runs instance HA, and its facts; both empty if none does."""
 
-    def ask(name: str) -> Mapping[str, Any]:
+    def query(name: str) -> Mapping[str, Any]:
         try:
             return json.loads(site.run(name, instance_ha.state()))
         except (HostError, ValueError):
             return {}
 
-    for name, facts in zip(controllers, parallel(ask, controllers), strict=True):
+    for name, facts in zip(controllers, parallel(query, controllers), strict=True):
         if facts.get("runs"):
             return name, facts
     return "", {}
 
 
 def _refuse_if_alive(site: Site, names: Sequence[str]) -> None:
-    """A host that lost only its management link still runs guests, and answers on its other networks."""
+    """A host that lost only its management link still runs guests, and responds on its other networks."""
     refuse_if_on(site, names)
     for name in names:
         host = site.cloud.host(name)
         peers = sorted((each for each in site.cloud.hosts if each.name not in names), key=_controllers_first)
         for network, address in host.addresses.items():
             witnesses = [each.name for each in peers if network in each.addresses][:_WITNESSES]
-            said = parallel(lambda witness, address=address: _answers(site, witness, str(address)), witnesses)
-            if True in said:
+            results = parallel(lambda witness, address=address: _responds(site, witness, str(address)), witnesses)
+            if True in results:
                 raise NinesError(
-                    f"{name} is on: it answers {witnesses[said.index(True)]} at {address} ({network} network)",
-                    "cut its power, at its BMC or by its plug, then run it again",
+                    f"{name} is on: {witnesses[results.index(True)]} reaches it at {address} ({network} network)",
+                    "cut its power at the BMC or the PDU, then run it again",
+                    code="LOST-HOST-POWERED-ON",
                 )
-            if False not in said:
+            if False not in results:
                 site.note("confirm", f"no other host could probe it on the {network} network", name)
 
 
@@ -147,8 +157,8 @@ def _controllers_first(host: Host) -> bool:
     return "control" not in host.roles
 
 
-def _answers(site: Site, witness: str, address: str) -> bool | None:
-    """None: the witness cannot be asked."""
+def _responds(site: Site, witness: str, address: str) -> bool | None:
+    """Whether the address responds to the witness; None if the witness is unreachable."""
     probe = Command(awaits="", argv=("python3", "-IS", "-", address), stdin=on_host("host_answers.py"), timeout=30)
     try:
         return bool(json.loads(site.run(witness, probe)))

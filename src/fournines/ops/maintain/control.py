@@ -1,4 +1,4 @@
-"""Control: Pacemaker keeps nothing on the host. The VIP moves without cutting a connection: `onhost/vip.sh`."""
+"""Control: puts the node into Pacemaker standby. The VIP moves without dropping a connection (see `vip.sh`)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fournines.services.pacemaker.service import standby
 class Control(Duty):
     name = "control"
     mark = (PACEMAKER, "standby")
-    # While guests, routers and copies move, every controller is there.
+    # All controllers stay available while guests, routers and replicas move.
     after = ("compute", "network", "storage")
 
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
@@ -24,9 +24,13 @@ class Control(Duty):
     def take(self, site: Site, host: str) -> Sequence[str]:
         site.run(host, standby(on=True))
         if (facts(site.look([host]), host, PACEMAKER) or {}).get("vip") is not False:
-            raise WaitError(f"the VIP is still on {host}, though Pacemaker has it in standby", f"nines logs {host}")
+            raise WaitError(
+                f"the VIP is still on {host}, although the node is in Pacemaker standby",
+                f"nines logs {host}",
+                code="MAINTAIN-VIP-NOT-MOVED",
+            )
         return ()
 
     def give(self, site: Site, host: str) -> None:
-        site.well(self.name, host)
+        site.wait_healthy(self.name, host)
         site.run(host, standby(on=False))

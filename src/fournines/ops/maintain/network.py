@@ -1,12 +1,12 @@
-"""Network: routers become active on other hosts, then the L3 agent is closed and takes down what it had ready.
+"""Network: fails routers over to other hosts, then disables the L3 agent, which removes its standby routers.
 
-First keepalived says goodbye router by router (`services/openstack/neutron/onhost/l3_yield.py`): that costs each of them less than a
-second. Only when all are active elsewhere is the agent's `admin_state_up` taken: Neutron then has the agent remove its
-routers altogether (`services_available`), so that whatever is done to the host's switch, none of them can become active
-there by mistake, also after a reboot. Taken first, it would unplug ports that are still bound to this host.
+First keepalived sends a VRRP priority-0 advertisement for each router (`l3_yield.py`), which costs each router less
+than a second. Only when all are active elsewhere does the agent get `admin_state_up=false`. Neutron then has it remove
+its routers altogether (`services_available`), so none can become active there by accident, whatever happens to the
+host's switch, even after a reboot. Disabling the agent first would unplug ports that are still bound to this host.
 
-The DHCP agent stays open: closed, it would give its ports and their addresses back, which guests know as their name
-servers. Each of its networks is given to another agent too, where no other one has it.
+The DHCP agent stays enabled: disabled, it would release its ports and their addresses, which guests use as name
+servers. Each network that has no other DHCP agent is scheduled to a second one.
 """
 
 from __future__ import annotations
@@ -20,21 +20,21 @@ from fournines.model.steps import Command
 from fournines.ops.facts import L3, facts, routers
 from fournines.ops.maintain import REASON, Duty, Views
 from fournines.ops.maintain._routers import additions, stranded, unmoved
-from fournines.ops.maintain.site import Site, asked, told_to
+from fournines.ops.maintain.site import Site, api_read, api_write
 from fournines.programs import on_host
 
 _L3_AGENT, _DHCP_AGENT = "neutron-l3-agent", "neutron-dhcp-agent"
 AT_ONCE = 8
-"""Routers that move at a time: each makes its new host's agent busy."""
+"""Routers that fail over at a time: each one loads the agent on its new host."""
 _MOVE_S = 60.0
 _SYNC_S = 300.0
-"""The agent looks for what has changed every 40 s, and then works router by router."""
+"""The agent syncs every 40 s, and then processes routers one by one."""
 
 
 class Network(Duty):
     name = "network"
     mark = ("neutron", "described")
-    # Guests move through the network as it was.
+    # Migrate guests before the network changes.
     after = ("compute",)
 
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
@@ -42,77 +42,80 @@ class Network(Duty):
 
     def possible(self, site: Site, host: str, views: Views) -> None:
         sdk = site.client().sdk
-        agents = asked(lambda: _agents(sdk, _L3_AGENT))
+        agents = api_read(lambda: _agents(sdk, _L3_AGENT))
         own = agents.get(host)
         if own is None:
-            raise NinesError(f"Neutron knows no {_L3_AGENT} on {host}", "nines apply")
+            raise NinesError(
+                f"{_L3_AGENT} on {host} is not registered in Neutron", "nines apply", code="MAINTAIN-NOT-REGISTERED"
+            )
         if not own.is_admin_state_up and not (own.description or "").startswith(REASON):
             remedy = f"openstack network agent set --enable {own.id}, then run it again"
-            raise NinesError(f"the {_L3_AGENT} on {host} was disabled by somebody else", remedy)
-        others = _well(agents, host)
+            raise NinesError(f"{_L3_AGENT} on {host} is already disabled", remedy, code="MAINTAIN-ALREADY-DISABLED")
+        others = _other_healthy(agents, host)
         if not others:
-            raise NinesError(f"no other network host is well: {host} must stay", "mend or add one; see nines status")
+            raise _no_other_agent("L3", host)
         ready = {name: (facts(views, name, L3) or {}).get("ready", ()) for name in agents}
         if alone := stranded((facts(views, host, L3) or {}).get("active", ()), ready, others):
             raise NinesError(
-                f"no other host has these routers ready: {', '.join(alone)}",
+                f"routers without a standby on another host: {', '.join(alone)}",
                 "openstack router set --disable ROUTER; openstack router set --ha --enable ROUTER",
+                code="MAINTAIN-ROUTER-NO-STANDBY",
             )
-        if asked(lambda: _additions(sdk, host)) is None:
-            raise NinesError(f"no other DHCP agent is well: {host} must stay", "mend or add one; see nines status")
+        if api_read(lambda: _additions(sdk, host)) is None:
+            raise _no_other_agent("DHCP", host)
 
     def take(self, site: Site, host: str) -> Sequence[str]:
         sdk = site.client().sdk
-        agent = asked(lambda: _agents(sdk, _L3_AGENT))[host]
-        told_to(lambda: sdk.network.update_agent(agent.id, description=REASON))
+        agent = api_read(lambda: _agents(sdk, _L3_AGENT))[host]
+        api_write(lambda: sdk.network.update_agent(agent.id, description=REASON))
         self._serve_elsewhere(site, sdk, host)
         self._move(site, host)
         own = (facts(site.look([host]), host, L3) or {}).get("ready", ())
 
         def bound() -> str:
-            still = asked(lambda: _bound(sdk, host, own))
-            return f"Neutron to bind {len(still)} ports of routers to their new hosts" if still else ""
+            still = api_read(lambda: _bound(sdk, host, own))
+            return f"Neutron to bind {len(still)} router ports to their new hosts" if still else ""
 
         site.wait(self.name, _MOVE_S, bound, f"nines logs {host} {L3}")
-        told_to(lambda: sdk.network.update_agent(agent.id, admin_state_up=False))
+        api_write(lambda: sdk.network.update_agent(agent.id, admin_state_up=False))
 
         def left() -> str:
-            # One that was made meanwhile may have become active here.
+            # A router that was created meanwhile may have become active here.
             self._move(site, host)
             ready = (facts(site.look([host]), host, L3) or {"ready": ["?"]})["ready"]
-            return f"the agent to take down {len(ready)} routers" if ready else ""
+            return f"the L3 agent to remove {len(ready)} routers" if ready else ""
 
         site.wait(self.name, _SYNC_S, left, f"nines logs {host} {L3}")
         return ()
 
     def give(self, site: Site, host: str) -> None:
-        site.well(self.name, host)
+        site.wait_healthy(self.name, host)
         sdk = site.client().sdk
-        agent = asked(lambda: _agents(sdk, _L3_AGENT))[host]
-        told_to(lambda: sdk.network.update_agent(agent.id, admin_state_up=True))
+        agent = api_read(lambda: _agents(sdk, _L3_AGENT))[host]
+        api_write(lambda: sdk.network.update_agent(agent.id, admin_state_up=True))
 
         def left() -> str:
-            wanted = {each.id for each in asked(lambda: list(sdk.network.agent_hosted_routers(agent.id)))}
+            wanted = {each.id for each in api_read(lambda: list(sdk.network.agent_hosted_routers(agent.id)))}
             missing = wanted - set((facts(site.look([host]), host, L3) or {}).get("ready", ()))
             return f"{len(missing)} of {len(wanted)} routers to be ready" if missing else ""
 
         site.wait(self.name, _SYNC_S, left, f"nines logs {host} {L3}")
-        told_to(lambda: sdk.network.update_agent(agent.id, description=""))
+        api_write(lambda: sdk.network.update_agent(agent.id, description=""))
 
     def _serve_elsewhere(self, site: Site, sdk: Any, host: str) -> None:
-        agents = asked(lambda: _agents(sdk, _DHCP_AGENT))
-        for network, other in (asked(lambda: _additions(sdk, host)) or {}).items():
-            site.note(self.name, f"DHCP of the network {network} by {other} too", host)
-            told_to(lambda o=other, n=network: sdk.network.add_dhcp_agent_to_network(agents[o].id, n))
+        agents = api_read(lambda: _agents(sdk, _DHCP_AGENT))
+        for network, other in (api_read(lambda: _additions(sdk, host)) or {}).items():
+            site.note(self.name, f"adding the DHCP agent on {other} to network {network}", host)
+            api_write(lambda o=other, n=network: sdk.network.add_dhcp_agent_to_network(agents[o].id, n))
 
         def left() -> str:
-            missing = [n for n in asked(lambda: _ports_missing(sdk, host)) if n]
-            return f"DHCP of {len(missing)} networks on other hosts" if missing else ""
+            missing = [n for n in api_read(lambda: _ports_missing(sdk, host)) if n]
+            return f"DHCP ports of {len(missing)} networks on other hosts" if missing else ""
 
         site.wait(self.name, _SYNC_S, left, "openstack network agent list --agent-type dhcp")
 
     def _move(self, site: Site, host: str) -> None:
-        """Every router that is active here."""
+        """Fail over every router that is active on this host."""
         own = (facts(site.look([host]), host, L3) or {}).get("active", ())
         for some in _batches(list(own)):
             source = on_host("l3_yield.py")
@@ -123,7 +126,16 @@ class Network(Duty):
                 still = unmoved(some, active, host)
                 return f"{', '.join(still)} to be active elsewhere" if still else ""
 
-            site.wait(self.name, _MOVE_S, left, f"nines logs {host} {L3}; is its network between network hosts whole?")
+            remedy = f"see nines logs {host} {L3}, and check the links between the network hosts"
+            site.wait(self.name, _MOVE_S, left, remedy)
+
+
+def _no_other_agent(kind: str, host: str) -> NinesError:
+    return NinesError(
+        f"cannot drain {host}: no other {kind} agent is alive and enabled",
+        "repair or add a network host; see nines status",
+        code="MAINTAIN-NO-NETWORK-HOST",
+    )
 
 
 def _batches(routers: Sequence[str]) -> list[Sequence[str]]:
@@ -134,7 +146,7 @@ def _agents(sdk: Any, binary: str) -> dict[str, Any]:
     return {agent.host: agent for agent in sdk.network.agents(binary=binary)}
 
 
-def _well(agents: Mapping[str, Any], host: str) -> list[str]:
+def _other_healthy(agents: Mapping[str, Any], host: str) -> list[str]:
     return [name for name, each in agents.items() if name != host and each.is_alive and each.is_admin_state_up]
 
 
@@ -144,11 +156,11 @@ def _additions(sdk: Any, host: str) -> dict[str, str] | None:
         name: {network.id for network in sdk.network.dhcp_agent_hosting_networks(agent.id)}
         for name, agent in agents.items()
     }
-    return additions(served, host, _well(agents, host))
+    return additions(served, host, _other_healthy(agents, host))
 
 
 def _bound(sdk: Any, host: str, routers: Collection[str]) -> list[str]:
-    """Ports of these routers that Neutron still has on that host: its agents tell it of a move some seconds later."""
+    """Ports of these routers that are still bound to the host. Agents report a failover some seconds late."""
     return [
         port.id
         for owner in ("network:ha_router_replicated_interface", "network:router_gateway")
@@ -158,7 +170,7 @@ def _bound(sdk: Any, host: str, routers: Collection[str]) -> list[str]:
 
 
 def _ports_missing(sdk: Any, host: str) -> list[str]:
-    """Networks that only this host's DHCP agent has a working port in."""
+    """Networks with a DHCP port on this host and no active one elsewhere."""
     ports = list(sdk.network.ports(device_owner="network:dhcp"))
     elsewhere = {port.network_id for port in ports if port.binding_host_id != host and port.status == "ACTIVE"}
     return sorted({port.network_id for port in ports if port.binding_host_id == host} - elsewhere)

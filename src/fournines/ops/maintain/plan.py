@@ -1,65 +1,71 @@
-"""Whether the cloud can spare a host. Pure: what was seen in, the reason out."""
+"""Decides from an inspection whether a host may enter maintenance. Pure."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
+from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
 from fournines.ops.facts import facts, troubles, unhealthy
 from fournines.ops.maintain import Views
 from fournines.services import catalogue
 
-Refused = tuple[str, str]
-"""Why, and what to do about it."""
 
+def refusal(cloud: Cloud, views: Views, present: Mapping[str, Collection[str]], host: str) -> NinesError | None:
+    """The reason why the host cannot be drained, or None. `present` is the result of `in_maintenance`.
 
-def refusal(cloud: Cloud, views: Views, present: Mapping[str, Collection[str]], host: str) -> Refused | None:
-    """Why that host must stay; None: it can be spared. `present`: hosts that are in maintenance, by duties.
-
-    The other hosts must all be well. The host itself must answer, no more: one that is ill is what maintenance is for;
-    and one that is in maintenance already may be off.
+    All other hosts must be healthy. The host itself may be unhealthy, since maintenance is for that, but it must be
+    reachable unless it is already in maintenance.
     """
     if others := [name for name in present if name != host]:
-        return (
+        return NinesError(
             f"{', '.join(others)} is in maintenance: one host at a time",
             f"nines maintain {others[0]} --done",
+            code="MAINTAIN-IN-PROGRESS",
         )
-    ill = [line for each in cloud.hosts if each.name != host for line in unhealthy(views, cloud, each.name)]
-    if ill:
-        # Others are missed: they vote, or hold copies.
-        away = [
+    problems = [line for each in cloud.hosts if each.name != host for line in unhealthy(views, cloud, each.name)]
+    if problems:
+        # Suggest removal only for pure compute hosts: other hosts vote or hold replicas.
+        down = [
             each for each in troubles(views, cloud) if not each.service and cloud.host(each.host).roles <= {"compute"}
         ]
-        names = " and ".join(each.host for each in away if each.host != host)
-        gone = f"; if {names} stays away: take it out of the cloud file, and nines apply" if names else ""
-        why = f"the cloud is not well, so it cannot spare {host}: {'; '.join(ill)}"
-        return why, f"see nines status; mend that first{gone}"
+        names = " and ".join(each.host for each in down if each.host != host)
+        removal = f"; if {names} stays down: remove it from the cloud file, then nines apply" if names else ""
+        return NinesError(
+            f"cannot drain {host} while the cloud is not healthy: {'; '.join(problems)}",
+            f"see nines status and fix that first{removal}",
+            code="MAINTAIN-CLOUD-UNHEALTHY",
+        )
     view = views.get(host)
     if host not in present and (view is None or not view.reachable):
-        return f"{host} does not answer: nothing can be moved away from it", "see nines status"
+        return NinesError(f"{host} is unreachable and cannot be drained", "see nines status", code="HOST-UNREACHABLE")
     if (lost := majorities(cloud, views, host)) and host not in present:
-        return f"without {host} there would be no majority: {'; '.join(lost)}", "see nines status; or add hosts"
+        return NinesError(
+            f"quorum would be lost without {host}: {'; '.join(lost)}",
+            "see nines status; or add hosts",
+            code="MAINTAIN-NO-QUORUM",
+        )
     return None
 
 
 def majorities(cloud: Cloud, views: Views, host: str) -> list[str]:
-    """Services that could not decide any more without that host, one line each."""
+    """The services that would lose quorum without this host, one line each."""
     lost: list[str] = []
     for name, placement in cloud.services.items():
         members = [each.name for each in placement.hosts]
         if host not in members:
             continue
-        judged = catalogue()[name].quorum({each: facts(views, each, name) or {} for each in members})
-        if judged is None:
+        quorum = catalogue()[name].quorum({each: facts(views, each, name) or {} for each in members})
+        if quorum is None:
             continue
-        serving, said = judged
+        serving, detail = quorum
         if 2 * (serving - _serves(views, host, name)) <= len(members):
-            lost.append(f"{name} ({said}) needs more than half of {len(members)} besides {host}")
+            lost.append(f"{name} ({detail}) needs more than half of {len(members)} besides {host}")
     return lost
 
 
 def _serves(views: Views, host: str, service: str) -> bool:
-    """Whether the member there is one of those that serve. One that is ill is not missed."""
+    """Whether the member on this host counts towards quorum. An unhealthy one does not."""
     view = views.get(host)
     member = view.services.get(service) if view else None
     return member is not None and (member.health is None or member.health.ok)

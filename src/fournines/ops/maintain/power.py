@@ -21,12 +21,14 @@ def switch(site: Site, name: str) -> Power:
     """That host's power control. Raises HostError for a host without a BMC."""
     host = site.fleet[name]
     if not isinstance(host, Power):
-        raise HostError(name, "it has no BMC", "give it a bmc in the cloud file, or use its power button")
+        raise HostError(
+            name, "it has no BMC", "give it a bmc in the cloud file, or use its power button", code="POWER-NO-BMC"
+        )
     return host
 
 
 def power_on(site: Site, name: str) -> bool:
-    """Power a host on and wait until it takes commands; returns whether it was off. Raises HostError, WaitError."""
+    """Power a host on and wait until it accepts SSH; returns whether it was off. Raises HostError, WaitError."""
     was_off = switch(site, name).power() == "off"
     _start(site, name)
     _await_login(site, [name])
@@ -34,10 +36,10 @@ def power_on(site: Site, name: str) -> bool:
 
 
 def power_on_all(site: Site) -> list[str]:
-    """Power on every host whose BMC says Off, wait until these take commands, and return their names.
+    """Power on every host whose BMC reports Off, wait until these accept SSH, and return their names.
 
-    A host without a BMC, or whose BMC does not answer, is left as it is. Raises HostError when a BMC refuses to power
-    on, and WaitError when a host does not boot.
+    A host without a BMC, or with an unreachable one, is skipped. Raises HostError when a BMC refuses to power on, and
+    WaitError when a host does not boot.
     """
 
     def off(name: str) -> bool:
@@ -68,6 +70,7 @@ def power_off(site: Site, name: str, *, force: bool = False) -> bool:
         raise NinesError(
             f"{name} is not in maintenance: cutting its power would crash its guests and services",
             f"nines maintain {name} first; for a host that hangs: nines power off {name} --force",
+            code="POWER-NOT-IN-MAINTENANCE",
         )
     began = time.monotonic()
     site.observer(Event("start", _STAGE, "powering off", host=name))
@@ -80,7 +83,7 @@ def _start(site: Site, name: str) -> None:
     host, began = switch(site, name), time.monotonic()
     site.observer(Event("start", _STAGE, "powering on", host=name))
     if isinstance(host, Mains):
-        # A drill that was killed may have left them cut.
+        # A killed drill may have left the mains power cut.
         host.restore_mains()
     host.power_on()
     site.observer(Event("done", _STAGE, "powered on", host=name, seconds=time.monotonic() - began))
@@ -89,7 +92,7 @@ def _start(site: Site, name: str) -> None:
 def _await_login(site: Site, names: Collection[str]) -> None:
     booting, began = [*names], time.monotonic()
 
-    def silent(name: str) -> bool:
+    def unreachable(name: str) -> bool:
         try:
             site.run(name, _LOGIN)
         except HostError:
@@ -97,9 +100,9 @@ def _await_login(site: Site, names: Collection[str]) -> None:
         return False
 
     def left() -> str:
-        booting[:] = [name for name, found in zip(booting, parallel(silent, booting), strict=True) if found]
+        booting[:] = [name for name, found in zip(booting, parallel(unreachable, booting), strict=True) if found]
         return f"{', '.join(booting)} to boot and accept SSH" if booting else ""
 
     site.observer(Event("start", "boot", ", ".join(names)))
-    site.wait("boot", ANSWER_S, left, "look at its console; nines ssh HOST shows why a login fails")
+    site.wait("boot", ANSWER_S, left, "check its console; nines ssh HOST shows why a login fails")
     site.observer(Event("done", "boot", ", ".join(names), seconds=time.monotonic() - began))

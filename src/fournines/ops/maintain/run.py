@@ -1,9 +1,9 @@
-"""A host out of service, and back.
+"""Entering and leaving maintenance.
 
-    all refusals, before anything is changed -> each duty taken, in order
-    the host answers -> each duty given back, in the reverse order
+    enter   run all checks before any change, then drain each duty in order
+    leave   wait until the host is reachable, then restore each duty in reverse order
 
-Every part is idempotent: a run that failed or was killed is run again, or undone by the other one.
+Every step is idempotent: a failed or killed run can be repeated, or undone by the opposite one.
 """
 
 from __future__ import annotations
@@ -20,72 +20,82 @@ from fournines.ops.maintain.site import ANSWER_S, Site
 
 @dataclass(frozen=True, slots=True)
 class Done:
-    """What a run did."""
+    """The result of a run."""
 
     host: str
     duties: tuple[str, ...]
-    """Taken or given back, in that order; empty: there was nothing to do."""
+    """The duties that were drained or restored, in order; empty if there was nothing to do."""
     left: tuple[str, ...]
-    """What the operator should know of what is still on the host."""
+    """Notes for the operator about anything that remains on the host."""
     seconds: float
 
 
 def enter(site: Site, host: str) -> Done:
-    """Take the host out of service. Raises NinesError: refused, and then nothing was changed; or not all of it could be
-    done, and then it says how to go on and how to go back."""
+    """Drain the host.
+
+    Raises NinesError when refused, with nothing changed; or midway, with a remedy that says how to resume or undo.
+    """
     began = time.monotonic()
-    site.observer(Event("start", "look", "is the cloud well enough to spare it?"))
+    site.observer(Event("start", "look", "checking that the host can be drained"))
     views = site.look()
     present = in_maintenance(site.cloud, views)
-    if why := refusal(site.cloud, views, present, host):
-        raise NinesError(*why)
-    if blind := unknown(site.cloud, views):
-        raise NinesError(f"nobody says whether another host is in maintenance: {', '.join(blind)}", "see nines status")
+    if refused := refusal(site.cloud, views, present, host):
+        raise refused
+    if unreadable := unknown(site.cloud, views):
+        raise _state_unknown("another host", unreadable)
     own = duties(site.cloud, host)
     for duty in own:
         duty.possible(site, host, views)
-    site.observer(Event("done", "look", "it can be spared", seconds=time.monotonic() - began))
+    site.observer(Event("done", "look", "the host can be drained", seconds=time.monotonic() - began))
     left: list[str] = []
     for duty in own:
-        site.observer(Event("start", duty.name, "leaves", host=host))
+        site.observer(Event("start", duty.name, "draining", host=host))
         begun = time.monotonic()
         try:
             left += duty.take(site, host)
         except NinesError as error:
-            error.remedy = _ways(error.remedy, host)
+            error.remedy = _resume_or_undo(error.remedy, host)
             raise
-        site.observer(Event("done", duty.name, "left", host=host, seconds=time.monotonic() - begun))
+        site.observer(Event("done", duty.name, "drained", host=host, seconds=time.monotonic() - begun))
     return Done(host, tuple(duty.name for duty in own), tuple(left), time.monotonic() - began)
 
 
 def leave(site: Site, host: str) -> Done:
-    """Take the host back, where it is in maintenance. Raises NinesError; what was not given back stays marked."""
+    """Restore a host that is in maintenance. Raises NinesError; duties that were not restored keep their marks."""
     began = time.monotonic()
-    site.observer(Event("start", "look", "what was taken from it?"))
+    site.observer(Event("start", "look", "reading the maintenance state"))
     views = site.look()
-    # While Ceph is mute, a compute host can still be taken back.
-    if blind := [duty.name for duty in duties(site.cloud, host) if duty.name in unknown(site.cloud, views)]:
-        raise NinesError(f"nobody says whether {host} is in maintenance: {', '.join(blind)}", "see nines status")
-    wanted = _given(site, host, views)
+    # Only the host's own duties matter: a compute host can be restored while Ceph is down.
+    if unreadable := [duty.name for duty in duties(site.cloud, host) if duty.name in unknown(site.cloud, views)]:
+        raise _state_unknown(host, unreadable)
+    wanted = _to_restore(site, host, views)
     if not wanted:
         return Done(host, (), (), time.monotonic() - began)
-    remedy = f"switch {host} on (nines power on {host}), then run it again"
-    site.wait("look", ANSWER_S, lambda: "" if site.look([host])[host].reachable else f"{host} to answer", remedy)
+    remedy = f"power {host} on (nines power on {host}), then run it again"
+    site.wait("look", ANSWER_S, lambda: "" if site.look([host])[host].reachable else f"{host} to respond", remedy)
     for duty in wanted:
-        site.observer(Event("start", duty.name, "comes back", host=host))
+        site.observer(Event("start", duty.name, "restoring", host=host))
         begun = time.monotonic()
         duty.give(site, host)
-        site.observer(Event("done", duty.name, "is back", host=host, seconds=time.monotonic() - begun))
+        site.observer(Event("done", duty.name, "restored", host=host, seconds=time.monotonic() - begun))
     return Done(host, tuple(duty.name for duty in wanted), (), time.monotonic() - began)
 
 
-def _given(site: Site, host: str, views: Views) -> list[Duty]:
+def _to_restore(site: Site, host: str, views: Views) -> list[Duty]:
     marked = in_maintenance(site.cloud, views).get(host, ())
     own = reversed(duties(site.cloud, host))
     return [duty for duty in own if duty.name in marked or not duty.mark] if marked else []
 
 
-def _ways(remedy: str, host: str) -> str:
-    """What to do about a host that is half out of service."""
-    ways = f"nines maintain {host} again goes on from here, nines maintain {host} --done takes the host back"
+def _state_unknown(subject: str, names: list[str]) -> NinesError:
+    return NinesError(
+        f"cannot determine whether {subject} is in maintenance: no state for {', '.join(names)}",
+        "see nines status",
+        code="MAINTAIN-STATE-UNKNOWN",
+    )
+
+
+def _resume_or_undo(remedy: str, host: str) -> str:
+    """The remedy, extended for a partly drained host."""
+    ways = f"nines maintain {host} resumes, nines maintain {host} --done undoes the drain"
     return f"{remedy}; {ways}" if remedy else ways

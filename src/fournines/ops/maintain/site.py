@@ -1,4 +1,4 @@
-"""What duties work with: the cloud, its hosts, its APIs; and how they wait."""
+"""The context of an operation: the cloud, its hosts and its APIs, with helpers for waiting and retrying."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ from fournines.ops.facts import Trouble, troubles
 from fournines.state import Vault
 
 ANSWER_S = 600.0
-"""Until a host answers, and is well, after it was touched: a real one boots for minutes."""
+"""The timeout for a host to become reachable or healthy. Real servers take minutes to boot."""
 _LONGEST_S = 7 * 86400.0
-"""Of a maintenance; each wait in it has a bound of its own."""
+"""The limit for a whole maintenance run. Each wait in it has its own timeout."""
 _POLL_S = 1.0
-_SILENT_S = 60.0
-"""For how long an API may not answer well, while it is only asked."""
+_RETRY_S = 60.0
+"""How long a failing read-only API call is retried."""
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """A cloud that is worked on."""
+    """The cloud that an operation works on."""
 
     cloud: Cloud
     fleet: Fleet
@@ -38,7 +38,7 @@ class Site:
     observer: Observer
 
     def look(self, hosts: Collection[str] | None = None) -> Mapping[str, HostView]:
-        """As `converge.inspect`."""
+        """See `deploy.inspect.inspect`."""
         return inspect(self.cloud, self.fleet, hosts)
 
     def client(self) -> Client:
@@ -46,14 +46,14 @@ class Site:
         return clients(self.cloud, self.vault, time.monotonic() + _LONGEST_S)()
 
     def run(self, host: str, command: Command) -> str:
-        """What it printed. Raises HostError."""
+        """Run a command on a host and return its output. Raises HostError."""
         return run(pick(self.fleet, host), command.argv, stdin=command.stdin, timeout=command.timeout)
 
     def note(self, stage: str, text: str, host: str | None = None) -> None:
         self.observer(Event("note", stage, text, host=host))
 
     def wait(self, stage: str, bound: float, left: Callable[[], str], remedy: str) -> None:
-        """Until `left` says that nothing is left, as an empty text. It is told while it lasts, with the seconds.
+        """Poll `left` until it returns an empty text, and report any other text as progress.
 
         Raises WaitError with `remedy` after `bound` seconds.
         """
@@ -61,12 +61,12 @@ class Site:
         while text := left():
             passed = time.monotonic() - began
             if passed > bound:
-                raise WaitError(f"{stage}: waited {passed:.0f} s in vain for {text}", remedy)
+                raise WaitError(f"{stage}: timed out after {passed:.0f} s waiting for {text}", remedy, code="TIMEOUT")
             self.observer(Event("wait", stage, text, seconds=passed))
             time.sleep(_POLL_S)
 
-    def well(self, stage: str, host: str) -> None:
-        """Until every service on that host is, but for what the others lack as well. Raises WaitError."""
+    def wait_healthy(self, stage: str, host: str) -> None:
+        """Wait until the host's services are healthy, except for problems that other hosts share. Raises WaitError."""
 
         before: list[Trouble] = []
 
@@ -74,36 +74,38 @@ class Site:
             nonlocal before
             last, before = before, troubles(self.look([host]), self.cloud, host)
             own = before
-            # Not at each step of a boot: to look at all hosts costs them something.
+            # Inspecting all hosts loads them, so do that only when this host's state has stopped changing.
             if own and own == last:
-                # While another controller is dead, Corosync is well on none: this host is wanted back all the more.
+                # While another controller is dead, Corosync is unhealthy everywhere. That must not block this host.
                 common = {(each.service, each.why) for each in troubles(self.look(), self.cloud) if each.host != host}
                 own = [each for each in own if not each.service or (each.service, each.why) not in common]
             return "; ".join(map(str, own))
 
-        remedy = f"mend it (nines status, nines logs {host}, nines apply), then run it again"
+        remedy = f"fix the cause (nines status, nines logs {host}, nines apply), then run it again"
         self.wait(stage, ANSWER_S, left, remedy)
 
 
-def asked(question: Callable[[], T]) -> T:
-    """The answer to what only reads, asked again for a minute where an API does not answer well. Raises WaitError."""
-    end = time.monotonic() + _SILENT_S
+def api_read(request: Callable[[], T]) -> T:
+    """Make a read-only API call, and retry failures for a minute. Raises WaitError."""
+    end = time.monotonic() + _RETRY_S
     while True:
         try:
-            return question()
+            return request()
         except failures() as error:
             if time.monotonic() > end:
-                raise WaitError(_said(error), "nines status; then run it again") from error
+                raise WaitError(
+                    _message(error), "nines status; then run it again", code="MAINTAIN-API-FAILED"
+                ) from error
             time.sleep(_POLL_S)
 
 
-def told_to(request: Callable[[], object]) -> None:
-    """A request that changes something. Raises NinesError with what the API said."""
+def api_write(request: Callable[[], object]) -> None:
+    """Make an API call that changes state, without a retry. Raises NinesError with the API's error."""
     try:
         request()
     except failures() as error:
-        raise NinesError(_said(error), "nines status; then run it again") from error
+        raise NinesError(_message(error), "nines status; then run it again", code="MAINTAIN-API-FAILED") from error
 
 
-def _said(error: Exception) -> str:
+def _message(error: Exception) -> str:
     return " ".join(str(error).split())[:400]

@@ -1,6 +1,4 @@
-"""Storage: Ceph is asked whether it can spare the host's daemons, and keeps their OSDs in the cluster while they are
-down: nobody copies terabytes because a host reboots.
-"""
+"""Storage: checks `ok-to-stop` for the host's Ceph daemons and sets `noout`, so a reboot triggers no rebalancing."""
 
 from __future__ import annotations
 
@@ -16,14 +14,14 @@ from fournines.ops.maintain import Duty, Views
 from fournines.ops.maintain.site import Site
 from fournines.programs import on_host
 
-WHOLE_S = 3600.0
-"""Until copies that fell behind have caught up."""
+RECOVERY_S = 3600.0
+"""The timeout for Ceph's recovery after the host returns."""
 
 
 class Storage(Duty):
     name = "storage"
     mark = (MON, "noout")
-    # Guests that leave read and write much.
+    # Live migration causes heavy I/O.
     after = ("compute", "network")
 
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
@@ -32,26 +30,29 @@ class Storage(Duty):
 
     def possible(self, site: Site, host: str, views: Views) -> None:
         if reasons := _ceph(site, "spare", host):
-            remedy = "ceph status on a storage host says what it works on; wait until all copies are whole"
-            raise NinesError(f"Ceph cannot spare {host}: {'; '.join(reasons)}", remedy)
+            raise NinesError(
+                f"the Ceph daemons on {host} are not ok-to-stop: {'; '.join(reasons)}",
+                "see ceph status on a storage host; wait until all placement groups are active+clean",
+                code="MAINTAIN-CEPH-UNSAFE",
+            )
 
     def take(self, site: Site, host: str) -> Sequence[str]:
         _ceph(site, "out", host)
         return ()
 
     def give(self, site: Site, host: str) -> None:
-        site.well(self.name, host)
+        site.wait_healthy(self.name, host)
         _ceph(site, "back", host)
 
         def left() -> str:
             behind = _ceph(site, "whole", host)
-            return f"all copies to be whole: {', '.join(behind)}" if behind else ""
+            return f"Ceph to recover: {', '.join(behind)}" if behind else ""
 
-        site.wait(self.name, WHOLE_S, left, "nines status; the host is back, its copies are still being made")
+        site.wait(self.name, RECOVERY_S, left, "see nines status; the host is back, and Ceph is still recovering")
 
 
 def _ceph(site: Site, what: str, host: str) -> list[str]:
-    """Asked on a host of another mon, where one answers."""
+    """Run `ceph_maintain.py` on the first monitor host that succeeds, trying `host` itself last."""
     *mons, last = sorted((each.name for each in site.cloud.services[MON].hosts), key=lambda name: name == host)
     source = on_host("ceph_maintain.py")
     command = Command(awaits="Ceph", argv=("python3", "-c", source, what, host), timeout=60)

@@ -1,13 +1,14 @@
-"""The probes of drills, standing: they ask a cloud in production for ever, and Prometheus asks what they saw.
+"""Continuous monitoring: runs the drills' probes against a production cloud and exports the results to Prometheus.
 
     probers (fournines.clients.prober.run) -> pipe -> Metrics -> /metrics      `nines watch`
-    Cloud.sla -> recording and alerting rules                            `nines watch --rules`
+    Cloud.sla -> recording and alerting rules                                  `nines watch --rules`
 
-standing.py   the prober processes, and the pipe that their samples come through
-outcome.py    what one sample says of the cloud; nothing, where the prober was late itself
-condition.py  what a probe's samples come to: served or not, since when
-metrics.py    the same in Prometheus' words
-serve.py      /metrics over HTTP
-rules.py      burn rates that wake somebody
-run.py        all of it together, until a signal
+probers.py        the prober processes and the pipe that carries their samples
+outcome.py        classifies one sample
+probe_state.py    tracks the outages of one probe
+metrics.py        the Prometheus metrics
+certificates.py   certificate expiry metrics
+serve.py          /metrics over HTTP
+rules.py          SLO burn-rate alerts
+run.py            the main loop
 """

@@ -1,7 +1,6 @@
-"""When the certificates end that clients are shown, and those that daemons show each other. Probes notice only when one
-has ended, and then all of them.
+"""Expiry metrics for the API certificates and the internal ones. Probes only notice an expiry once all of them fail.
 
-Nothing is verified here: one that has ended, or that nobody trusts, is what is looked for.
+TLS verification is off here, since expired and untrusted certificates must be reported too.
 """
 
 from __future__ import annotations
@@ -18,66 +17,68 @@ from prometheus_client import CollectorRegistry, Gauge
 
 EVERY_S = 600.0
 METRIC = "fournines_certificate_end_timestamp_seconds"
-KEPT_METRIC = "fournines_kept_certificate_end_timestamp_seconds"
-Kept = Callable[[], Mapping[str, float]]
-"""When the certificates end that were made for the cloud's hosts, by name; in seconds since 1970."""
-_LOOK_S = 5.0
-"""For the connection, and again for the handshake."""
+ISSUED_METRIC = "fournines_kept_certificate_end_timestamp_seconds"
+Issued = Callable[[], Mapping[str, float]]
+"""Returns the expiry (Unix time) of each certificate that was issued for the cloud's hosts, by name."""
+_TIMEOUT_S = 5.0
+"""The timeout for connecting, and again for the handshake."""
 
 
 @contextlib.contextmanager
 def watched(
-    cloud: str, endpoints: Mapping[str, str], kept: Kept, registry: CollectorRegistry, every_s: float = EVERY_S
+    cloud: str, endpoints: Mapping[str, str], issued: Issued, registry: CollectorRegistry, every_s: float = EVERY_S
 ) -> Generator[None]:
-    """Within this block each service's endpoint (an https URL) is looked at again and again, and what was `kept`. One
-    that cannot be reached keeps what it showed last; it has no series before it was reached."""
-    ends = Gauge(
+    """Poll each service's https endpoint and the `issued` certificates for the duration of this block.
+
+    An unreachable endpoint keeps its last value, and has no series until it is first reached.
+    """
+    served_expiry = Gauge(
         METRIC,
-        "When the certificate ends that the endpoint showed last.",
+        "Expiry of the certificate that the endpoint last served, as Unix time.",
         ("cloud", "service"),
         registry=registry,
     )
-    made = Gauge(
-        KEPT_METRIC,
-        "When the certificate ends that was made last for hosts to show.",
+    issued_expiry = Gauge(
+        ISSUED_METRIC,
+        "Expiry of the latest certificate issued for the cloud's hosts, as Unix time.",
         ("cloud", "certificate"),
         registry=registry,
     )
     stopped = threading.Event()
 
-    def look() -> None:
+    def poll() -> None:
         while True:
             with contextlib.suppress(OSError, ValueError):
-                for name, found in kept().items():
-                    made.labels(cloud, name).set(found)
+                for name, found in issued().items():
+                    issued_expiry.labels(cloud, name).set(found)
             for service, url in endpoints.items():
                 if stopped.is_set():
                     return
                 with contextlib.suppress(OSError, ValueError):
-                    # Asked first: a series that is there is one that was seen.
-                    found = end(url)
-                    ends.labels(cloud, service).set(found)
+                    # Fetch before `labels`, which would create the series with a value of 0.
+                    found = expiry(url)
+                    served_expiry.labels(cloud, service).set(found)
             if stopped.wait(every_s):
                 return
 
-    thread = threading.Thread(target=look, name="certificates", daemon=True)
+    thread = threading.Thread(target=poll, name="certificates", daemon=True)
     thread.start()
     try:
         yield
     finally:
         stopped.set()
-        thread.join(2 * _LOOK_S + 1)
+        thread.join(2 * _TIMEOUT_S + 1)
 
 
-def end(url: str) -> float:
-    """Of the certificate that is shown there, in seconds since 1970. Raises OSError; ValueError where none is."""
+def expiry(url: str) -> float:
+    """The expiry (Unix time) of the certificate at this URL. Raises OSError, or ValueError if there is none."""
     at = urlsplit(url)
     context = ssl.create_default_context()
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     with (
-        socket.create_connection((at.hostname or "", at.port or 443), timeout=_LOOK_S) as plain,
+        socket.create_connection((at.hostname or "", at.port or 443), timeout=_TIMEOUT_S) as plain,
         context.wrap_socket(plain, server_hostname=at.hostname) as secured,
     ):
-        shown = secured.getpeercert(binary_form=True)
-    return x509.load_der_x509_certificate(shown or b"").not_valid_after_utc.timestamp()
+        der = secured.getpeercert(binary_form=True)
+    return x509.load_der_x509_certificate(der or b"").not_valid_after_utc.timestamp()

@@ -1,4 +1,4 @@
-"""What one sample says of the cloud. Pure."""
+"""Classifies one sample. Pure."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from fournines.clients.prober.samples import Sample
 
 Outcome = Literal["ok", "slow", "error", "unknown"]
 OUTCOMES: tuple[Outcome, ...] = get_args(Outcome)
-"""The right answer in time; none in time; a wrong one, or no connection; the prober itself was late."""
+"""Correct and in time; deadline missed; wrong response or no connection; the prober itself was late."""
 
 
 def outcome(sample: Sample, deadline_s: float) -> Outcome:
-    """Of a request with that deadline.
+    """The outcome of a request with this deadline.
 
-    `unknown` is one that ran into its deadline while the prober stood still for more than half of it: whether the cloud
-    would have answered in time nobody knows. A drill is void then; who stands leaves such requests out, on both sides.
-    A refusal or a good answer says as much when it came to a late prober.
+    `unknown` is a timeout during which the prober stalled for more than half of the deadline, so the cloud may well
+    have responded in time. That voids a drill; a watch counts the request as neither good nor bad. An error or a
+    success is valid even if the prober was late.
     """
     if sample.ok:
         return "ok"

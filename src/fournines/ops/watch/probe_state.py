@@ -1,17 +1,16 @@
-"""Whether a probe is served, and since when: outages as `fournines.drills.outages` defines them, sample by sample. Pure.
+"""Tracks a probe's outages sample by sample, as `fournines.drills.outages` defines them. Pure.
 
-Samples come in the order of completion; outages are defined in the order of intended starts. The two differ just when
-it matters: what hung when a service came back ends as bad after the first good answer, and would look like
-a second outage. So a sample waits for those that were to start before it, none of which is open for longer than its
-deadline.
+Samples arrive in order of completion, but outages are defined in order of scheduled start. The orders differ at the end
+of an outage: a hung request times out after the first success, and would look like a second outage. So each sample is
+buffered until all earlier ones have completed, which takes at most one deadline.
 
-Seconds are those of the samples' clock (CLOCK_MONOTONIC).
+Times are seconds on the samples' clock (CLOCK_MONOTONIC).
 
-Invariants (tests/unit/ops/watch/test_probe_state.py)
------------------------------------------------
-1. Whatever the order of completion, `begun` is the number of outages that `prove.outages.outages` finds.
-2. In an outage without an end, `outage_s` counts from where that one's upper bound does: the last good start.
-3. Samples that wait are never more than `HELD`.
+Invariants (tests/unit/ops/watch/test_probe_state.py):
+
+1. For any order of completion, `begun` is the number of outages that `drills.outages.outages` finds.
+2. During an outage, `outage_s` counts from the start of the last success, like that outage's upper bound.
+3. At most `MAX_BUFFERED` samples are buffered.
 """
 
 from __future__ import annotations
@@ -19,51 +18,51 @@ from __future__ import annotations
 from fournines.clients.prober.samples import Sample
 from fournines.ops.watch.outcome import Outcome
 
-HELD = 10_000
+MAX_BUFFERED = 10_000
 
 
-class Condition:
-    """Of one probe."""
+class ProbeState:
+    """The availability of one probe."""
 
     def __init__(self, since: float) -> None:
         self.begun = 0
-        """Outages so far, a standing one included."""
-        self._answered = since
+        """Outages so far, including the current one."""
+        self._last_success_end = since
         self._last_good: float | None = None
-        self._unserved_since: float | None = None
+        self._down_since: float | None = None
         self._next = 0
-        self._held: dict[int, tuple[Sample, Outcome]] = {}
+        self._buffered: dict[int, tuple[Sample, Outcome]] = {}
 
     def add(self, sample: Sample, outcome: Outcome) -> None:
-        """In the order of completion."""
+        """Call in order of completion."""
         if outcome == "ok":
-            self._answered = max(self._answered, sample.end)
+            self._last_success_end = max(self._last_success_end, sample.end)
         if sample.seq < self._next:
             return
-        self._held[sample.seq] = sample, outcome
-        if len(self._held) > HELD:
-            # A prober leaves no start out; if one ever did, waiting for it for ever would be worse.
-            self._next = min(self._held)
-        while self._next in self._held:
-            self._take(*self._held.pop(self._next))
+        self._buffered[sample.seq] = sample, outcome
+        if len(self._buffered) > MAX_BUFFERED:
+            # A prober never skips a sequence number. If one does, do not wait for it forever.
+            self._next = min(self._buffered)
+        while self._next in self._buffered:
+            self._take(*self._buffered.pop(self._next))
             self._next += 1
 
     def age_s(self, now: float) -> float:
-        """Since the last good answer; where none came yet, since the beginning: at least so long."""
-        return max(0.0, now - self._answered)
+        """Seconds since the last success, or since the start if there was none."""
+        return max(0.0, now - self._last_success_end)
 
     def outage_s(self, now: float) -> float:
-        """Of the standing outage, from the last good request's start (without one: the first bad one's); else 0."""
-        since = self._unserved_since
+        """Seconds of the current outage, or 0. Counts from the start of the last success, else of the first failure."""
+        since = self._down_since
         return 0.0 if since is None else max(0.0, now - since)
 
     def _take(self, sample: Sample, outcome: Outcome) -> None:
-        """In the order of intended starts."""
+        """Called in order of scheduled start."""
         match outcome:
             case "ok":
-                self._last_good, self._unserved_since = sample.intended, None
-            case "slow" | "error" if self._unserved_since is None:
+                self._last_good, self._down_since = sample.intended, None
+            case "slow" | "error" if self._down_since is None:
                 self.begun += 1
-                self._unserved_since = sample.intended if self._last_good is None else self._last_good
+                self._down_since = sample.intended if self._last_good is None else self._last_good
             case _:
                 pass

@@ -1,8 +1,8 @@
-"""Probers without an end, and the pipe that their samples come through.
+"""Continuously running probers, and the pipe that carries their samples.
 
-A drill keeps every sample in a file, as evidence. Who stands keeps none: in the place of that file lies a named pipe,
-whose lines the kernel keeps whole (each is shorter than PIPE_BUF) and holds 64 KiB of. What the probers
-complain of is cut when it grows.
+A drill writes its samples to a file, as evidence. A watch stores none: a named pipe takes the place of that file. Each
+line is shorter than PIPE_BUF, so writes are atomic, and the pipe buffers 64 KiB. The probers' error log is truncated
+when it grows too large.
 """
 
 from __future__ import annotations
@@ -21,33 +21,33 @@ from fournines.errors import DrillError
 
 POLL_S = 0.5
 _READ = 1 << 20
-_ERRORS = 1 << 20
-"""Bytes of complaints that are kept at most."""
-_SILENCE_S = 30.0
-"""Beyond the longest interval and deadline: a prober that has said nothing for so long is stuck."""
+_MAX_LOG_BYTES = 1 << 20
+"""The size limit of the error log, in bytes."""
+_STUCK_S = 30.0
+"""A prober is stuck if it sends no sample for this long beyond the longest interval plus deadline."""
 
 
-class StandingProbes:
-    """Running probers. A context manager: leaving it ends them, whatever happened.
+class ContinuousProbers:
+    """Running probers. A context manager that always terminates them on exit.
 
-    Nothing is to be cleaned after probes that only read; probers whose starter was killed end by themselves.
+    Read-only probes need no cleanup, and probers exit on their own if their parent is killed.
     """
 
     def __init__(self, plan: Plan) -> None:
-        """Starts them; `plan.samples` must not exist. Raises DrillError when they do not get ready."""
+        """Start the probers; `plan.samples` must not exist. Raises DrillError if they do not become ready."""
         os.mkfifo(plan.samples, 0o600)
-        # Open to both sides: a prober finds a reader at once, and the last one's end is no end of the pipe.
+        # O_RDWR: a prober's open finds a reader at once, and the last writer's exit causes no EOF.
         self._pipe = os.open(plan.samples, os.O_RDWR | os.O_NONBLOCK)
         self._errors = plan.samples.with_name("prober.err")
         self._tail = b""
         slowest = max(beat.interval_s + beat.deadline_s for beat in plan.beats)
-        self._silence = int((slowest + _SILENCE_S) / POLL_S)
-        self._silent = 0
+        self._max_idle_polls = int((slowest + _STUCK_S) / POLL_S)
+        self._idle_polls = 0
         folder = os.open(plan.samples.parent, os.O_RDONLY)
         with contextlib.ExitStack() as started:
             started.callback(os.close, self._pipe)
             started.callback(os.close, folder)
-            # systemd-tmpfiles removes what nobody has written to for ten days, but for folders that are locked.
+            # systemd-tmpfiles removes files that are unmodified for ten days, except in locked folders.
             fcntl.flock(folder, fcntl.LOCK_SH)
             self._processes = Processes(plan)
             started.callback(self._processes.end)
@@ -65,22 +65,26 @@ class StandingProbes:
         return self._processes.pids
 
     def samples(self) -> list[Sample]:
-        """Those that completed since the last call; waits for one, `POLL_S` at most.
+        """The samples completed since the last call. Waits at most `POLL_S` for one.
 
-        Raises DrillError when a prober is dead or stuck: no news must not look like good news.
+        Raises DrillError if a prober is dead or stuck, so that missing samples are not mistaken for uptime.
         """
         self._processes.check()
         self._trim()
-        # Counted in polls, not in seconds: a machine that was suspended has stopped us too.
-        self._silent = 0 if select.select([self._pipe], [], [], POLL_S)[0] else self._silent + 1
-        if self._silent > self._silence:
-            raise DrillError(f"the prober has said nothing for {self._silent * POLL_S:g} s", f"see {self._errors}")
+        # Count polls instead of seconds, so that a suspended machine does not look like a stuck prober.
+        self._idle_polls = 0 if select.select([self._pipe], [], [], POLL_S)[0] else self._idle_polls + 1
+        if self._idle_polls > self._max_idle_polls:
+            raise DrillError(
+                f"the prober sent no sample for {self._idle_polls * POLL_S:g} s",
+                f"see {self._errors}",
+                code="PROBER-STUCK",
+            )
         with contextlib.suppress(BlockingIOError):
             self._tail += os.read(self._pipe, _READ)
         *lines, self._tail = self._tail.split(b"\n")
         return list(parse(line.decode() for line in lines))
 
     def _trim(self) -> None:
-        if self._errors.stat().st_size > _ERRORS:
-            # Probers append, so the next complaint begins the file anew.
+        if self._errors.stat().st_size > _MAX_LOG_BYTES:
+            # Probers open the file with O_APPEND, so they continue at its new end.
             os.truncate(self._errors, 0)

@@ -1,4 +1,4 @@
-"""Ask for ever, show what came, end at a signal."""
+"""The main loop of `nines watch`: probe and serve metrics until a signal arrives."""
 
 from __future__ import annotations
 
@@ -19,22 +19,22 @@ from fournines.model.cloud import Cloud
 from fournines.model.names import WATCHES
 from fournines.ops.watch import certificates
 from fournines.ops.watch.metrics import Metrics
-from fournines.ops.watch.probers import StandingProbes
+from fournines.ops.watch.probers import ContinuousProbers
 from fournines.ops.watch.serve import Listen, served
 from fournines.state import State
 
 SPEED = 0.2
-"""As many requests a second as in a drill, times this: a cloud in production has others to serve."""
+"""The request rate relative to a drill's. It is lower because a production cloud has real users."""
 
 
-def may_stand(cloud: Cloud, requested: Collection[str] = ()) -> list[ApiProbe]:
-    """The probes that may stand: this machine makes them, and they leave nothing and need nothing left there; and what
-    is requested of those that are made on request alone.
+def watchable_probes(cloud: Cloud, requested: Collection[str] = ()) -> list[ApiProbe]:
+    """The probes that can run continuously: API probes that leave and need no state, plus requested optional ones.
 
-    What others write lies in the database, and is removed there when a drill has audited it: a standing
-    process would need a right to all databases, and would take acknowledged rows from under a drill's audit. What
-    reads an object or asks a guest stands on what a drill or `nines demo --delete` takes away. Raises DrillError for a
-    request of something else.
+    Write probes are excluded because their rows are deleted directly in the database after a drill's audit. A watch
+    would need access to all databases, and could delete acknowledged rows during such an audit. Object and guest probes
+    depend on resources that a drill or `nines demo --delete` removes.
+
+    Raises DrillError if any other probe is requested.
     """
     probes = [
         probe
@@ -42,17 +42,22 @@ def may_stand(cloud: Cloud, requested: Collection[str] = ()) -> list[ApiProbe]:
         if isinstance(probe, ApiProbe) and not (probe.writes or probe.fetches or probe.guest_path)
     ]
     if cannot := {*requested} - {probe.name for probe in probes}:
-        raise DrillError(f"a watch cannot make {', '.join(sorted(cannot))}: the demo's guest is asked", "nines drill")
+        raise DrillError(
+            f"nines watch cannot run {', '.join(sorted(cannot))}: it needs the demo guest",
+            "use nines drill",
+            code="WATCH-PROBE-UNSUPPORTED",
+        )
     return probes
 
 
 def api(cloud: Cloud, state: State) -> Api:
-    """Where and as whom to ask. Makes no secret. Raises NinesError where this machine has none of that cloud."""
+    """The endpoints and credentials for probes. Creates no secret; raises NinesError if this machine has none."""
     vault = state.vault()
     if not vault.has("admin"):
         raise NinesError(
-            f"there are no secrets of the cloud {cloud.name} here",
-            "watch where nines up or apply ran, with the same NINES_STATE",
+            f"this machine has no credentials for the cloud {cloud.name}",
+            "run nines watch where nines up or apply ran, with the same NINES_STATE",
+            code="WATCH-NO-CREDENTIALS",
         )
     return replace(admin_of(cloud, vault), names=WATCHES)
 
@@ -62,44 +67,44 @@ def watch(
     api: Api,
     listen: Listen,
     speed: float = SPEED,
-    tell: Callable[[str], None] = lambda text: None,
+    report: Callable[[str], None] = lambda text: None,
     requested: Collection[str] = (),
-    kept: certificates.Kept = dict,
+    issued: certificates.Issued = dict,
 ) -> None:
-    """Until SIGINT or SIGTERM; from the main thread only. `tell` is given a line when the probes run.
+    """Run until SIGINT or SIGTERM. Main thread only. `report` receives a line once the probes run.
 
-    Raises NinesError (cannot listen) and DrillError (a prober could not start, or died). A cloud that does not
-    answer is none: that is what is measured.
+    Raises NinesError (cannot listen) and DrillError (a prober failed to start, or died). A cloud that is down is a
+    measurement, not an error.
     """
-    probes = may_stand(cloud, requested)
+    probes = watchable_probes(cloud, requested)
     metrics = Metrics(cloud.name, probes)
     beats = tuple(Beat.of(probe, speed) for probe in probes)
     with (
-        until_told(),
+        until_signal(),
         served(metrics.registry, listen) as url,
-        certificates.watched(cloud.name, api.endpoints, kept, metrics.registry),
+        certificates.watched(cloud.name, api.endpoints, issued, metrics.registry),
         tempfile.TemporaryDirectory(prefix="nines-watch-") as folder,
-        _restartable(),
-        _nothing_left(api, probes, tell),
-        StandingProbes(Plan(api=api, beats=beats, samples=Path(folder) / "samples", standing=True)) as standing,
+        _restart_remedy(),
+        _cleaned_up(api, probes, report),
+        ContinuousProbers(Plan(api=api, beats=beats, samples=Path(folder) / "samples", continuous=True)) as probers,
     ):
         rate = sum(1 / beat.interval_s for beat in beats)
-        tell(f"{cloud.name}: {len(probes)} probes, {rate:.1f} requests a second, {url}")
+        report(f"{cloud.name}: {len(probes)} probes, {rate:.1f} requests a second, {url}")
         while True:
-            for sample in standing.samples():
+            for sample in probers.samples():
                 metrics.take(sample)
 
 
 @contextlib.contextmanager
-def _nothing_left(api: Api, probes: Iterable[Probe], tell: Callable[[str], None]) -> Generator[None]:
-    """Nothing that these probes made is there from before this block, nor after it, which ends them in their middle."""
+def _cleaned_up(api: Api, probes: Iterable[Probe], report: Callable[[str], None]) -> Generator[None]:
+    """Delete the resources of these probes before and after the block, since its end interrupts their requests."""
 
     def remove() -> None:
         if any(probe.lasting for probe in probes):
             try:
                 cleanup.remove(api)
             except DrillError as error:
-                tell(f"{error.message}; the next nines watch with such probes tries again")
+                report(f"{error.message}; the next nines watch with these probes retries the cleanup")
 
     remove()
     try:
@@ -108,24 +113,24 @@ def _nothing_left(api: Api, probes: Iterable[Probe], tell: Callable[[str], None]
         remove()
 
 
-class _Told(BaseException):
-    """A signal asked us to end."""
+class _Signalled(BaseException):
+    """SIGINT or SIGTERM was received."""
 
 
 @contextlib.contextmanager
-def until_told() -> Generator[None]:
-    """SIGINT and SIGTERM end this block, quietly; a second one does not disturb its end."""
-    told = False
+def until_signal() -> Generator[None]:
+    """Exit this block silently on SIGINT or SIGTERM. A second signal does not interrupt the cleanup."""
+    signalled = False
 
     def end(number: int, frame: FrameType | None) -> None:
-        nonlocal told
-        if not told:
-            told = True
-            raise _Told
+        nonlocal signalled
+        if not signalled:
+            signalled = True
+            raise _Signalled
 
     before = {number: signal.signal(number, end) for number in (signal.SIGINT, signal.SIGTERM)}
     try:
-        with contextlib.suppress(_Told):
+        with contextlib.suppress(_Signalled):
             yield
     finally:
         for number, handler in before.items():
@@ -133,9 +138,10 @@ def until_told() -> Generator[None]:
 
 
 @contextlib.contextmanager
-def _restartable() -> Generator[None]:
-    """The folder with a prober's complaints goes with us, so nobody is sent there."""
+def _restart_remedy() -> Generator[None]:
+    """Replace remedies that point to the prober's log, which is deleted with the temporary folder."""
     try:
         yield
     except DrillError as error:
-        raise DrillError(error.message, "start nines watch again; as a service it is (docs/watching.md)") from None
+        remedy = "restart nines watch, or run it as a service (docs/monitoring.md)"
+        raise DrillError(error.message, remedy, code=error.code) from None

@@ -1,4 +1,4 @@
-"""/metrics over HTTP, by prometheus_client's own server: the text format, or OpenMetrics for who asks for it."""
+"""Serves /metrics with prometheus_client's HTTP server, in the text format or OpenMetrics as negotiated."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from fournines.errors import NinesError
 
 @dataclass(frozen=True, slots=True)
 class Listen:
-    """Where to listen."""
+    """A listen address."""
 
     host: str
     port: int
-    """0: any that is free."""
+    """0 picks a free port."""
 
     @classmethod
     def parse(cls, text: str) -> Self:
@@ -27,7 +27,7 @@ class Listen:
         if host.startswith("[") and host.endswith("]"):
             host = host[1:-1]
         elif ":" in host:
-            raise ValueError(f"{text!r}: an IPv6 address stands in brackets, as in [::1]:9464")
+            raise ValueError(f"{text!r}: an IPv6 address needs brackets, as in [::1]:9464")
         if not host or not colon or not (port.isascii() and port.isdigit()) or int(port) > 65535:
             raise ValueError(f"{text!r} is not HOST:PORT, as in 127.0.0.1:9464")
         return cls(host, int(port))
@@ -38,13 +38,14 @@ class Listen:
 
 @contextlib.contextmanager
 def served(registry: CollectorRegistry, listen: Listen) -> Generator[str]:
-    """The registry's metrics are served within this block, at the URL that is given. Raises NinesError."""
+    """Serve the registry for the duration of this block, and yield the URL. Raises NinesError."""
     try:
         server, thread = start_http_server(listen.port, listen.host, registry)
     except OSError as error:
         raise NinesError(
             f"cannot listen on {listen}: {error.strerror or error}",
-            "does another nines watch run here? else choose an address of this machine and a free port: --listen",
+            "check for another nines watch, or pass a local address and a free port to --listen",
+            code="WATCH-LISTEN-FAILED",
         ) from None
     try:
         yield f"http://{Listen(listen.host, int(server.server_port))}/metrics"

@@ -1,4 +1,4 @@
-"""clouds/small.yaml with a second compute host, and what an inspection of it may have seen."""
+"""clouds/small.yaml with a second compute host, and inspection results for it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ GONE = HostView(reachable=False, why="is off", services={})
 
 
 def cloud(folder: Path) -> Cloud:
-    """Of hosts n1 to n3, which are everything but compute hosts, and g1 and g2."""
+    """n1 to n3 have every role but compute; g1 and g2 are compute hosts."""
     text = _SMALL.read_text()
     for one, two in (("  g1:", "  g[1-2]:"), (".41\n", ".[41-42]\n")):
         assert one in text
@@ -30,9 +30,9 @@ def member(facts: dict[str, Any] | None = None, ok: bool = True) -> ServiceView:
     return ServiceView(Seen(ok, "" if ok else "broken", 0.1), facts, "")
 
 
-def well(cloud: Cloud, **marks: Any) -> dict[str, HostView]:
-    """All is well. `marks`: disabled, described, standby, noout, as facts have them."""
-    said: dict[str, dict[str, Any]] = {
+def healthy(cloud: Cloud, **marks: Any) -> dict[str, HostView]:
+    """A healthy cloud. `marks` sets the facts disabled, described, standby and noout."""
+    facts: dict[str, dict[str, Any]] = {
         "nova": {"disabled": marks.get("disabled", {})},
         "neutron": {"described": marks.get("described", {})},
         "pacemaker": {"quorate": True, "online": _CONVERGED, "standby": marks.get("standby", [])},
@@ -45,13 +45,13 @@ def well(cloud: Cloud, **marks: Any) -> dict[str, HostView]:
         host.name: HostView(
             reachable=True,
             why="",
-            services={name: member(said.get(name)) for name, each in cloud.services.items() if host in each.hosts},
+            services={name: member(facts.get(name)) for name, each in cloud.services.items() if host in each.hosts},
         )
         for host in cloud.hosts
     }
 
 
-def ill(views: dict[str, HostView], host: str, service: str) -> dict[str, HostView]:
-    """The same, but that member is not healthy and says nothing."""
+def with_unhealthy(views: dict[str, HostView], host: str, service: str) -> dict[str, HostView]:
+    """The same views, with that member unhealthy and without facts."""
     services = {**views[host].services, service: member(ok=False)}
     return {**views, host: HostView(reachable=True, why="", services=services)}

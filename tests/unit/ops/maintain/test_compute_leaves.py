@@ -1,4 +1,4 @@
-"""Guests leave a host, by an API that does what Nova does."""
+"""Draining a compute host, against a fake Nova."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from maintenance_views import cloud, well
+from maintenance_views import cloud, healthy
 
 from fournines.errors import NinesError
 from fournines.events import Event
@@ -21,7 +21,7 @@ from fournines.state import Vault
 
 @dataclass
 class Nova:
-    """Two compute hosts; a migration takes two looks."""
+    """Two compute hosts; a migration takes two polls."""
 
     guests: dict[str, Any] = field(default_factory=dict[str, Any])
     other: str = "up"
@@ -29,11 +29,11 @@ class Nova:
     status: str = "enabled"
     reason: str | None = None
     most: int = 0
-    """Migrations at a time."""
+    """The peak number of concurrent migrations."""
 
     def guest(self, name: str, status: str = "ACTIVE", power: int = 1) -> None:
         self.guests[name] = SimpleNamespace(
-            id=name, name=name, status=status, task_state=None, power_state=power, compute_host="g1", looks=0
+            id=name, name=name, status=status, task_state=None, power_state=power, compute_host="g1", polls=0
         )
 
     def services(self, **query: str) -> Iterator[Any]:
@@ -47,8 +47,8 @@ class Nova:
         moving = [guest for guest in self.guests.values() if guest.status == "MIGRATING"]
         self.most = max(self.most, len(moving))
         for guest in moving:
-            guest.looks += 1
-            if guest.looks == 2:
+            guest.polls += 1
+            if guest.polls == 2:
                 guest.status, guest.task_state = "ACTIVE", None
                 guest.compute_host = "g1" if self.full else "g2"
         return [guest for guest in self.guests.values() if guest.compute_host == compute_host]
@@ -56,7 +56,7 @@ class Nova:
     def post(self, path: str, *, json: dict[str, Any], microversion: str) -> Any:
         assert json == {"os-migrateLive": {"host": None, "block_migration": "auto"}}
         guest = self.guests[path.split("/")[2]]
-        guest.status, guest.task_state, guest.looks = "MIGRATING", "migrating", 0
+        guest.status, guest.task_state, guest.polls = "MIGRATING", "migrating", 0
         return SimpleNamespace(status_code=202, text="")
 
     def migrations(self) -> list[Any]:
@@ -67,7 +67,7 @@ class Nova:
 
 
 @dataclass(frozen=True)
-class At(Site):
+class FakeSite(Site):
     nova: Nova
 
     def client(self) -> Any:
@@ -85,58 +85,63 @@ def seen() -> list[Event]:
 
 
 @pytest.fixture
-def at(small: Cloud, tmp_path: Path, seen: list[Event], monkeypatch: pytest.MonkeyPatch) -> At:
+def at(small: Cloud, tmp_path: Path, seen: list[Event], monkeypatch: pytest.MonkeyPatch) -> FakeSite:
     monkeypatch.setattr(compute, "_POLL_S", 0)
-    return At(small, {}, Vault(tmp_path), seen.append, Nova())
+    return FakeSite(small, {}, Vault(tmp_path), seen.append, Nova())
 
 
-def possible(at: At) -> None:
-    compute.Compute().possible(at, "g1", well(at.cloud))
+def possible(at: FakeSite) -> None:
+    compute.Compute().possible(at, "g1", healthy(at.cloud))
 
 
-def test_guests_that_run_leave_a_few_at_a_time_and_cold_ones_stay(at: At, seen: list[Event]) -> None:
+def test_running_guests_migrate_a_few_at_a_time_and_stopped_ones_stay(at: FakeSite, seen: list[Event]) -> None:
     for name in "abcde":
         at.nova.guest(name)
     at.nova.guest("cold", "SHUTOFF", 4)
     possible(at)
     left = compute.Compute().take(at, "g1")
-    assert list(left) == ["cold (cold, SHUTOFF) does not run, and stays"]
+    (note,) = left
+    assert "cold (cold, SHUTOFF)" in note
     assert {guest.compute_host for name, guest in at.nova.guests.items() if name != "cold"} == {"g2"}
     assert at.nova.most == compute.AT_ONCE
     assert (at.nova.status, at.nova.reason) == ("disabled", "nines maintain")
-    assert {event.text for event in seen} == {f"{name} to leave" for name in "abcde"}
+    assert {event.text.split()[0] for event in seen} == set("abcde")
     assert all(event.kind == "wait" and event.seconds is not None for event in seen)
-    assert list(compute.Compute().take(at, "g1")) == list(left), "again"
+    assert list(compute.Compute().take(at, "g1")) == list(left), "idempotent"
 
 
-def test_who_finds_no_place_leaves_the_host_disabled_and_is_named(at: At) -> None:
+def test_a_failed_migration_is_named_and_leaves_the_host_disabled(at: FakeSite) -> None:
     at.nova.full = True
     for name in "abc":
         at.nova.guest(name)
-    with pytest.raises(NinesError, match=r"a \(a, ACTIVE\): its migration is said to be error; b ") as caught:
+    with pytest.raises(NinesError, match=r"a \(a, ACTIVE\): [^;]*error; b ") as caught:
         compute.Compute().take(at, "g1")
-    assert "c (c" not in caught.value.message, "nobody is sent after them"
+    assert caught.value.code == "MAINTAIN-MIGRATION-FAILED"
+    assert "c (c" not in caught.value.message, "no migration starts after a failure"
     assert at.nova.status == "disabled"
 
 
-def test_without_another_host_it_is_refused(at: At) -> None:
+def test_refused_without_another_compute_host(at: FakeSite) -> None:
     at.nova.other = "down"
     at.nova.guest("a")
-    with pytest.raises(NinesError, match="no other compute host is enabled and up: 1 guests"):
+    with pytest.raises(NinesError, match="1 guests") as caught:
         possible(at)
+    assert caught.value.code == "MAINTAIN-NO-COMPUTE-HOST"
     assert at.nova.status == "enabled"
 
 
-def test_guests_that_run_and_cannot_move_refuse_it_by_name(at: At) -> None:
+def test_refused_with_a_guest_that_cannot_migrate(at: FakeSite) -> None:
     at.nova.guest("a")
     at.nova.guest("saved", "RESCUE")
-    with pytest.raises(NinesError, match=r"saved \(saved, RESCUE\)"):
+    with pytest.raises(NinesError, match=r"saved \(saved, RESCUE\)") as caught:
         possible(at)
+    assert caught.value.code == "MAINTAIN-GUEST-STUCK"
 
 
-def test_what_somebody_else_disabled_is_not_ours(at: At) -> None:
+def test_refused_when_disabled_for_another_reason(at: FakeSite) -> None:
     at.nova.status, at.nova.reason = "disabled", "broken fan"
-    with pytest.raises(NinesError, match="broken fan"):
+    with pytest.raises(NinesError, match="broken fan") as caught:
         possible(at)
+    assert caught.value.code == "MAINTAIN-ALREADY-DISABLED"
     at.nova.reason = "nines maintain"
     possible(at)

@@ -1,4 +1,4 @@
-"""`nines lost` for compute hosts: what is checked before instance HA hears that a host is off."""
+"""`nines lost` for compute hosts: the checks before instance HA gets the power-off confirmation."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from maintenance_views import cloud, well
+from maintenance_views import cloud, healthy
 
 from fournines.deploy.onhost import host_answers
 from fournines.errors import HostError, NinesError, WaitError
@@ -17,19 +17,20 @@ from fournines.events import silent
 from fournines.model.steps import Command
 from fournines.ops.maintain.confirm_off import declare_lost
 from fournines.ops.maintain.site import Site
+from fournines.programs import on_host
 from fournines.services.instance_ha import service as instance_ha
 from fournines.state import Vault
 
 
 @dataclass
-class Switched:
+class HostWithBmc:
     name: str
     state: str | None = None
     """None: its BMC is dead."""
 
     def power(self) -> str:
         if self.state is None:
-            raise HostError(self.name, "its BMC does not answer")
+            raise HostError(self.name, "its BMC is unreachable")
         return self.state
 
     def power_on(self) -> None:
@@ -39,7 +40,7 @@ class Switched:
 
 
 @dataclass(frozen=True)
-class Told(Site):
+class FakeSite(Site):
     """Instance HA runs on n2."""
 
     off: set[str] = field(default_factory=set)
@@ -50,14 +51,14 @@ class Told(Site):
     on_probe: list[Any] = field(default_factory=list)
 
     def look(self, hosts=None):
-        return {name: view for name, view in well(self.cloud).items() if name not in self.off}
+        return {name: view for name, view in healthy(self.cloud).items() if name not in self.off}
 
     def run(self, host: str, command: Command) -> str:
         if host in self.off:
-            raise HostError(host, "no answer")
+            raise HostError(host, "unreachable")
         if command == instance_ha.state():
             return json.dumps(self.facts if host == "n2" else {"runs": False})
-        if "ARP reply" in command.stdin:
+        if command.stdin == on_host("host_answers.py"):
             for happen in self.on_probe:
                 happen()
             return json.dumps([each for each in command.argv[3:] if each in self.answering])
@@ -72,12 +73,12 @@ class Told(Site):
         return ""
 
 
-def site(folder: Path, *off: str) -> Told:
+def site(folder: Path, *off: str) -> FakeSite:
     small = cloud(folder)
     hosts = [{"name": name, "fenced": False, "barred": False, "maintained": False} for name in ("g1", "g2")]
     facts = {"runs": True, "hosts": hosts, "outages": {name: f"outage of {name}" for name in off}}
-    fleet = {host.name: Switched(host.name) for host in small.hosts}
-    return Told(small, fleet, Vault(folder / "vault"), silent, off={*off}, facts=facts)
+    fleet = {host.name: HostWithBmc(host.name) for host in small.hosts}
+    return FakeSite(small, fleet, Vault(folder / "vault"), silent, off={*off}, facts=facts)
 
 
 @pytest.mark.parametrize("bmc", [None, "off"])
@@ -91,26 +92,29 @@ def test_a_dead_host_is_confirmed_where_instance_ha_runs(tmp_path: Path, bmc: st
 
 def test_nothing_is_confirmed_while_one_of_them_accepts_ssh_or_has_power(tmp_path: Path) -> None:
     here = site(tmp_path, "g1")
-    with pytest.raises(NinesError, match="g2 is on"):
+    with pytest.raises(NinesError, match="g2") as caught:
         declare_lost(here, ["g1", "g2"])
+    assert caught.value.code == "LOST-HOST-REACHABLE"
     here.fleet["g1"].state = "on"
-    with pytest.raises(NinesError, match="g1 is on"):
+    with pytest.raises(NinesError, match="g1") as caught:
         declare_lost(here, ["g1"])
+    assert caught.value.code == "LOST-HOST-POWERED-ON"
     assert here.changes == []
 
 
 @pytest.mark.parametrize("lost", [["g1"], ["n3", "g1"]])
-def test_nor_while_it_answers_on_any_network(tmp_path: Path, lost: list[str]) -> None:
+def test_nothing_is_confirmed_while_the_host_responds_on_any_network(tmp_path: Path, lost: list[str]) -> None:
     here = site(tmp_path, *lost)
     addresses = here.cloud.host("g1").addresses
     assert len(addresses) > 1
     for address in map(str, addresses.values()):
-        with pytest.raises(NinesError, match=f"g1 is on: .* at {address} "):
+        with pytest.raises(NinesError, match=f"g1 .* {address} ") as caught:
             declare_lost(replace(here, answering={address}), lost)
+        assert caught.value.code == "LOST-HOST-POWERED-ON"
     assert here.changes == []
 
 
-def test_nor_while_instance_ha_hears_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nothing_is_confirmed_while_instance_ha_sees_no_outage(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fournines.ops.maintain.confirm_off._NOTICED_S", 0)
     here = site(tmp_path, "g1")
     here.facts["outages"].clear()
@@ -122,8 +126,9 @@ def test_nor_while_instance_ha_hears_it(tmp_path: Path, monkeypatch: pytest.Monk
 def test_a_host_that_was_back_during_the_checks_is_not_confirmed(tmp_path: Path) -> None:
     here = site(tmp_path, "g1")
     here.on_probe.append(lambda: here.facts["outages"].update(g1="the next outage"))
-    with pytest.raises(NinesError, match="void"):
+    with pytest.raises(NinesError, match="g1") as caught:
         declare_lost(here, ["g1"])
+    assert caught.value.code == "LOST-CONFIRMATION-VOID"
     assert not here.facts["hosts"][0]["fenced"]
 
 
@@ -132,11 +137,12 @@ def test_an_older_program_is_not_sent_a_command_that_would_start_a_second_copy(t
     del here.facts["outages"]
     with pytest.raises(NinesError) as caught:
         declare_lost(here, ["g1"])
+    assert caught.value.code == "LOST-OLD-RELEASE"
     assert "nines apply" in caught.value.remedy
     assert here.changes == []
 
 
-def test_controllers_come_first_for_instance_ha_may_wait_for_them(tmp_path: Path) -> None:
+def test_quorum_is_forced_first_because_instance_ha_may_wait_for_it(tmp_path: Path) -> None:
     here = site(tmp_path, "n3", "g1")
     assert declare_lost(here, ["g1", "n3"]) == ("n1", "n2")
     assert ("n1", "tee") in here.changes[:-1]
@@ -147,7 +153,7 @@ def test_controllers_come_first_for_instance_ha_may_wait_for_them(tmp_path: Path
     ("port", "neighbour", "answers"),
     [("open", "", True), ("closed", "", True), ("filtered", "127.0.0.1 dev eth0", True), ("filtered", "", False)],
 )
-def test_what_counts_as_an_answer(
+def test_what_counts_as_a_response(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, port: str, neighbour: str, answers: bool
 ) -> None:
     (tmp_path / "ip").write_text(f'#!/bin/sh\necho "$2" >> {tmp_path}/asked\necho "{neighbour}"\n')

@@ -1,10 +1,10 @@
-"""Which guests can leave a host, who goes next, and who could not."""
+"""Classifying guests for a drain, and choosing the next migrations."""
 
 from __future__ import annotations
 
 import pytest
 
-from fournines.ops.maintain._guests import Guest, following, sort
+from fournines.ops.maintain._guests import Guest, next_step, sort
 
 
 def guest(name: str, status: str = "ACTIVE", task: str | None = None, power: int = 1) -> Guest:
@@ -29,7 +29,7 @@ def guest(name: str, status: str = "ACTIVE", task: str | None = None, power: int
         ("SHUTOFF", "powering-on", 4, "stuck"),
     ],
 )
-def test_what_becomes_of_a_guest(status: str, task: str | None, power: int, sorted_as: str) -> None:
+def test_classification(status: str, task: str | None, power: int, sorted_as: str) -> None:
     one = guest("a", status, task, power)
     found = sort([one])
     assert {name: getattr(found, name) for name in ("moving", "movable", "cold", "stuck") if getattr(found, name)} == {
@@ -39,19 +39,19 @@ def test_what_becomes_of_a_guest(status: str, task: str | None, power: int, sort
 
 def test_a_few_at_a_time() -> None:
     here = sort([guest(name) for name in "abc"])
-    assert [each.name for each in following(here, [], 2).start] == ["a", "b"]
+    assert [each.name for each in next_step(here, [], 2).start] == ["a", "b"]
     now = sort([guest("a", "MIGRATING"), guest("b"), guest("c")])
-    assert [each.name for each in following(now, ["a"], 2).start] == ["b"]
+    assert [each.name for each in next_step(now, ["a"], 2).start] == ["b"]
     full = sort([guest("a", "MIGRATING"), guest("b", "MIGRATING"), guest("c")])
-    assert following(full, ["a", "b"], 2).start == ()
+    assert next_step(full, ["a", "b"], 2).start == ()
 
 
-def test_who_is_here_again_could_not_leave_and_nobody_is_sent_after() -> None:
-    step = following(sort([guest("a"), guest("b", "ERROR"), guest("c")]), ["a", "b"], 2)
+def test_a_guest_still_on_the_host_has_failed_and_stops_the_drain() -> None:
+    step = next_step(sort([guest("a"), guest("b", "ERROR"), guest("c")]), ["a", "b"], 2)
     assert [each.name for each in step.failed] == ["a", "b"]
     assert step.start == ()
 
 
-def test_one_that_an_earlier_run_sent_is_waited_for() -> None:
-    step = following(sort([guest("a", "MIGRATING")]), [], 2)
+def test_a_migration_from_an_earlier_run_is_awaited() -> None:
+    step = next_step(sort([guest("a", "MIGRATING")]), [], 2)
     assert (step.start, step.failed) == ((), ())

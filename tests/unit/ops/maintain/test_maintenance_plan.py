@@ -1,9 +1,11 @@
-"""Which host can be spared, and what is in maintenance, from what was seen."""
+"""Which hosts may enter maintenance, and which are in it, according to an inspection."""
 
 from __future__ import annotations
 
+import re
+
 import pytest
-from maintenance_views import GONE, cloud, ill, well
+from maintenance_views import GONE, cloud, healthy, with_unhealthy
 
 from fournines.model import Cloud
 from fournines.ops.maintain import REASON, duties, in_maintenance, unknown
@@ -29,9 +31,9 @@ def test_servers_of_apis_are_those_of_the_host(small: Cloud) -> None:
     assert servers(small, "g1") == {}
 
 
-def test_what_is_in_maintenance_is_what_the_cloud_says(small: Cloud) -> None:
-    assert in_maintenance(small, well(small)) == {}
-    views = well(
+def test_maintenance_is_read_from_the_marks(small: Cloud) -> None:
+    assert in_maintenance(small, healthy(small)) == {}
+    views = healthy(
         small,
         disabled={"g2": REASON, "g1": "broken fan"},
         described={"n1": f"{REASON}: disk", "n2": "by the door"},
@@ -41,59 +43,65 @@ def test_what_is_in_maintenance_is_what_the_cloud_says(small: Cloud) -> None:
     assert in_maintenance(small, views) == {"n1": ("control", "network", "storage"), "g2": ("compute",)}
 
 
-def test_what_nobody_says_is_not_known(small: Cloud) -> None:
-    views = well(small)
+def test_marks_that_no_host_reports_are_unknown(small: Cloud) -> None:
+    views = healthy(small)
     assert unknown(small, views) == []
     assert unknown(small, {**views, "n1": GONE, "n2": GONE}) == []
-    assert unknown(small, well(small, noout=None, standby=None)) == ["control", "storage"]
+    assert unknown(small, healthy(small, noout=None, standby=None)) == ["control", "storage"]
     assert unknown(small, {**views, "n1": GONE, "n2": GONE, "n3": GONE}) == ["compute", "control", "network", "storage"]
 
 
-def test_a_cloud_that_is_well_can_spare_any_host(small: Cloud) -> None:
+def test_any_host_of_a_healthy_cloud_can_be_drained(small: Cloud) -> None:
     for host in small.hosts:
-        assert refusal(small, well(small), {}, host.name) is None
+        assert refusal(small, healthy(small), {}, host.name) is None
 
 
 def test_one_host_at_a_time(small: Cloud) -> None:
-    why = refusal(small, well(small), {"g2": ("compute",)}, "g1")
-    assert why == ("g2 is in maintenance: one host at a time", "nines maintain g2 --done")
-    assert refusal(small, well(small), {"g1": ("compute",)}, "g1") is None, "it goes on"
+    why = refusal(small, healthy(small), {"g2": ("compute",)}, "g1")
+    assert why is not None
+    assert (why.code, why.remedy) == ("MAINTAIN-IN-PROGRESS", "nines maintain g2 --done")
+    assert "g2" in why.message
+    assert refusal(small, healthy(small), {"g1": ("compute",)}, "g1") is None, "a drain can resume"
 
 
-def test_the_others_must_be_well(small: Cloud) -> None:
-    why = refusal(small, ill(well(small), "n2", "keystone"), {}, "g1")
+def test_the_other_hosts_must_be_healthy(small: Cloud) -> None:
+    why = refusal(small, with_unhealthy(healthy(small), "n2", "keystone"), {}, "g1")
     assert why is not None
-    assert "keystone on n2: broken" in why[0]
-    assert why[1] == "see nines status; mend that first"
-    why = refusal(small, {**well(small), "n3": GONE}, {}, "n1")
+    assert why.code == "MAINTAIN-CLOUD-UNHEALTHY"
+    assert "keystone on n2: broken" in why.message
+    assert "nines status" in why.remedy
+    assert "cloud file" not in why.remedy
+    why = refusal(small, {**healthy(small), "n3": GONE}, {}, "n1")
     assert why is not None
-    assert "n3 does not answer: is off" in why[0]
-    assert "take it out" not in why[1], "it holds copies, and votes"
-    why = refusal(small, {**well(small), "g2": GONE}, {}, "g1")
+    assert why.code == "MAINTAIN-CLOUD-UNHEALTHY"
+    assert "n3 is unreachable: is off" in why.message
+    assert "cloud file" not in why.remedy, "n3 holds replicas and votes"
+    why = refusal(small, {**healthy(small), "g2": GONE}, {}, "g1")
     assert why is not None
-    assert why[1].endswith("; if g2 stays away: take it out of the cloud file, and nines apply")
+    assert all(word in why.remedy for word in ("g2", "cloud file", "nines apply"))
 
 
-def test_the_host_itself_may_be_ill_but_must_answer(small: Cloud) -> None:
-    assert refusal(small, ill(well(small), "n2", "keystone"), {}, "n2") is None
-    why = refusal(small, {**well(small), "g1": GONE}, {}, "g1")
+def test_the_host_itself_may_be_unhealthy_but_must_be_reachable(small: Cloud) -> None:
+    assert refusal(small, with_unhealthy(healthy(small), "n2", "keystone"), {}, "n2") is None
+    why = refusal(small, {**healthy(small), "g1": GONE}, {}, "g1")
     assert why is not None
-    assert why[0].startswith("g1 does not answer")
-    assert refusal(small, {**well(small), "g1": GONE}, {"g1": ("compute",)}, "g1") is None, "it is out already"
+    assert why.code == "HOST-UNREACHABLE"
+    assert "g1" in why.message
+    assert refusal(small, {**healthy(small), "g1": GONE}, {"g1": ("compute",)}, "g1") is None, "already drained"
 
 
 def test_a_majority_must_be_left(small: Cloud) -> None:
-    two = ill(well(small), "n2", "galera")
-    assert majorities(small, two, "n2") == [], "what does not serve is not missed"
+    two = with_unhealthy(healthy(small), "n2", "galera")
+    assert majorities(small, two, "n2") == [], "an unhealthy member does not count"
     (line,) = majorities(small, two, "n1")
-    assert line.startswith("galera (2 of 3 ready, writer n1) needs more than half of 3 besides n1")
+    assert re.fullmatch(r"galera \(2 of 3.*\) .* 3 .* n1", line)
     assert majorities(small, two, "g1") == []
 
 
-def test_the_only_controller_must_stay() -> None:
+def test_a_controller_of_two_cannot_be_drained() -> None:
     from fournines.cli.clouds import load_placed
 
     design, _ = load_placed("two-controllers")
     for host in design.having("control"):
-        views = well(design)
+        views = healthy(design)
         assert refusal(design, views, {}, host.name) is not None

@@ -1,4 +1,4 @@
-"""The order of a run, what it changes when it is refused, and how it goes on after it was cut off."""
+"""The order of a maintenance run, refusals, and resuming after a failure."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import pytest
-from maintenance_views import GONE, cloud, ill, well
+from maintenance_views import GONE, cloud, healthy, with_unhealthy
 
 from fournines.deploy.inspect import HostView
 from fournines.errors import NinesError, WaitError
@@ -23,7 +23,7 @@ from fournines.state import Vault
 
 @dataclass
 class Log:
-    """What was done, in order; and what goes wrong."""
+    """The recorded calls, and the duty that refuses or fails."""
 
     did: list[str] = field(default_factory=list[str])
     taken: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
@@ -32,7 +32,7 @@ class Log:
 
 
 def duty(its_name: str, log: Log, *, after: tuple[str, ...] = (), mark: tuple[str, str] | None = None) -> Duty:
-    """One that every host has."""
+    """A duty that every host has."""
 
     class Some(Duty):
         name: ClassVar[str] = its_name
@@ -64,13 +64,13 @@ def duty(its_name: str, log: Log, *, after: tuple[str, ...] = (), mark: tuple[st
 
 
 @dataclass(frozen=True)
-class Seen(Site):
-    """A site whose hosts are what a function says."""
+class FakeSite(Site):
+    """A site whose inspection results come from a function."""
 
-    seen: Callable[[], Mapping[str, HostView]]
+    views: Callable[[], Mapping[str, HostView]]
 
     def look(self, hosts: Collection[str] | None = None) -> Mapping[str, HostView]:
-        return {name: view for name, view in self.seen().items() if hosts is None or name in hosts}
+        return {name: view for name, view in self.views().items() if hosts is None or name in hosts}
 
 
 @pytest.fixture
@@ -90,17 +90,17 @@ def small(tmp_path_factory: pytest.TempPathFactory) -> Cloud:
     return cloud(tmp_path_factory.mktemp("cloud"))
 
 
-def site(small: Cloud, log: Log, folder: Path, **changed: Any) -> Seen:
-    return Seen(
+def site(small: Cloud, log: Log, folder: Path, **changed: Any) -> FakeSite:
+    return FakeSite(
         small,
         {},
         Vault(folder),
         silent,
-        lambda: {**well(small, **{k: list(v) for k, v in log.taken.items()}), **changed},
+        lambda: {**healthy(small, **{k: list(v) for k, v in log.taken.items()}), **changed},
     )
 
 
-def test_there_and_back(small: Cloud, log: Log, tmp_path: Path) -> None:
+def test_enter_and_leave(small: Cloud, log: Log, tmp_path: Path) -> None:
     at = site(small, log, tmp_path)
     done = enter(at, "n1")
     assert done.duties == ("first", "second", "third")
@@ -114,7 +114,7 @@ def test_there_and_back(small: Cloud, log: Log, tmp_path: Path) -> None:
     assert log.did == []
 
 
-def test_who_is_not_in_maintenance_is_not_given_anything(small: Cloud, log: Log, tmp_path: Path) -> None:
+def test_leave_does_nothing_for_a_host_not_in_maintenance(small: Cloud, log: Log, tmp_path: Path) -> None:
     log.taken["noout"] = ["n2"]
     assert leave(site(small, log, tmp_path), "n1").duties == ()
     assert log.did == []
@@ -128,26 +128,28 @@ def test_a_refusal_comes_before_anything_is_changed(small: Cloud, log: Log, tmp_
     assert log.did == []
 
 
-def test_a_cloud_that_is_ill_refuses(small: Cloud, log: Log, tmp_path: Path) -> None:
-    views = ill(well(small), "n2", "glance")
-    with pytest.raises(NinesError, match="glance on n2"):
+def test_refused_in_an_unhealthy_cloud(small: Cloud, log: Log, tmp_path: Path) -> None:
+    views = with_unhealthy(healthy(small), "n2", "glance")
+    with pytest.raises(NinesError, match="glance on n2") as caught:
         enter(site(small, log, tmp_path, **views), "n1")
+    assert caught.value.code == "MAINTAIN-CLOUD-UNHEALTHY"
     assert log.did == []
 
 
-def test_who_cannot_see_the_marks_takes_nothing(small: Cloud, log: Log, tmp_path: Path) -> None:
-    """Another host may be out of service while all its daemons still run."""
-    with pytest.raises(NinesError, match="nobody says whether another host is in maintenance: first"):
-        enter(site(small, log, tmp_path, **well(small, noout=None)), "n1")
+def test_enter_is_refused_when_the_marks_are_unknown(small: Cloud, log: Log, tmp_path: Path) -> None:
+    """Another host may be in maintenance while all its daemons still run."""
+    with pytest.raises(NinesError, match=r"another host .* first$") as caught:
+        enter(site(small, log, tmp_path, **healthy(small, noout=None)), "n1")
+    assert caught.value.code == "MAINTAIN-STATE-UNKNOWN"
     assert log.did == []
 
 
-def test_what_failed_in_the_middle_goes_on_or_back(small: Cloud, log: Log, tmp_path: Path) -> None:
+def test_a_failed_run_can_be_resumed_or_undone(small: Cloud, log: Log, tmp_path: Path) -> None:
     at = site(small, log, tmp_path)
     log.breaks = "second"
     with pytest.raises(WaitError, match="too slow") as caught:
         enter(at, "n1")
-    assert caught.value.remedy.startswith("look; nines maintain n1 again")
+    assert caught.value.remedy.startswith("look; nines maintain n1 ")
     assert "nines maintain n1 --done" in caught.value.remedy
     assert log.did == ["take first", "take second"]
     log.breaks = ""
@@ -157,51 +159,53 @@ def test_what_failed_in_the_middle_goes_on_or_back(small: Cloud, log: Log, tmp_p
     with pytest.raises(WaitError):
         leave(at, "n1")
     log.breaks = ""
-    assert leave(at, "n1").duties == ("third", "second", "first"), "what has no mark is given back again"
+    assert leave(at, "n1").duties == ("third", "second", "first"), "an unmarked duty is restored again"
 
 
-def test_only_what_was_taken_is_given_back(small: Cloud, log: Log, tmp_path: Path) -> None:
+def test_only_drained_duties_are_restored(small: Cloud, log: Log, tmp_path: Path) -> None:
     log.taken["noout"] = ["n1"]
     assert leave(site(small, log, tmp_path), "n1").duties == ("third", "first")
 
 
-def test_nothing_is_given_back_where_nobody_says_what_was_taken(small: Cloud, log: Log, tmp_path: Path) -> None:
-    blind = dict.fromkeys(("n1", "n2", "n3"), GONE)
-    with pytest.raises(NinesError, match="nobody says whether g1 is in maintenance: first, second"):
-        leave(site(small, log, tmp_path, **blind), "g1")
+def test_leave_is_refused_when_the_marks_are_unknown(small: Cloud, log: Log, tmp_path: Path) -> None:
+    unreachable = dict.fromkeys(("n1", "n2", "n3"), GONE)
+    with pytest.raises(NinesError, match=r"g1 .* first, second$") as caught:
+        leave(site(small, log, tmp_path, **unreachable), "g1")
+    assert caught.value.code == "MAINTAIN-STATE-UNKNOWN"
 
 
-def test_a_host_is_given_back_though_nobody_speaks_of_what_it_never_had(
+def test_leave_ignores_unknown_marks_of_duties_that_the_host_lacks(
     small: Cloud, log: Log, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def one(self: Duty, cloud: Cloud) -> tuple[str, ...]:
         return ("n1",)
 
     monkeypatch.setattr(type(maintain.catalogue()["first"]), "hosts", one)
-    mute = well(small, standby=["g1"], noout=None)
-    assert leave(site(small, log, tmp_path, **mute), "g1").duties == ("third", "second")
+    no_ceph = healthy(small, standby=["g1"], noout=None)
+    assert leave(site(small, log, tmp_path, **no_ceph), "g1").duties == ("third", "second")
 
 
-def test_a_host_is_given_back_while_another_one_is_dead(
+def test_a_host_is_restored_while_another_is_dead(
     small: Cloud, log: Log, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Then nobody's Corosync has all its members, and the cloud needs every host that there is."""
+    """Corosync is then unhealthy on every host, and the cloud needs all hosts that it can get."""
     monkeypatch.setattr("fournines.ops.maintain.site.ANSWER_S", 0.1)
     monkeypatch.setattr("fournines.ops.maintain.site._POLL_S", 0.1)
-    alone = {**ill(well(small), "n1", "corosync"), "n2": GONE}
+    alone = {**with_unhealthy(healthy(small), "n1", "corosync"), "n2": GONE}
     with pytest.raises(WaitError, match="corosync on n1: broken"):
-        site(small, log, tmp_path, **alone).well("control", "n1")
+        site(small, log, tmp_path, **alone).wait_healthy("control", "n1")
     monkeypatch.setattr("fournines.ops.maintain.site.ANSWER_S", 60)
-    site(small, log, tmp_path, **ill(alone, "n3", "corosync")).well("control", "n1")
+    site(small, log, tmp_path, **with_unhealthy(alone, "n3", "corosync")).wait_healthy("control", "n1")
 
 
-def test_a_host_that_does_not_answer_is_waited_for(
+def test_leave_waits_for_an_unreachable_host(
     small: Cloud, log: Log, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("fournines.ops.maintain.run.ANSWER_S", 0)
     log.taken["standby"] = ["n1"]
     at = site(small, log, tmp_path, n1=GONE)
-    with pytest.raises(WaitError, match="n1 to answer"):
+    with pytest.raises(WaitError, match="n1") as caught:
         leave(at, "n1")
+    assert "nines power on n1" in caught.value.remedy
     assert log.did == []
-    assert leave(replace(at, seen=site(small, log, tmp_path).seen), "n1").duties == ("third", "second")
+    assert leave(replace(at, views=site(small, log, tmp_path).views), "n1").duties == ("third", "second")

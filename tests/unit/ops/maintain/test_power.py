@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from maintenance_views import cloud, well
+from maintenance_views import cloud, healthy
 
 from fournines.errors import HostError, NinesError, WaitError
 from fournines.events import silent
@@ -27,7 +27,7 @@ class Server:
 
     def power(self) -> str:
         if self.state is None:
-            raise HostError(self.name, "its BMC does not answer")
+            raise HostError(self.name, "its BMC is unreachable")
         return self.state
 
     def power_on(self) -> None:
@@ -43,7 +43,7 @@ class Rack(Site):
     marks: dict[str, Any] = field(default_factory=dict)
 
     def look(self, hosts=None):
-        return well(self.cloud, **self.marks)
+        return healthy(self.cloud, **self.marks)
 
     def run(self, host: str, command: Command) -> str:
         if self.fleet[host].booting:
@@ -85,6 +85,7 @@ def test_off_needs_maintenance_or_force(rack: Rack) -> None:
     rack.marks["disabled"] = {"g1": "nines maintain", "g2": "somebody's own reason"}
     with pytest.raises(NinesError) as caught:
         power_off(rack, "g2")
+    assert caught.value.code == "POWER-NOT-IN-MAINTENANCE"
     assert "nines maintain g2" in caught.value.remedy
     assert rack.fleet["g2"].state == "on"
     assert power_off(rack, "g1")
@@ -95,5 +96,6 @@ def test_off_needs_maintenance_or_force(rack: Rack) -> None:
 
 def test_a_host_without_a_bmc(rack: Rack) -> None:
     rack.fleet["g1"] = object()
-    with pytest.raises(HostError, match="no BMC"):
+    with pytest.raises(HostError) as caught:
         power_on(rack, "g1")
+    assert (caught.value.code, caught.value.host) == ("POWER-NO-BMC", "g1")

@@ -1,4 +1,4 @@
-"""Against a real server with TLS: when its certificate ends is known before clients notice."""
+"""Certificate expiry metrics, against a real TLS server."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ _NAME = "fournines_certificate_end_timestamp_seconds"
 _LABELS = {"cloud": "lab", "service": "keystone"}
 
 
-def shows(keystone: LittleCloud, folder: Path, days: int) -> float:
-    """Another certificate from now on; when it ends."""
+def serve(keystone: LittleCloud, folder: Path, days: int) -> float:
+    """Serve a new certificate from now on, and return its expiry."""
     Vault(folder).certificate("short", ["127.0.0.1"], days=days, renew_before=0)
     keystone._tls.load_cert_chain(folder / "short.pem", folder / "short.key")  # pyright: ignore[reportPrivateUsage]
     shown = x509.load_pem_x509_certificate((folder / "short.pem").read_bytes())
@@ -34,47 +34,47 @@ def until(good: Callable[[], bool]) -> None:
         time.sleep(0.02)
 
 
-def test_what_is_shown_now_is_told(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_metric_follows_the_served_certificate(keystone: LittleCloud, tmp_path: Path) -> None:
     registry = CollectorRegistry()
     endpoints = {"keystone": keystone.api().endpoints["keystone"]}
 
-    def told() -> float | None:
+    def exported() -> float | None:
         return registry.get_sample_value(_NAME, _LABELS)
 
     with certificates.watched("lab", endpoints, dict, registry, 0.05):
-        until(lambda: told() is not None)
-        assert (told() or 0) > time.time() + 300 * 86400
-        soon = shows(keystone, tmp_path, 10)
-        until(lambda: told() == soon)
+        until(lambda: exported() is not None)
+        assert (exported() or 0) > time.time() + 300 * 86400
+        soon = serve(keystone, tmp_path, 10)
+        until(lambda: exported() == soon)
         assert soon < time.time() + 11 * 86400
         keystone.become("refuse")
         time.sleep(0.2)
-        assert told() == soon, "what it showed last"
+        assert exported() == soon, "the last value stays"
 
 
-def test_one_that_has_ended_is_told_too(keystone: LittleCloud, tmp_path: Path) -> None:
-    ended = shows(keystone, tmp_path, -1)
-    assert ended < time.time()
-    assert certificates.end(keystone.api().endpoints["keystone"]) == ended
+def test_an_expired_certificate_is_reported_too(keystone: LittleCloud, tmp_path: Path) -> None:
+    expired = serve(keystone, tmp_path, -1)
+    assert expired < time.time()
+    assert certificates.expiry(keystone.api().endpoints["keystone"]) == expired
 
 
-def test_who_shows_none_has_no_series() -> None:
+def test_an_endpoint_never_reached_has_no_series() -> None:
     registry = CollectorRegistry()
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        url = f"https://127.0.0.1:{silent.getsockname()[1]}"
-    asked = 0
+    with socket.create_server(("127.0.0.1", 0)) as closed:
+        url = f"https://127.0.0.1:{closed.getsockname()[1]}"
+    calls = 0
 
-    def kept() -> dict[str, float]:
-        nonlocal asked
-        asked += 1
-        if asked == 1:
+    def issued() -> dict[str, float]:
+        nonlocal calls
+        calls += 1
+        if calls == 1:
             raise ValueError("being written")
         return {"galera-c1": 1.5e9}
 
     with pytest.raises(OSError, match="refused"):
-        certificates.end(url)
+        certificates.expiry(url)
     made = {"cloud": "lab", "certificate": "galera-c1"}
-    with certificates.watched("lab", {"keystone": url}, kept, registry, 0.01):
-        # Those that no client is shown.
-        until(lambda: registry.get_sample_value(certificates.KEPT_METRIC, made) == 1.5e9)
+    with certificates.watched("lab", {"keystone": url}, issued, registry, 0.01):
+        # Internal certificates, which no client sees.
+        until(lambda: registry.get_sample_value(certificates.ISSUED_METRIC, made) == 1.5e9)
     assert registry.get_sample_value(_NAME, _LABELS) is None

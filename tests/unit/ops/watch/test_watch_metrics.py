@@ -1,4 +1,4 @@
-"""What is scraped, read back by the format's own parser, and by promtool where it is installed."""
+"""The scraped metrics, checked by the format's own parser, and by promtool if it is installed."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fournines.clients.prober.samples import DEADLINE, Sample
 from fournines.clients.probes import ApiProbe, catalogue
 from fournines.errors import DrillError
 from fournines.ops.watch.metrics import KINDS, Metrics, buckets
-from fournines.ops.watch.run import may_stand
+from fournines.ops.watch.run import watchable_probes
 
 PROBES = [catalogue()["token"], catalogue()["compute-read"]]
 TOKEN = {"cloud": "lab", "probe": "token", "service": "keystone", "column": "token"}
@@ -42,8 +42,8 @@ def metrics() -> Metrics:
     return Metrics("lab", PROBES, clock=lambda: 0.0)
 
 
-def test_every_series_of_a_rule_is_there_before_anything_happened(metrics: Metrics) -> None:
-    """Else `rate` would miss what made it appear."""
+def test_every_series_of_a_rule_exists_from_the_start(metrics: Metrics) -> None:
+    """Otherwise `rate` would miss the first increment."""
     for outcome in ("ok", "slow", "error", "unknown"):
         assert value(metrics, "requests_total", outcome=outcome) == 0
     assert value(metrics, "outages_total") == 0
@@ -52,7 +52,7 @@ def test_every_series_of_a_rule_is_there_before_anything_happened(metrics: Metri
     assert not [name for name, _ in scraped(metrics) if name.endswith("_created")]
 
 
-def test_what_was_seen() -> None:
+def test_samples_update_the_metrics() -> None:
     now = 0.0
     metrics = Metrics("lab", PROBES, clock=lambda: now)
     metrics.take(sample(90, took=0.3))
@@ -84,14 +84,14 @@ def test_kinds_of_errors_are_bounded_and_all_are_counted(metrics: Metrics) -> No
     assert value(metrics, "errors_total", kind="other") == 100 - KINDS + 1
 
 
-def test_what_a_server_said_is_no_label(metrics: Metrics) -> None:
+def test_response_text_never_becomes_a_label(metrics: Metrics) -> None:
     metrics.take(replace(sample(0, "body"), detail="a token of somebody", ack="gAAAAAB-secret"))
     text = generate_latest(metrics.registry).decode()
     assert "somebody" not in text
     assert "secret" not in text
 
 
-def test_long_lives_add_no_series(metrics: Metrics) -> None:
+def test_a_long_run_adds_no_series(metrics: Metrics) -> None:
     def run(seqs: range) -> None:
         errors = itertools.cycle([None, "refused", DEADLINE])
         for seq, error in zip(seqs, errors, strict=False):
@@ -112,7 +112,7 @@ def test_buckets_end_at_the_longest_deadline(deadlines: set[float]) -> None:
 
 
 def test_the_watched_probes_leave_nothing_and_need_nothing() -> None:
-    probes = may_stand(load("lab"))
+    probes = watchable_probes(load("lab"))
     names = {probe.name for probe in probes}
     assert {"token", "read", "compute-read", "dashboard"} <= names
     assert not names & {"write", "s3-put", "s3-get", "guest-http", "block-read"}
@@ -121,12 +121,15 @@ def test_the_watched_probes_leave_nothing_and_need_nothing() -> None:
         assert not probe.writes
 
 
-def test_what_is_requested_is_watched_too() -> None:
+def test_requested_optional_probes_are_watched_too() -> None:
     lab = load("lab")
-    more = {probe.name for probe in may_stand(lab, ["create-to-answer"])} - {probe.name for probe in may_stand(lab)}
+    more = {probe.name for probe in watchable_probes(lab, ["create-to-answer"])} - {
+        probe.name for probe in watchable_probes(lab)
+    }
     assert more == {"create-to-answer"}
-    with pytest.raises(DrillError, match="no probe that is made on request: write"):
-        may_stand(lab, ["write"])
+    with pytest.raises(DrillError, match="write") as caught:
+        watchable_probes(lab, ["write"])
+    assert caught.value.code == "PROBE-UNKNOWN"
 
 
 @pytest.mark.skipif(not shutil.which("promtool"), reason="promtool is not installed")

@@ -1,4 +1,4 @@
-"""The rules by their structure; and what they do, by promtool where it is installed."""
+"""The structure of the rules, and their behaviour under promtool if it is installed."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from hypothesis import strategies as st
 from ruamel.yaml import YAML
 
 from fournines.cli.clouds import load
-from fournines.ops.watch.certificates import KEPT_METRIC, METRIC
+from fournines.ops.watch.certificates import ISSUED_METRIC, METRIC
 from fournines.ops.watch.metrics import LABELS, Metrics
 from fournines.ops.watch.outcome import OUTCOMES
 from fournines.ops.watch.rules import groups, rules
-from fournines.ops.watch.run import may_stand
+from fournines.ops.watch.run import watchable_probes
 
 PAIRS = {("1h", "5m"): (14.4, "page"), ("6h", "30m"): (6.0, "page"), ("3d", "6h"): (1.0, "ticket")}
 THRESHOLD = re.compile(r"ratio_rate(\w+)\{cloud=\"lab\"\} > ([\d.]+) \* (\S+)")
@@ -47,13 +47,13 @@ def test_each_pair_of_windows_has_its_burn_rate() -> None:
     assert seen == PAIRS
 
 
-def test_alerts_stand_on_what_is_recorded_and_that_on_what_is_exported() -> None:
+def test_alerts_use_recorded_series_and_those_use_exported_ones() -> None:
     recorded, alerts = parts()
     names = {rule["record"] for rule in recorded}
     used = set(re.findall(r"cloud_column_service:\w+:\w+", "".join(rule["expr"] for rule in alerts)))
-    assert used == names, "none is missing, none is recorded for nobody"
+    assert used == names, "none is missing or unused"
     cloud = load("lab")
-    metrics = Metrics(cloud.name, may_stand(cloud))
+    metrics = Metrics(cloud.name, watchable_probes(cloud))
     requests = [family for family in metrics.registry.collect() if family.name == "fournines_probe_requests"]
     assert {each.name for family in requests for each in family.samples} == {"fournines_probe_requests_total"}
     for rule in recorded:
@@ -66,17 +66,19 @@ def test_alerts_stand_on_what_is_recorded_and_that_on_what_is_exported() -> None
             assert set(outcomes.split("|")) <= set(OUTCOMES)
 
 
-def test_a_certificate_is_told_of_before_it_ends() -> None:
+def test_certificate_alerts_fire_before_expiry() -> None:
     found = [rule for rule in parts()[1] if rule["alert"] == "FourninesCertificateEnds"]
-    told = [(rule["expr"].partition("{")[0], rule["labels"]["days"], rule["labels"]["severity"]) for rule in found]
-    assert told == [(metric, *when) for metric in (METRIC, KEPT_METRIC) for when in (("30", "ticket"), ("3", "page"))]
+    actual = [(rule["expr"].partition("{")[0], rule["labels"]["days"], rule["labels"]["severity"]) for rule in found]
+    assert actual == [
+        (metric, *when) for metric in (METRIC, ISSUED_METRIC) for when in (("30", "ticket"), ("3", "page"))
+    ]
     for rule in found:
         days = int(rule["labels"]["days"])
         assert rule["expr"].partition("{")[2].strip() == f'cloud="lab"}} - time() < {days} * 86400'
         assert "nines certs rotate -c lab" in rule["annotations"]["action"]
 
 
-def test_whoever_is_woken_is_told_what_to_do() -> None:
+def test_every_alert_has_an_action() -> None:
     for rule in parts()[1]:
         assert "nines status lab" in rule["annotations"]["action"]
         assert {"summary", "description"} <= set(rule["annotations"])
@@ -84,8 +86,8 @@ def test_whoever_is_woken_is_told_what_to_do() -> None:
 
 
 @given(st.floats(0.0001, 0.9999999))
-def test_every_threshold_can_be_passed(sla: float) -> None:
-    """No share of bad requests is above 1, and the slow burn is always watched."""
+def test_every_threshold_is_reachable(sla: float) -> None:
+    """An error ratio never exceeds 1, and the slow burn always has an alert."""
     limits = [
         float(factor) * float(allowed)
         for rule in groups("lab", sla)["groups"][1]["rules"]
@@ -114,7 +116,7 @@ tests:
   - eval_time: 20m
     alertname: FourninesBudgetBurn
     exp_alerts: [%(burning)s]
-- name: an outage of ten minutes, an hour after the beginning
+- name: an outage of ten minutes, an hour after the start
   interval: 1m
   input_series:
   - {series: '%(ok)s', values: '0+24x60 1440+0x10 1464+24x480'}
@@ -129,7 +131,7 @@ tests:
   - {eval_time: 8h, expr: *firing}
   alert_rule_test:
   - {eval_time: 5h, alertname: FourninesNotWatched}
-- name: one bad answer alone, of a probe that asks six times a minute
+- name: a single failure of a probe that runs six times a minute
   interval: 1m
   input_series:
   - {series: '%(ok)s', values: '0+6x60 365+6x300'}
@@ -137,7 +139,7 @@ tests:
   promql_expr_test:
   - {eval_time: 61m, expr: *firing}
   - {eval_time: 64m, expr: *firing}
-- name: a prober that stands still knows nothing, and that is no outage
+- name: a stalled prober yields unknown outcomes, which are no outage
   interval: 1m
   input_series:
   - {series: '%(ok)s', values: '0+24x30 720+0x60'}
@@ -150,7 +152,7 @@ tests:
   - eval_time: 80m
     alertname: FourninesNotWatched
     exp_alerts: [%(blind)s]
-- name: a watch that is started again, and counts from 0, in a cloud that is well but for one answer long ago
+- name: a counter reset by a restart, in a healthy cloud with one old failure
   interval: 1m
   input_series:
   - {series: '%(ok)s', values: '0+24x60 _x3 20+24x60'}
@@ -160,7 +162,7 @@ tests:
   - {eval_time: 90m, expr: *firing}
   alert_rule_test:
   - {eval_time: 64m, alertname: FourninesNotWatched}
-- name: a watch that is started again in an outage
+- name: a restart during an outage
   interval: 1m
   input_series:
   - {series: '%(ok)s', values: '0+24x60 1440+0x10 _x2 0+0x20'}
@@ -168,7 +170,7 @@ tests:
   promql_expr_test:
   - {eval_time: 74m, expr: *firing, exp_samples: [*1h, *6h, *3d]}
   - {eval_time: 85m, expr: *firing, exp_samples: [*1h, *6h, *3d]}
-- name: a watch that is not there
+- name: no watch is running
   interval: 1m
   input_series: [{series: 'up{job="nines"}', values: '0+0x60'}]
   alert_rule_test:
@@ -187,7 +189,7 @@ def series(outcome: str) -> str:
 
 
 def expected(rule: dict[str, Any], **labels: str) -> str:
-    """One alert of a probe that nobody answers, as promtool wants it: YAML in one line."""
+    """The expected alert for a probe that always fails, as one line of YAML for promtool."""
     annotations = {}
     for key, text in rule["annotations"].items():
         filled = text.replace("{{ $value | humanizePercentage }}", "100%")
@@ -197,13 +199,13 @@ def expected(rule: dict[str, Any], **labels: str) -> str:
 
 @pytest.mark.skipif(not shutil.which("promtool"), reason="promtool is not installed")
 def test_promtool_sees_an_outage_fire_and_noise_not(tmp_path: Path) -> None:
-    who = {"cloud": "lab", "service": "keystone", "column": "token"}
-    (blind,) = (rule for rule in parts()[1] if rule["alert"] == "FourninesNotWatched")
+    labels = {"cloud": "lab", "service": "keystone", "column": "token"}
+    (no_data,) = (rule for rule in parts()[1] if rule["alert"] == "FourninesNotWatched")
     cases = CASES.replace("*firing", _FIRING) % {
         **{outcome: series(outcome) for outcome in OUTCOMES},
-        "burning": ", ".join(expected(rule, **who) for rule in burns()),
-        "blind": expected(blind, **who),
-        "absent": expected(blind, cloud="lab"),
+        "burning": ", ".join(expected(rule, **labels) for rule in burns()),
+        "blind": expected(no_data, **labels),
+        "absent": expected(no_data, cloud="lab"),
     }
     cases = re.sub(r"\*(\d[hd])", r"""{labels: '{window="\1"}', value: 1}""", cases)
     (tmp_path / "rules.yaml").write_text(rules("lab", 0.9999))

@@ -1,4 +1,4 @@
-"""The whole of it: `nines watch` as its users start it, and against a real server, until a signal."""
+"""`nines watch` end to end: from the command line, and against a real server."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from test_watch_metrics import Series
 
 from fournines.errors import NinesError
 from fournines.model.names import WATCHES
-from fournines.ops.watch.run import until_told
+from fournines.ops.watch.run import until_signal
 from fournines.ops.watch.serve import Listen, served
 from fournines.state import State
 
@@ -37,7 +37,7 @@ from fournines.ops.watch.serve import Listen
 at, tell = Api(**json.load(sys.stdin)), lambda text: print(text, flush=True)
 watch(load("lab"), at, Listen("127.0.0.1", 0), 2, tell, sys.argv[1:])
 """
-"""`watch` at a server that tests can break: the command line knows clouds, whose addresses are their own."""
+"""Runs `watch` against the fake server, which the command line cannot target: it only takes a cloud's addresses."""
 
 
 def scrape(url: str) -> str:
@@ -75,7 +75,7 @@ def environment(tmp_path: Path) -> dict[str, str]:
 
 
 def watching(environment: dict[str, str], *requested: str) -> subprocess.Popen[str]:
-    """A watch in a process of its own, which is told on standard input where to ask."""
+    """A watch in its own process, which reads its endpoints from standard input."""
     return subprocess.Popen(
         [sys.executable, "-c", _AGAINST, *requested],
         stdin=subprocess.PIPE,
@@ -98,9 +98,9 @@ def test_an_outage_as_prometheus_sees_it(keystone: LittleCloud, environment: dic
             assert requests(before, "token", "error") == 0
             keystone.become("error")
             during = until(url, lambda text: requests(text, "compute-read", "error") >= 2)
-            who = {"cloud": "lab", "probe": "compute-read", "service": "nova", "column": "read"}
-            assert series(during)["fournines_probe_outages_total", frozenset(who.items())] == 1
-            assert series(during)["fournines_probe_outage_seconds", frozenset(who.items())] > 0
+            labels = {"cloud": "lab", "probe": "compute-read", "service": "nova", "column": "read"}
+            assert series(during)["fournines_probe_outages_total", frozenset(labels.items())] == 1
+            assert series(during)["fournines_probe_outage_seconds", frozenset(labels.items())] > 0
             assert 'kind="status 503"' in during
             keystone.become("up")
             served = requests(during, "compute-read", "ok")
@@ -108,10 +108,10 @@ def test_an_outage_as_prometheus_sees_it(keystone: LittleCloud, environment: dic
                 url,
                 lambda text: (
                     requests(text, "compute-read", "ok") > served
-                    and series(text)["fournines_probe_outage_seconds", frozenset(who.items())] == 0
+                    and series(text)["fournines_probe_outage_seconds", frozenset(labels.items())] == 0
                 ),
             )
-            assert series(after)["fournines_probe_outages_total", frozenset(who.items())] == 1
+            assert series(after)["fournines_probe_outages_total", frozenset(labels.items())] == 1
             for secret in (PASSWORD, keystone.api().secret, *keystone.tokens):
                 assert secret not in after
             process.send_signal(signal.SIGTERM)
@@ -123,7 +123,7 @@ def test_an_outage_as_prometheus_sees_it(keystone: LittleCloud, environment: dic
             process.kill()
 
 
-def test_a_guest_in_the_making_does_not_outlive_the_watch(keystone: LittleCloud, environment: dict[str, str]) -> None:
+def test_a_booting_guest_is_deleted_when_the_watch_stops(keystone: LittleCloud, environment: dict[str, str]) -> None:
     for name in ("fournines-watch-9", "fournines-probe-9"):
         guest = Guest(name, {})
         keystone.guests.servers[guest.id] = guest
@@ -137,7 +137,7 @@ def test_a_guest_in_the_making_does_not_outlive_the_watch(keystone: LittleCloud,
             while not keystone.guests.addresses:
                 assert time.monotonic() < ends
                 time.sleep(0.05)
-            assert keystone.guests.names == {"fournines-probe-9", "fournines-watch-0"}, "a drill's is the drill's"
+            assert keystone.guests.names == {"fournines-probe-9", "fournines-watch-0"}, "a drill's guest stays"
             process.send_signal(signal.SIGTERM)
             assert process.wait(60) == 0
             assert process.stderr
@@ -153,7 +153,7 @@ def nines(environment: dict[str, str], *words: str) -> subprocess.Popen[str]:
 
 
 def ended(process: subprocess.Popen[str]) -> tuple[int, str]:
-    """Exit code and what it said on standard error."""
+    """(exit code, standard error)."""
     try:
         return process.wait(60), process.communicate()[1]
     finally:
@@ -161,8 +161,8 @@ def ended(process: subprocess.Popen[str]) -> tuple[int, str]:
 
 
 @pytest.fixture
-def nobody(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
-    """A cloud whose addresses are this machine's own, where nobody listens, and whose secrets are here."""
+def down_cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+    """A cloud on loopback addresses where nothing listens, with its credentials in the state folder."""
     text = (CLOUDS / "lab.yaml").read_text().replace("10.71.", "127.71.").replace("name: lab", "name: nobody")
     path = tmp_path / "nobody.yaml"
     path.write_text(text)
@@ -172,9 +172,9 @@ def nobody(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 def test_a_cloud_that_is_down_is_measured_and_a_dead_prober_is_an_error(
-    environment: dict[str, str], nobody: str
+    environment: dict[str, str], down_cloud: str
 ) -> None:
-    process = nines(environment, "-c", nobody, "--listen", "127.0.0.1:0", "--speed", "2")
+    process = nines(environment, "-c", down_cloud, "--listen", "127.0.0.1:0", "--speed", "2")
     assert process.stderr
     url = process.stderr.readline().split()[-1]
     until(url, lambda text: requests(text, "token", "error") >= 2)
@@ -184,19 +184,18 @@ def test_a_cloud_that_is_down_is_measured_and_a_dead_prober_is_an_error(
         for child in children.read_text().split()
     ]
     os.kill(prober, signal.SIGKILL)
-    code, said = ended(process)
+    code, stderr_text = ended(process)
     assert code == 7
-    assert said.splitlines() == [
-        "the prober ended by itself (exit -9): it said nothing",
-        "to do: start nines watch again; as a service it is (docs/watching.md)",
-    ]
+    assert "exit -9" in stderr_text
+    assert "restart nines watch" in stderr_text
+    assert "prober.err" not in stderr_text, "the log is deleted with the temporary folder"
 
 
-def test_interrupted_while_it_starts(environment: dict[str, str], nobody: str) -> None:
+def test_interrupted_while_it_starts(environment: dict[str, str], down_cloud: str) -> None:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port = free.getsockname()[1]
-    process = nines(environment, "-c", nobody, "--listen", f"127.0.0.1:{port}")
+    process = nines(environment, "-c", down_cloud, "--listen", f"127.0.0.1:{port}")
     ends = time.monotonic() + 60
     with socket.socket() as probe:
         while probe.connect_ex(("127.0.0.1", port)):
@@ -206,51 +205,52 @@ def test_interrupted_while_it_starts(environment: dict[str, str], nobody: str) -
     assert ended(process)[0] == 0
 
 
-def test_a_place_that_is_taken_is_told_with_what_to_do(environment: dict[str, str], nobody: str) -> None:
+def test_a_port_in_use_is_reported_with_a_remedy(environment: dict[str, str], down_cloud: str) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         where = f"127.0.0.1:{taken.getsockname()[1]}"
-        code, said = ended(nines(environment, "-c", nobody, "--listen", where))
+        code, stderr_text = ended(nines(environment, "-c", down_cloud, "--listen", where))
     assert code == 1
-    assert f"cannot listen on {where}: Address already in use" in said
-    assert "to do: does another nines watch run here?" in said
+    assert f"{where}: Address already in use" in stderr_text
+    assert "--listen" in stderr_text
 
 
-def test_a_cloud_that_was_never_built_here_has_no_secrets_and_gets_none(environment: dict[str, str]) -> None:
-    code, said = ended(nines(environment, "-c", "lab", "--listen", "127.0.0.1:0"))
+def test_missing_credentials_are_an_error_and_none_are_created(environment: dict[str, str]) -> None:
+    code, stderr_text = ended(nines(environment, "-c", "lab", "--listen", "127.0.0.1:0"))
     assert code == 1
-    assert "no secrets of the cloud lab here" in said
+    assert "no credentials for the cloud lab" in stderr_text
     assert not (Path(environment["NINES_STATE"]) / "lab/vault").exists()
 
 
 @pytest.mark.parametrize("text", ["9464", ":9464", "localhost", "localhost:", "h:65536", "h:-1", "::1:9464", "h:٣"])
-def test_no_place_to_listen(text: str) -> None:
+def test_invalid_listen_addresses(text: str) -> None:
     with pytest.raises(ValueError, match=r"HOST:PORT|brackets"):
         Listen.parse(text)
 
 
 @pytest.mark.parametrize("text", ["127.0.0.1:9464", "[::1]:9464", "localhost:0"])
-def test_places_to_listen(text: str) -> None:
+def test_valid_listen_addresses(text: str) -> None:
     assert str(Listen.parse(text)) == text
 
 
-def test_an_address_of_somebody_else() -> None:
+def test_a_listen_address_that_is_not_local() -> None:
     with (
-        pytest.raises(NinesError, match=r"cannot listen on 192\.0\.2\.1:0: "),
+        pytest.raises(NinesError, match=r"192\.0\.2\.1:0: ") as caught,
         served(CollectorRegistry(), Listen("192.0.2.1", 0)),
     ):
         pass
+    assert caught.value.code == "WATCH-LISTEN-FAILED"
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_ends_the_block_and_only_once(number: signal.Signals) -> None:
     before = signal.getsignal(number)
     left: list[str] = []
-    with until_told():
+    with until_signal():
         try:
             os.kill(os.getpid(), number)
             time.sleep(10)
         finally:
             os.kill(os.getpid(), number)
-            left.append("in peace")
-    assert left == ["in peace"]
+            left.append("cleaned up")
+    assert left == ["cleaned up"]
     assert signal.getsignal(number) is before

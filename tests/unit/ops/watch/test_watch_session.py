@@ -1,4 +1,4 @@
-"""A session that asks for days: no request meets an expired token or an authority that was renewed."""
+"""A long-running session: no request fails because of token expiry or CA renewal."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def run(keystone: LittleCloud, work: Callable[[Session], Awaitable[None]], conne
     asyncio.run(begin())
 
 
-def knows_one(session: Session) -> bool:
+def has_token(session: Session) -> bool:
     with contextlib.suppress(ProbeError):
         return bool(session.token)
     return False
@@ -39,7 +39,7 @@ async def until(session: Session, good: Callable[[], bool]) -> None:
         await asyncio.sleep(0.02)
 
 
-def test_a_token_is_replaced_before_it_ends(keystone: LittleCloud) -> None:
+def test_a_token_is_replaced_before_it_expires(keystone: LittleCloud) -> None:
     keystone.token_life_s = 60
 
     async def work(session: Session) -> None:
@@ -48,7 +48,7 @@ def test_a_token_is_replaced_before_it_ends(keystone: LittleCloud) -> None:
         assert session.token.life_s == pytest.approx(60, abs=0.01)
         session.refresh()
         await asyncio.sleep(0.2)
-        assert session.token.id == first, "a young one is kept"
+        assert session.token.id == first, "a fresh token is not renewed"
         keystone.token_life_s = 1.5
         await session.prepare(10)
         second = session.token.id
@@ -63,7 +63,7 @@ def test_a_token_is_replaced_before_it_ends(keystone: LittleCloud) -> None:
     run(keystone, work)
 
 
-def test_a_token_that_never_came_is_a_bad_request_and_is_asked_for_again(keystone: LittleCloud) -> None:
+def test_a_missing_token_fails_the_request_and_is_requested_again(keystone: LittleCloud) -> None:
     async def work(session: Session) -> None:
         await asyncio.to_thread(keystone.become, "refuse")
         with pytest.raises(ProbeError, match="no token"):
@@ -73,13 +73,13 @@ def test_a_token_that_never_came_is_a_bad_request_and_is_asked_for_again(keyston
         with pytest.raises(ProbeError, match="no token"):
             await READ.once(session, 1)
         await asyncio.to_thread(keystone.become, "up")
-        await until(session, lambda: knows_one(session))
+        await until(session, lambda: has_token(session))
         await READ.once(session, 2)
 
     run(keystone, work)
 
 
-def test_a_renewed_authority_is_trusted_and_the_old_one_no_more(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_renewed_ca_replaces_the_old_one(keystone: LittleCloud, tmp_path: Path) -> None:
     renewed = Vault(tmp_path / "renewed")
     known = Path(keystone.ca_file)
 

@@ -1,0 +1,81 @@
+"""Terminal output of `nines status`. The table fits 80 columns."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from rich.console import Console
+from rich.table import Table
+from rich.text import Text
+
+from fournines.ops import maintain
+
+
+def draw(found: Mapping[str, Any], console: Console) -> None:
+    """Print the result of `status.of`: the table, the summaries, then the problems with their codes."""
+    console.print(_table(found, console.width))
+    quorum = "; ".join(f"{name} {each['detail']}" for name, each in found["quorum"].items())
+    if quorum:
+        console.print(f"quorum: {quorum}", markup=False)
+    for remark in [*maintain.lines(found["maintenance"]), *found["remarks"]]:
+        console.print(remark, markup=False)
+    days = {name: each["days_left"] for name, each in found["certificates"].items() if each["days_left"] is not None}
+    if refused := [name for name, each in found["certificates"].items() if each["refused"]]:
+        console.print(f"certificates: {len(days)}, {len(refused)} failing verification", markup=False)
+    elif days:
+        first = min(days, key=lambda name: days[name])
+        console.print(f"certificates: {len(days)}, {first} expires first, in {days[first]} days", markup=False)
+    if found["clouds_yaml"]:
+        console.print(f"clients: OS_CLIENT_CONFIG_FILE={found['clouds_yaml']}", markup=False, soft_wrap=True)
+    if found["ok"]:
+        console.print(Text(f"{found['cloud']} is healthy.", style="green"))
+        return
+    for line in found["lines"]:
+        if line["problem"]:
+            code = f" [{line['code']}]" if line["code"] else ""
+            console.print(Text(line["text"] + code, style="red"), soft_wrap=True)
+
+
+def _table(found: Mapping[str, Any], width: int) -> Table:
+    """A row per service and a column per host; a row per host if the columns do not fit."""
+    hosts: Mapping[str, Any] = found["hosts"]
+    services = list(dict.fromkeys(name for host in hosts.values() for name in host["services"]))
+    table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="dim")
+    if sum(max(len(name), 11) + 2 for name in hosts) + 14 <= width:
+        table.add_column("")
+        for name in hosts:
+            table.add_column(name, no_wrap=True)
+        table.add_row("address", *(host["address"] for host in hosts.values()))
+        table.add_row("power", *(_power(host) for host in hosts.values()))
+        table.add_row("VIP", *("active" if name in found["vip"]["holders"] else "" for name in hosts))
+        for service in services:
+            table.add_row(service, *(_health(host, service) for host in hosts.values()))
+    else:
+        for heading in ("host", "address", "power", "VIP", "not healthy"):
+            table.add_column(heading, overflow="fold")
+        for name, host in hosts.items():
+            unhealthy = ", ".join(service for service, state in host["services"].items() if state["ok"] is False)
+            vip = "active" if name in found["vip"]["holders"] else ""
+            table.add_row(name, host["address"], _power(host), vip, Text(unhealthy, style="red"))
+    return table
+
+
+def _power(host: Mapping[str, Any]) -> Text:
+    if host["power"] == "off":
+        return Text("off", style="red")
+    if not host["reachable"]:
+        return Text("unreachable", style="red")
+    return Text(host["power"] or "reachable")
+
+
+def _health(host: Mapping[str, Any], service: str) -> Text:
+    if service not in host["services"]:
+        return Text("" if host["reachable"] else "?", style="dim")
+    match host["services"][service]["ok"]:
+        case True:
+            return Text("ok", style="green")
+        case False:
+            return Text("NOT HEALTHY", style="red")
+        case _:
+            return Text("-", style="dim")
