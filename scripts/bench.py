@@ -18,7 +18,7 @@ from typing import Any
 
 from fournines.clients.probes import catalogue as catalogue_of_probes
 from fournines.deploy.stages import packages
-from fournines.drills.pace import usual
+from fournines.drills.pace import default_rate
 from fournines.events import silent
 from fournines.hosts.fleet import fleet
 from fournines.hosts.lab.image import ensure, recipe
@@ -85,7 +85,7 @@ def image(file: Path) -> None:
 def drilled(file: Path, *words: str) -> dict[str, Any]:
     """The report of a drill: its fault and its options. An audit that is not ok has a row of its own."""
     # However fast the cores are now: a figure that was measured with fewer requests is another one.
-    speed = usual(load(file, catalogue()), os.cpu_count() or 1)
+    speed = default_rate(load(file, catalogue()), os.cpu_count() or 1)
     report = json.loads(nines("drill", "--speed", str(speed), *words, "--cloud", str(file), "--json", exits=(0, 1)))
     for audit in report["audits"]:
         if audit["verdict"] != "ok":

@@ -18,7 +18,7 @@ from standing_lab import NINES, Standing
 
 from fournines.clients.prober.selection import probes_of
 from fournines.clients.verify.run import apis
-from fournines.drills.pace import usual
+from fournines.drills.pace import default_rate
 
 pytestmark = [
     pytest.mark.lab,
@@ -38,7 +38,7 @@ def measured(standing: Standing, *words: str) -> dict[str, Any]:
     alone fill two slow cores, and a host that returns beside them takes minutes."""
     told: list[str] = []
     # As a drill would by itself on slow cores; but a token every 2 s at least, or a failover may pass between two.
-    for speed in (min(0.5, max(0.25, usual(standing.cloud))), 0.25, 0.25):
+    for speed in (min(0.5, max(0.25, default_rate(standing.cloud))), 0.25, 0.25):
         done = standing.nines("drill", *words, "--speed", str(speed), "--json", timeout=1200, exits=(0, 1, 7))
         if done.returncode != 7:
             return json.loads(done.stdout)

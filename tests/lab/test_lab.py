@@ -29,7 +29,7 @@ from fournines.hosts.lab import image, weights
 from fournines.hosts.lab.cgroups import BOOT, Group
 from fournines.hosts.lab.machine import Machine
 from fournines.hosts.nspawn import Nspawn
-from fournines.hosts.ssh import SwitchedSshHost
+from fournines.hosts.ssh import BmcSshHost
 from fournines.model.cloud import Cloud
 from fournines.state import State
 
@@ -99,11 +99,11 @@ def stand(built: Stand) -> Stand:
     return built
 
 
-def ssh_fleet(stand: Stand) -> dict[str, SwitchedSshHost]:
+def ssh_fleet(stand: Stand) -> dict[str, BmcSshHost]:
     """The same hosts as production would have them: by ssh and BMC alone."""
     cloud = lab_support.cloud(NAME, NUMBER, key=lab.ssh_key(stand.state))
     hosts = fleet(cloud, stand.state)
-    return {name: host for name, host in hosts.items() if isinstance(host, SwitchedSshHost)}
+    return {name: host for name, host in hosts.items() if isinstance(host, BmcSshHost)}
 
 
 def pings(host: Host, address: str) -> bool:

@@ -28,7 +28,7 @@ from little_guests import LittleGuests
 from little_volumes import LittleVolumes
 
 from fournines.clients.probes import GUEST, Api, Session, catalogue
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 from fournines.state import Vault
 
 # Any: it has no types.
@@ -183,7 +183,7 @@ class LittleCloud:
             "username": "admin",
             "password": PASSWORD,
             "project": "admin",
-            "access": MARK,
+            "access": PROBE_PREFIX,
             "secret": SECRET,
         }
         return Api(**(known | changed))
@@ -253,8 +253,8 @@ class LittleCloud:
         app.router.add_get("/cgi-bin/write", self._written)
         app.router.add_get("/cgi-bin/renew", self._renewed)
         app.router.add_delete("/v3/credentials/{id}", self._delete_key)
-        app.router.add_route("*", f"/{MARK}", self._bucket)
-        app.router.add_route("*", f"/{MARK}/{{key}}", self._object)
+        app.router.add_route("*", f"/{PROBE_PREFIX}", self._bucket)
+        app.router.add_route("*", f"/{PROBE_PREFIX}/{{key}}", self._object)
         app.router.add_get("/resource_providers/{id}/allocations", self._allocations)
         for path in LISTS:
             app.router.add_get(path, self._list)
@@ -302,7 +302,7 @@ class LittleCloud:
                 pass
         if request.path in self.guest_lacks:
             return web.Response(status=404)
-        if request.path.startswith(f"/{MARK}"):
+        if request.path.startswith(f"/{PROBE_PREFIX}"):
             good = await self._signed(request)
         else:
             free = request.path in ("/", "/v3/auth/tokens", "/auth/login/") or request.path.startswith("/cgi-bin/")

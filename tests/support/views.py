@@ -6,14 +6,14 @@ from collections.abc import Mapping
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 
-from fournines.deploy.gather import Seen
+from fournines.deploy.gather import CheckResult
 from fournines.deploy.inspect import HostView, ServiceView
 from fournines.model.cloud import Cloud, Endpoint, Host, Network, Placement
 from fournines.model.strategies import ACTIVE_ACTIVE, QUORUM
 
 
 def member(facts: Mapping[str, Any] | None = None, ok: bool = True, seen: str = "") -> ServiceView:
-    return ServiceView(Seen(ok, seen, 0.1), facts, "")
+    return ServiceView(CheckResult(ok, seen, 0.1), facts, "")
 
 
 def host(**services: ServiceView) -> HostView:

@@ -55,7 +55,7 @@ class Built:
 def _tell_unfenced(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
     """What Pacemaker could not do if it had to, such as fence a host whose BMC has another password. Nobody waits for
     that."""
-    from fournines.deploy.transport import pick
+    from fournines.deploy.transport import get_host
     from fournines.hosts import run
     from fournines.services import catalogue
 
@@ -64,7 +64,7 @@ def _tell_unfenced(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
         if (command := service.facts(cloud, host)) is None:
             continue
         with contextlib.suppress(HostError, ValueError):
-            said = run(pick(fleet, host.name), command.argv, stdin=command.stdin, timeout=command.timeout)
+            said = run(get_host(fleet, host.name), command.argv, stdin=command.stdin, timeout=command.timeout)
             for remark in service.remarks(cloud, {service.name: {host.name: json.loads(said)}}):
                 observer(Event("note", service.name, remark.text))
 
@@ -79,7 +79,7 @@ def build(
     without: Collection[str] = (),
 ) -> Built:
     """`without`: hosts left as they are. The caller holds the lock. Raises HostError, WaitError, NinesError."""
-    from fournines.clients.verify.run import proved, verify
+    from fournines.clients.verify.run import require_verified, verify
     from fournines.deploy import clouds_yaml, skip_hosts
     from fournines.deploy import stages as deploy
     from fournines.deploy.apply import apply
@@ -87,15 +87,15 @@ def build(
     from fournines.deploy.preflight import bmc_checks
     from fournines.ops.maintain import in_maintenance, lines
 
-    skip_hosts.refuse_unless_left(cloud, without)
+    skip_hosts.require_skippable(cloud, without)
     vault = state.vault()
-    if moves := clouds_yaml.moves(cloud, state):
+    if moves := clouds_yaml.address_change_warning(cloud, state):
         observer(Event("note", "apply", moves))
     try:
         stages = skip_hosts.stages_without(deploy.stages(replace(cloud, away=frozenset(without)), vault), without)
         outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without))
     except HostError as error:
-        if {*error.hosts} <= {host.name for host in cloud.hosts if skip_hosts.may_be_left(host)}:
+        if {*error.hosts} <= {host.name for host in cloud.hosts if skip_hosts.skippable(host)}:
             words = "".join(f" --without {name}" for name in (*without, *error.hosts))
             error.remedy = "; ".join(filter(None, (error.remedy, f"or go on without: nines apply{words}")))
         raise
@@ -108,6 +108,6 @@ def build(
     verified = None
     if always_prove or outcome.changed:
         verified = verify(skip_hosts.cloud_without(cloud, without), vault, observer, cloud.timers.member_start)
-        proved(verified)
+        require_verified(verified)
         _tell_unfenced(cloud, fleet, observer)
     return Built(cloud, state, outcome, verified)

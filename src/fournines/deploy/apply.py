@@ -18,12 +18,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from fournines.deploy import causes
-from fournines.deploy.gather import AGENT, LOOK_TIMEOUT, Change, DesiredState, HostLook, desired_state, look, steps_of
+from fournines.deploy.gather import AGENT, LOOK_TIMEOUT, Change, DesiredState, HostState, desired_state, look, steps_of
 from fournines.deploy.journal import journaled
 from fournines.deploy.plan import Plan, plan_from
 from fournines.deploy.preflight import BmcChecks, mixed_versions, preflight, raise_if_any
 from fournines.deploy.rollout import Done, Rollout
-from fournines.deploy.transport import call, combine_errors, pick, run_parallel
+from fournines.deploy.transport import call, combine_errors, get_host, run_parallel
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet
@@ -122,7 +122,7 @@ def _order(stages: tuple[Stage, ...]) -> graphlib.TopologicalSorter[str]:
 
 
 def _write(
-    wanted: Mapping[str, DesiredState], states: Mapping[str, HostLook], fleet: Fleet, emit: Observer
+    wanted: Mapping[str, DesiredState], states: Mapping[str, HostState], fleet: Fleet, emit: Observer
 ) -> dict[str, _Written]:
     def on(name: str) -> _Written:
         changes = states[name].changes
@@ -135,7 +135,7 @@ def _write(
             emit(Event("wait", "write", text, name, seconds))
 
         request = {"op": "write", "resources": wanted[name].data()}
-        response = call(pick(fleet, name), request, timeout=WRITE_TIMEOUT, progress=progress)
+        response = call(get_host(fleet, name), request, timeout=WRITE_TIMEOUT, progress=progress)
         did = wanted[name].changes(response["did"])
         for change in did:
             emit(Event("change", _stage_of(change), f"{change.action} {change.kind} {change.subject}", name))
@@ -153,7 +153,7 @@ def _run_stages(
     stages: tuple[Stage, ...],
     order: graphlib.TopologicalSorter[str],
     left: list[Change],
-    states: Mapping[str, HostLook],
+    states: Mapping[str, HostState],
     fleet: Fleet,
     emit: Observer,
 ) -> list[Done]:
@@ -208,7 +208,7 @@ def _recheck(stages: tuple[Stage, ...], fleet: Fleet, emit: Observer) -> None:
 
     One check at the end costs less than a delay after every start.
     """
-    found = causes.find(stages, lambda host, request: call(pick(fleet, host), request, timeout=LOOK_TIMEOUT))
+    found = causes.find(stages, lambda host, request: call(get_host(fleet, host), request, timeout=LOOK_TIMEOUT))
     looping = {(cause.stage, cause.host) for cause in found if cause.looping}
     for stage in stages:
         if parts := [part for part in stage.parts if (stage.name, part.host) in looping]:
@@ -236,7 +236,7 @@ def _run_unless_converged(rollout: Rollout, name: str, converged: Future[set[str
     return Done() if name in converged.result() else rollout.run()
 
 
-def _converged(stage: Stage, stages: tuple[Stage, ...], left: list[Change], states: Mapping[str, HostLook]) -> bool:
+def _converged(stage: Stage, stages: tuple[Stage, ...], left: list[Change], states: Mapping[str, HostState]) -> bool:
     """Whether the stage has no pending unit action, all its steps are done and all its members are healthy."""
     if any(change.service == stage.name for change in left):
         return False

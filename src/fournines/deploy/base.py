@@ -60,7 +60,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
                 host=host.name,
                 resources=(*_operator_host_resources(cloud, host), *resources, *firewall.resources(cloud, host)),
                 health=None,
-                alone=host.for_guests,
+                alone=host.compute_only,
             )
             for host in cloud.hosts
         ),

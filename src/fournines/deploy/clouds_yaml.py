@@ -34,7 +34,7 @@ def render(cloud: Cloud, vault: Vault) -> str:
     return "\n".join(lines) + "\n"
 
 
-def moves(cloud: Cloud, state: State) -> str:
+def address_change_warning(cloud: Cloud, state: State) -> str:
     """A warning if the API's address has changed since the file was written; else empty."""
     path = state.clouds_yaml
     found = re.search(r'auth_url: "(.*)"', path.read_text(encoding="utf-8")) if path.exists() else None

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from fournines.deploy.transport import call, pick, run_parallel
+from fournines.deploy.transport import call, get_host, run_parallel
 from fournines.errors import HostError
 from fournines.hosts import Fleet
 from fournines.model.resources import Resource
@@ -22,7 +22,7 @@ AGENT = "host"
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class CheckResult:
     """The result of a check; `seen` is its output."""
 
     ok: bool
@@ -71,13 +71,13 @@ class FreeSpace:
 
 
 @dataclass(frozen=True, slots=True)
-class HostLook:
+class HostState:
     """The gathered state of one host."""
 
     changes: tuple[Change, ...]
-    health: Mapping[str, Seen]
+    health: Mapping[str, CheckResult]
     """By stage; only stages that have a health check on this host."""
-    done: Mapping[int, Seen]
+    done: Mapping[int, CheckResult]
     """By position in `steps_of(stages)`; only steps of this host."""
     seconds: float
     obstacles: tuple[tuple[str, Obstacle, str], ...] = ()
@@ -141,27 +141,27 @@ def steps_of(stages: Iterable[Stage]) -> tuple[tuple[str, Step], ...]:
     return tuple((stage.name, step) for stage in stages for step in stage.steps)
 
 
-def look(stages: tuple[Stage, ...], fleet: Fleet) -> dict[str, HostLook]:
+def look(stages: tuple[Stage, ...], fleet: Fleet) -> dict[str, HostState]:
     """Gather from all hosts concurrently, with one agent run each. Raises HostError."""
     wanted = desired_state(stages)
     return run_parallel({name: lambda w=one: _gather_host(w, stages, fleet) for name, one in wanted.items()})
 
 
-def gather_reachable(stages: tuple[Stage, ...], fleet: Fleet) -> tuple[dict[str, HostLook], list[HostError]]:
+def gather_reachable(stages: tuple[Stage, ...], fleet: Fleet) -> tuple[dict[str, HostState], list[HostError]]:
     """The state of the hosts that respond, and the errors of the others."""
 
-    def attempt(wanted: DesiredState) -> HostLook | HostError:
+    def attempt(wanted: DesiredState) -> HostState | HostError:
         try:
             return _gather_host(wanted, stages, fleet)
         except HostError as error:
             return error
 
     found = run_parallel({name: lambda w=one: attempt(w) for name, one in desired_state(stages).items()})
-    states = {name: each for name, each in found.items() if isinstance(each, HostLook)}
+    states = {name: each for name, each in found.items() if isinstance(each, HostState)}
     return states, [each for each in found.values() if isinstance(each, HostError)]
 
 
-def _gather_host(wanted: DesiredState, stages: tuple[Stage, ...], fleet: Fleet) -> HostLook:
+def _gather_host(wanted: DesiredState, stages: tuple[Stage, ...], fleet: Fleet) -> HostState:
     checks: dict[str, Check] = {}
     for stage in stages:
         for part in stage.parts:
@@ -174,7 +174,7 @@ def _gather_host(wanted: DesiredState, stages: tuple[Stage, ...], fleet: Fleet) 
     checks |= {f"obstacle {index}": each.found for index, (_, each) in enumerate(obstacles)}
     sent = time.time()
     response = call(
-        pick(fleet, wanted.host),
+        get_host(fleet, wanted.host),
         {
             "op": "look",
             "resources": wanted.data(),
@@ -184,8 +184,8 @@ def _gather_host(wanted: DesiredState, stages: tuple[Stage, ...], fleet: Fleet) 
         timeout=LOOK_TIMEOUT,
     )
     received = time.time()
-    seen = {name: Seen(**value) for name, value in response["checks"].items()}
-    return HostLook(
+    seen = {name: CheckResult(**value) for name, value in response["checks"].items()}
+    return HostState(
         changes=wanted.changes(response["changes"]),
         health={name.removeprefix("health "): value for name, value in seen.items() if name.startswith("health ")},
         done={int(name.removeprefix("step ")): value for name, value in seen.items() if name.startswith("step ")},

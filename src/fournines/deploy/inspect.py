@@ -11,8 +11,8 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, cast
 
-from fournines.deploy.gather import Seen, clock_off
-from fournines.deploy.transport import call, pick, run_parallel
+from fournines.deploy.gather import CheckResult, clock_off
+from fournines.deploy.transport import call, get_host, run_parallel
 from fournines.errors import HostError
 from fournines.events import Event, Observer, silent
 from fournines.hosts import Fleet, Sharing
@@ -36,7 +36,7 @@ _MAX_NAMES = 5
 class ServiceView:
     """One member of one service."""
 
-    health: Seen | None
+    health: CheckResult | None
     """None where the service has no health check."""
     facts: Mapping[str, Any] | None
     """Facts as the service documents them; None if it has none or they could not be read."""
@@ -53,9 +53,9 @@ class HostView:
     """Why it is not reachable; else empty."""
     services: Mapping[str, ServiceView]
     """By service; empty when the host is not reachable."""
-    certificates: Mapping[str, Seen] = field(default_factory=dict[str, Seen])
+    certificates: Mapping[str, CheckResult] = field(default_factory=dict[str, CheckResult])
     """The certificates that its daemons serve, by name, as the JSON that `steps.Tls` documents."""
-    ails: tuple[str, ...] = ()
+    host_problems: tuple[str, ...] = ()
     """Messages about problems of the host itself: disks, links, failed jobs."""
     clock_off: float = 0.0
     """Minimum offset of its clock from this machine's, in seconds; positive if ahead."""
@@ -82,7 +82,7 @@ def inspect(
     return _run_with_progress(tasks, AT_ONCE, observer)
 
 
-def glance(cloud: Cloud, fleet: Fleet, hosts: Collection[str], observer: Observer = silent) -> Mapping[str, HostView]:
+def check_health(cloud: Cloud, fleet: Fleet, hosts: Collection[str], observer: Observer = silent) -> Mapping[str, HostView]:
     """A light `inspect` for use while clients are being measured: health only, without facts and certificates.
 
     Hosts that share cores are checked one at a time. In a lab, all ten at once stalled Keystone for 4 s. The slowest
@@ -151,14 +151,14 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool) -> HostView:
     parsed = [name for name in checks if not name.startswith("health ")]
     sent = time.time()
     try:
-        response = call(pick(fleet, host.name), request, timeout=BOUND, prompt=True, parsed=parsed)
+        response = call(get_host(fleet, host.name), request, timeout=BOUND, prompt=True, parsed=parsed)
     except HostError as error:
         return HostView(reachable=False, why=error.message.removeprefix(f"{host.name}: "), services={})
     off = clock_off(sent, time.time(), *response["clock"])
-    seen = {key: Seen(**value) for key, value in response["checks"].items()}
+    seen = {key: CheckResult(**value) for key, value in response["checks"].items()}
     views = {name: _service_view(seen.get(f"health {name}"), seen.get(f"facts {name}")) for name in here}
     served = {key.removeprefix("certificate "): one for key, one in seen.items() if key.startswith("certificate ")}
-    return HostView(True, "", views, served, ails=_host_problems(seen["host"]) if thorough else (), clock_off=off)
+    return HostView(True, "", views, served, host_problems=_host_problems(seen["host"]) if thorough else (), clock_off=off)
 
 
 def _host_check(cloud: Cloud, host: Host) -> Command:
@@ -169,12 +169,12 @@ def _host_check(cloud: Cloud, host: Host) -> Command:
     return Command(awaits="the host's own state", argv=argv, stdin=on_host("host_facts.py"), timeout=10)
 
 
-def _host_problems(result: Seen) -> tuple[str, ...]:
+def _host_problems(result: CheckResult) -> tuple[str, ...]:
     """A failed check is itself a problem: a hung disk blocks it."""
     return tuple(json.loads(result.seen)) if result.ok else (f"cannot check disks and links: {result.seen}",)
 
 
-def _service_view(health: Seen | None, facts: Seen | None) -> ServiceView:
+def _service_view(health: CheckResult | None, facts: CheckResult | None) -> ServiceView:
     if facts is None:
         return ServiceView(health, None, "")
     try:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from fournines.deploy.gather import Change, HostLook, Seen, steps_of
+from fournines.deploy.gather import Change, HostState, CheckResult, steps_of
 from fournines.deploy.preflight import BmcChecks, preflight
 from fournines.hosts import Fleet
 from fournines.model.steps import Stage
@@ -29,7 +29,7 @@ class Plan:
 
     changes: tuple[Change, ...]
     steps: tuple[PendingStep, ...]
-    health: Mapping[str, Mapping[str, Seen]]
+    health: Mapping[str, Mapping[str, CheckResult]]
     """Host -> service -> result of its health check."""
     warnings: tuple[str, ...] = ()
     """Problems that do not stop an apply."""
@@ -97,7 +97,7 @@ def plan(stages: tuple[Stage, ...], fleet: Fleet, bmcs: BmcChecks | None = None)
     return replace(plan_from(stages, states), warnings=warnings)
 
 
-def plan_from(stages: tuple[Stage, ...], states: Mapping[str, HostLook]) -> Plan:
+def plan_from(stages: tuple[Stage, ...], states: Mapping[str, HostState]) -> Plan:
     """The plan for these host states, with changes ordered by stage, then by host."""
     place = {stage.name: position for position, stage in enumerate(stages)}
     changes = sorted(

@@ -14,14 +14,14 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from fournines.deploy import base
-from fournines.deploy.gather import HostLook, gather_reachable
+from fournines.deploy.gather import HostState, gather_reachable
 from fournines.deploy.transport import combine_errors, run_parallel
 from fournines.errors import HostError, NinesError
 from fournines.hosts import Fleet
-from fournines.hosts.ssh import SwitchedSshHost
+from fournines.hosts.ssh import BmcSshHost
 from fournines.model.resources import Package
 from fournines.model.steps import Stage
-from fournines.services.tls import AUTHORITIES
+from fournines.services.tls import CA_FILE_PREFIX
 from fournines.state.masking import mask
 
 MAX_CLOCK_SKEW = 5.0
@@ -38,7 +38,7 @@ BmcChecks = Mapping[str, Callable[[], None]]
 
 def preflight(
     stages: tuple[Stage, ...], fleet: Fleet, bmcs: BmcChecks | None = None
-) -> tuple[dict[str, HostLook], tuple[str, ...]]:
+) -> tuple[dict[str, HostState], tuple[str, ...]]:
     """Gather and check all hosts. Returns their states, and warnings.
 
     NTP and BMC problems are only warnings on deployed hosts: their cause is outside the cloud, and must not block
@@ -54,7 +54,7 @@ def preflight(
     raise_if_any(
         [
             *unreachable,
-            *clocks({host: state.clock_off for host, state in states.items()}),
+            *clock_skew_errors({host: state.clock_off for host, state in states.items()}),
             *_full_disks(states),
             *_refused(states),
             *_blocking(states),
@@ -68,9 +68,9 @@ def preflight(
 def bmc_checks(fleet: Fleet, without: Collection[str] = ()) -> BmcChecks:
     """For each real host with a BMC, a check that its account may control the power."""
     return {
-        name: replace(host.bmc, timeout=BMC_TIMEOUT).check_rights
+        name: replace(host.bmc, timeout=BMC_TIMEOUT).check_privileges
         for name, host in fleet.items()
-        if isinstance(host, SwitchedSshHost) and name not in without
+        if isinstance(host, BmcSshHost) and name not in without
     }
 
 
@@ -91,15 +91,15 @@ def raise_if_any(errors: list[NinesError]) -> None:
         raise combine_errors(errors)
 
 
-def _built_elsewhere(states: Mapping[str, HostLook]) -> list[NinesError]:
+def _built_elsewhere(states: Mapping[str, HostState]) -> list[NinesError]:
     """Hosts that trust a different CA under this cloud's name. nines never replaces a CA."""
     errors: list[NinesError] = []
     for host, state in states.items():
         for change in state.changes:
             # A context line in the diff means that the host already has a certificate there.
-            if not change.subject.startswith(AUTHORITIES) or " -----BEGIN CERTIFICATE" not in change.diff:
+            if not change.subject.startswith(CA_FILE_PREFIX) or " -----BEGIN CERTIFICATE" not in change.diff:
                 continue
-            cloud = change.subject.removeprefix(AUTHORITIES).removesuffix(".crt")
+            cloud = change.subject.removeprefix(CA_FILE_PREFIX).removesuffix(".crt")
             errors.append(
                 HostError(
                     host,
@@ -114,7 +114,7 @@ def _built_elsewhere(states: Mapping[str, HostLook]) -> list[NinesError]:
     return errors
 
 
-def clocks(off: Mapping[str, float]) -> list[NinesError]:
+def clock_skew_errors(off: Mapping[str, float]) -> list[NinesError]:
     """Errors for skewed clocks. `off`: host -> seconds that its clock is ahead of this machine's."""
     wrong = {host: by for host, by in off.items() if abs(by) > MAX_CLOCK_SKEW}
     if len(off) > 1 and len(wrong) == len(off) and max(off.values()) - min(off.values()) <= MAX_CLOCK_SKEW:
@@ -142,7 +142,7 @@ def _seconds(by: float) -> str:
     return f"{abs(by):.0f} s {'ahead of' if by > 0 else 'behind'}"
 
 
-def _full_disks(states: Mapping[str, HostLook]) -> list[NinesError]:
+def _full_disks(states: Mapping[str, HostState]) -> list[NinesError]:
     errors: list[NinesError] = []
     for host, state in states.items():
         for space in state.free_space:
@@ -162,7 +162,7 @@ def _full_disks(states: Mapping[str, HostLook]) -> list[NinesError]:
     return errors
 
 
-def _refused(states: Mapping[str, HostLook]) -> list[NinesError]:
+def _refused(states: Mapping[str, HostState]) -> list[NinesError]:
     """Resources that the agent refuses to change, such as a disk with foreign data."""
     errors: list[NinesError] = []
     for host, state in states.items():
@@ -176,7 +176,7 @@ def _refused(states: Mapping[str, HostLook]) -> list[NinesError]:
     return errors
 
 
-def _advisory(states: Mapping[str, HostLook]) -> list[HostError]:
+def _advisory(states: Mapping[str, HostState]) -> list[HostError]:
     """Advisory obstacles. The base stage's only one is the clock."""
     return [
         HostError(
@@ -191,7 +191,7 @@ def _advisory(states: Mapping[str, HostLook]) -> list[HostError]:
     ]
 
 
-def _blocking(states: Mapping[str, HostLook]) -> list[NinesError]:
+def _blocking(states: Mapping[str, HostState]) -> list[NinesError]:
     """Blocking obstacles. The errors name no host, since several hosts may report the same one."""
     return [
         NinesError(f"{service}: {line}", obstacle.remedy, code="PREFLIGHT-BLOCKED")

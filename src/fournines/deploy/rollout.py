@@ -19,7 +19,7 @@ from typing import Any, Literal
 from fournines.deploy import causes
 from fournines.deploy.gather import Change
 from fournines.deploy.step_cache import StepCache
-from fournines.deploy.transport import Progress, call, pick, run_parallel
+from fournines.deploy.transport import Progress, call, get_host, run_parallel
 from fournines.errors import HostError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet
@@ -234,7 +234,7 @@ class Rollout:
         """Failing units of this stage and its dependencies."""
 
         def call_agent(host: str, request: dict[str, Any]) -> dict[str, Any]:
-            return call(pick(self._fleet, host), request, timeout=_DIAGNOSE_S)
+            return call(get_host(self._fleet, host), request, timeout=_DIAGNOSE_S)
 
         return causes.find((*self._needs, self._stage), call_agent, only)
 
@@ -283,7 +283,7 @@ class Rollout:
         optional = step.advisory and step.host in self._deployed
         if optional:
             step = replace(step, bound=min(step.bound, ADVISORY_S), again=())
-        cache = StepCache(step.keep, pick(self._fleet, step.host)) if step.keep else None
+        cache = StepCache(step.keep, get_host(self._fleet, step.host)) if step.keep else None
         command = (cache and cache.load_command()) or step.run
         response = self._run(step, command)
         if response["exit"] != 0 and command is not step.run:
@@ -344,7 +344,7 @@ class Rollout:
         return [(part, results[part.host]) for part in parts]
 
     def _call(self, host: str, request: dict[str, Any], bound: float, progress: Progress) -> dict[str, Any]:
-        return call(pick(self._fleet, host), request, timeout=bound + _TIMEOUT_MARGIN_S, progress=progress)
+        return call(get_host(self._fleet, host), request, timeout=bound + _TIMEOUT_MARGIN_S, progress=progress)
 
     def _waiting(self, host: str, what: str) -> Progress:
         def progress(text: str, seconds: float) -> None:

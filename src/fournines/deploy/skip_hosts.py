@@ -13,18 +13,18 @@ _REQUIRED_ROLES: frozenset[Role] = frozenset({"control", "storage"})
 """These hosts hold quorum votes or replicas: with one down, restarting another may take the cloud down."""
 
 
-def may_be_left(host: Host) -> bool:
+def skippable(host: Host) -> bool:
     return host.roles.isdisjoint(_REQUIRED_ROLES)
 
 
-def refuse_unless_left(cloud: Cloud, names: Collection[str]) -> None:
+def require_skippable(cloud: Cloud, names: Collection[str]) -> None:
     """Raise NinesError for a host that is unknown or cannot be skipped."""
     for name in names:
         host = next((each for each in cloud.hosts if each.name == name), None)
         if host is None:
             known = ", ".join(each.name for each in cloud.hosts)
             raise NinesError(f"no host {name} in this cloud", f"its hosts: {known}", code="HOST-UNKNOWN")
-        if not may_be_left(host):
+        if not skippable(host):
             roles = " and ".join(sorted(host.roles & _REQUIRED_ROLES))
             raise NinesError(
                 f"cannot skip {name}, a {roles} host: while it is down, restarting another may take the cloud down",

@@ -129,7 +129,7 @@ def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
         health=service.health(cloud, host),
         spared=service.spared(cloud, host),
         # Restarting a virtual switch (fault class S) interrupts its guests.
-        alone=host.for_guests
+        alone=host.compute_only
         and cloud.services[service.name].strategy.reach == "local"
         and service.fault_class(service.log_units[0]) != "S",
     )

@@ -12,14 +12,14 @@ from pathlib import Path
 
 from fournines.errors import HostError
 from fournines.hosts import Host, run
-from fournines.model.steps import Command, Keep
+from fournines.model.steps import Command, CachedResult
 from fournines.state import state_root, write_private
 
 
 class StepCache:
     """The cached result of one step on one host."""
 
-    def __init__(self, keep: Keep, host: Host) -> None:
+    def __init__(self, keep: CachedResult, host: Host) -> None:
         self._keep = keep
         self._host = host
         self._found: Path | None = None

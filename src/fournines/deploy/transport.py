@@ -158,7 +158,7 @@ def _listen(host: Host, process: subprocess.Popen[bytes], progress: Progress | N
     return None
 
 
-def pick(fleet: Fleet, name: str) -> Host:
+def get_host(fleet: Fleet, name: str) -> Host:
     """A host of the fleet. Raises HostError."""
     try:
         return fleet[name]

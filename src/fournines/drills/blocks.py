@@ -6,16 +6,16 @@ import json
 from typing import Any
 
 from fournines.clients.probes._blocks import BlockProbe, on_pool
-from fournines.clients.probes._remote import COMMAND, sent
-from fournines.drills.remote import Books
+from fournines.clients.probes._remote import COMMAND, stdin_for
+from fournines.drills.remote import WriteLedger
 from fournines.errors import HostError
 from fournines.hosts import Host, run
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 _VERIFY_S, _REMOVE_S = 120, 60
 
 
-def verify(host: Host, books: Books) -> dict[str, Any]:
+def verify(host: Host, books: WriteLedger) -> dict[str, Any]:
     """Read every block of the ledger from `host`. Returns the counts `looked`, `acked`, `bad`, and examples in `such`.
 
     Raises HostError, also on a timeout: reads block while OSDs are unavailable.
@@ -26,11 +26,11 @@ def verify(host: Host, books: Books) -> dict[str, Any]:
 
 def remove(host: Host) -> dict[str, list[str]]:
     """Remove all probe images. Returns `removed`, and `busy` for those that still have a watcher. Raises HostError."""
-    return _run_program(host, "remove", _REMOVE_S, prefix=f"{MARK}-")
+    return _run_program(host, "remove", _REMOVE_S, prefix=f"{PROBE_PREFIX}-")
 
 
 def _run_program(host: Host, do: str, limit_s: int, **more: Any) -> dict[str, Any]:
-    output = run(host, COMMAND, stdin=sent(BlockProbe.program, on_pool(do, limit_s, **more)), timeout=limit_s + 10)
+    output = run(host, COMMAND, stdin=stdin_for(BlockProbe.program, on_pool(do, limit_s, **more)), timeout=limit_s + 10)
     try:
         return json.loads(output)
     except ValueError:

@@ -127,7 +127,7 @@ def _of_guests(timers: Timers, lost: Collection[Part], column: Column) -> float:
         return timers.guest_restarted() if "qemu" in lost and column == "attach" else 0.0
     if column == "attach":
         return timers.guest_failover()
-    return timers.compute_left_out() if column == "create" else 0.0
+    return timers.compute_marked_down() if column == "create" else 0.0
 
 
 def floor(timers: Timers, lost: Collection[Part], probe: Probe) -> float:

@@ -29,10 +29,10 @@ from fournines.clients.demo.find import Guest, find
 from fournines.clients.prober import samples as sampled
 from fournines.clients.prober.run import Beat, Plan
 from fournines.clients.prober.samples import Sample
-from fournines.clients.prober.selection import answerable, api_of, probes_of
+from fournines.clients.prober.selection import supported_by_guest, api_of, probes_of
 from fournines.clients.probes import GUEST, Api, Connections, HostProbe, Probe
 from fournines.clients.verify.run import BOUND, Verified, verify
-from fournines.deploy.inspect import glance, inspect
+from fournines.deploy.inspect import check_health, inspect
 from fournines.drills import logs, minority
 from fournines.drills.audits import Evidence, Verdict, audit_all
 from fournines.drills.bounds import bound, floor
@@ -51,7 +51,7 @@ from fournines.drills.phases import PROGRESS_EVERY_S, Phases
 from fournines.drills.report import Marks, Report, probe_report, void_reasons
 from fournines.drills.results import Results
 from fournines.drills.standstill import standstill, stops_storage
-from fournines.drills.targets import NOWHERE, means, resolve
+from fournines.drills.targets import NO_TARGET, means, resolve
 from fournines.drills.windows import Windows
 from fournines.errors import DrillError
 from fournines.events import Event, Observer, silent
@@ -101,7 +101,7 @@ def drill(
             target=target,
             api=api_of(cloud, vault),
             look=lambda: inspect(cloud, fleet, observer=observer),
-            glance=lambda hosts: glance(cloud, fleet, hosts, observer),
+            glance=lambda hosts: check_health(cloud, fleet, hosts, observer),
             # Like every recovery timeout, this one grows on slow CPUs.
             verify=lambda: verify(cloud, vault, observer, BOUND / now(cloud)),
             guest=lambda: find(cloud, vault),
@@ -144,7 +144,7 @@ class Run:
     equip: Callable[[Fault, Sequence[str], Views], Fault] = lambda fault, names, views: fault
     """Binds the fault to the resources that it needs for these hosts."""
     look: Callable[[], Views]
-    glance: Callable[[Collection[str]], Views] | None = None
+    check_health: Callable[[Collection[str]], Views] | None = None
     """A health-only inspection of some hosts, which disturbs the running probes less. None: use `look`."""
     verify: Callable[[], Sequence[Verified]]
     guest: Callable[[], Guest | None] = lambda: None
@@ -173,7 +173,7 @@ class Run:
     def __call__(self) -> Report:
         # Check before healing, which would power on a host that an operator has powered off.
         seen = self.look()
-        if self.target != NOWHERE and (aside := sorted(self.in_maintenance(seen))):
+        if self.target != NO_TARGET and (aside := sorted(self.in_maintenance(seen))):
             away = f"{', '.join(aside)} {'are' if len(aside) > 1 else 'is'} in maintenance"
             raise DrillError(
                 f"drill not started: {away}", f"nines maintain {aside[0]} --done", code="DRILL-HOST-IN-MAINTENANCE"
@@ -196,7 +196,7 @@ class Run:
             if not all(view.whole for view in views.values()):
                 # Finding leaders, and what is lost with them, needs facts from every host.
                 views = self.look()
-            names = () if self.target == NOWHERE else resolve(self.target, views, self.cloud)
+            names = () if self.target == NO_TARGET else resolve(self.target, views, self.cloud)
             if self.fault.injures and not names:
                 raise DrillError(
                     f"{self.fault.name} needs a target", "name vip, writer or a host", code="TARGET-MISSING"
@@ -213,7 +213,7 @@ class Run:
             remote = {assignment.probe.name for assignment in assigned}
             api = self._api(every, notes)
             probes = [each for each in every if not isinstance(each, HostProbe) or each.name in remote]
-            probes, older = answerable(api, probes)
+            probes, older = supported_by_guest(api, probes)
             notes += older
             leftovers = Leftovers(
                 probes=probes,

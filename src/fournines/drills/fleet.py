@@ -11,20 +11,20 @@ from fournines.clients.prober.processes import READY_S, Processes
 from fournines.clients.prober.run import UNDO_S, Beat, Plan
 from fournines.clients.prober.samples import Noise, Sample, parse, read
 from fournines.clients.probes import api_probe
-from fournines.drills.remote import Books, Errand, HostProber
+from fournines.drills.remote import WriteLedger, Assignment, HostProber
 
 
 class ProbeFleet:
     """The running probers. A context manager that terminates them on exit."""
 
-    def __init__(self, plan: Plan, assignments: Sequence[Errand] = ()) -> None:
+    def __init__(self, plan: Plan, assignments: Sequence[Assignment] = ()) -> None:
         """Start the probers.
 
         Raises DrillError when one does not get ready (rejected credentials, missing CA), and HostError when an
         assigned host is known to be down.
         """
         self.plan = plan
-        self.books: tuple[Books, ...] = ()
+        self.books: tuple[WriteLedger, ...] = ()
         """The write ledgers of the host probers, set by `stop`."""
         self._tail = b""
         self._offset = 0

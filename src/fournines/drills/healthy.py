@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Collection
 
 from fournines.model.cloud import Cloud
-from fournines.ops.facts import Views, in_short, troubles
+from fournines.ops.facts import Views, summarize_problems, health_problems
 
 _LOOK_EVERY_S = 2.0
 
@@ -42,7 +42,7 @@ def await_healthy(
             seen = glance(hosts) if glance else look()
         views = {**views, **seen}
         unchecked -= {*hosts, *seen}
-        found = [each for each in troubles(views, cloud) if each.host not in unchecked]
+        found = [each for each in health_problems(views, cloud) if each.host not in unchecked]
         passed = time.monotonic() - began
         complete, seen = set(all_hosts) <= set(seen), None
         timed_out = passed >= limit and passed >= limit / pace()
@@ -50,7 +50,7 @@ def await_healthy(
             problems = [str(each) for each in found]
             emit("fail" if problems else "done", stage, "; ".join(problems), seconds=passed)
             return views, problems
-        emit("wait", stage, in_short(found) or "checking all hosts", seconds=passed)
+        emit("wait", stage, summarize_problems(found) or "checking all hosts", seconds=passed)
         unhealthy = {each.host for each in found}
         hosts = [name for name in all_hosts if name in unhealthy] or all_hosts
         if unhealthy:

@@ -6,25 +6,25 @@ from collections.abc import Collection, Iterable
 
 from fournines.clients.prober.run import Beat
 from fournines.clients.probes import HostProbe, Probe
-from fournines.drills.remote import Errand
+from fournines.drills.remote import Assignment
 from fournines.hosts import Fleet
 from fournines.model.cloud import Cloud
 
 
 def assign_hosts(
     probes: Iterable[Probe], cloud: Cloud, fleet: Fleet, targets: Collection[str], speed: float
-) -> tuple[list[Errand], list[str]]:
+) -> tuple[list[Assignment], list[str]]:
     """Assign each host probe to its first client host that is not a target.
 
     Also returns a note for each probe that has no such host. `speed`: see `Beat.of`.
     """
-    found: list[Errand] = []
+    found: list[Assignment] = []
     notes: list[str] = []
     for probe in probes:
         if isinstance(probe, HostProbe):
             names = [host.name for host in probe.clients(cloud) if host.name not in targets]
             if names:
-                found.append(Errand(probe=probe, beat=Beat.of(probe, speed), host=fleet[names[0]]))
+                found.append(Assignment(probe=probe, beat=Beat.of(probe, speed), host=fleet[names[0]]))
             else:
                 notes.append(f"{probe.name} skipped: every host that could run it is a target")
     return found, notes

@@ -22,7 +22,7 @@ from fournines.ops.facts import (
     vip_holders,
     writers,
 )
-from fournines.services.openstack.neutron.dhcp import alone
+from fournines.services.openstack.neutron.dhcp import one_agent_per_network
 
 
 def classes(fault: Fault, hosts: Collection[str], cloud: Cloud) -> frozenset[Letter]:
@@ -49,7 +49,7 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
         parts.add("member")
     if set(hosts) & set(router_hosts(views, cloud)):
         parts.add("router")
-    if set(hosts) & set(members(cloud, DHCP)) and alone(cloud):
+    if set(hosts) & set(members(cloud, DHCP)) and one_agent_per_network(cloud):
         parts.add("dhcp")
     running, _ = guests(views, cloud)
     if any(running.get(name) for name in hosts) and set(running) - set(hosts):

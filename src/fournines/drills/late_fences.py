@@ -12,7 +12,7 @@ from contextlib import suppress
 from fournines.drills.faults import Fault
 from fournines.drills.faults.power_loss import PowerLoss
 from fournines.errors import HostError
-from fournines.hosts import FENCED_S, Host, Power
+from fournines.hosts import FENCE_SETTLE_S, Host, Power
 
 
 def rebooted(fault: Fault, hosts: Sequence[Host]) -> list[str]:
@@ -36,13 +36,13 @@ class LateFences:
         self._off_since: dict[str, float] = {}
 
     def power_on_due(self) -> list[str]:
-        """Power on each host that was first seen off at least `FENCED_S` ago, and return their names."""
+        """Power on each host that was first seen off at least `FENCE_SETTLE_S` ago, and return their names."""
         names: list[str] = []
         for host in self._hosts:
             try:
                 if not isinstance(host, Power) or host.power() == "on":
                     self._off_since.pop(host.name, None)
-                elif self._now() - self._off_since.setdefault(host.name, self._now()) >= FENCED_S:
+                elif self._now() - self._off_since.setdefault(host.name, self._now()) >= FENCE_SETTLE_S:
                     host.power_on()
                     names.append(host.name)
             except HostError:

@@ -17,7 +17,7 @@ Samples show D only at the intended starts, so an outage is an interval known by
   queued requests when it recovers.
 * One good sample ends an outage, so flapping is many outages. `union` totals them.
 * Disk requests stall instead of failing. For them D is the set of instants at which I/O was stalled, and a request is
-  bad when it waited longer than a healthy disk ever takes (`held`). A late response shows that nothing was served
+  bad when it waited longer than a healthy disk ever takes (`mark_stalls`). A late response shows that nothing was served
   between the request's start and that response. So *lower* is at least the longest such wait minus the baseline
   latency, and *upper* extends at least to the last such response.
 * An outage detected after the fault is charged to the fault, and counts no time before it (`caused`).
@@ -60,12 +60,12 @@ class Outage:
     bad: int
     slow: int
     """How many of the bad requests timed out."""
-    stood: float = 0.0
+    stalled_s: float = 0.0
     """The longest wait for a late response, minus the baseline latency. 0 without late responses."""
 
     @property
     def lower_s(self) -> float:
-        return max(self.last_bad - self.first_bad, self.stood)
+        return max(self.last_bad - self.first_bad, self.stalled_s)
 
     @property
     def upper_s(self) -> float | None:
@@ -96,7 +96,7 @@ NONE = Bounds(0.0, 0.0)
 """No outage was seen."""
 
 
-def held(samples: Iterable[Sample], limit_s: float) -> list[Sample]:
+def mark_stalls(samples: Iterable[Sample], limit_s: float) -> list[Sample]:
     """The samples, with each response that took longer than `limit_s` marked bad and late."""
     return [
         replace(sample, ok=False, late=sample.end) if sample.ok and sample.waited > limit_s else sample
@@ -128,7 +128,7 @@ def outages(samples: Iterable[Sample], quiet_s: float = 0.0) -> list[Outage]:
                 known=sample.end,
                 bad=1,
                 slow=int(sample.slow),
-                stood=_stall(sample, quiet_s),
+                stalled_s=_stall(sample, quiet_s),
             )
         else:
             current = replace(
@@ -136,7 +136,7 @@ def outages(samples: Iterable[Sample], quiet_s: float = 0.0) -> list[Outage]:
                 last_bad=sample.intended,
                 bad=current.bad + 1,
                 slow=current.slow + int(sample.slow),
-                stood=max(current.stood, _stall(sample, quiet_s)),
+                stalled_s=max(current.stalled_s, _stall(sample, quiet_s)),
             )
         if not sample.ok and sample.late is not None:
             answered = max(answered, sample.late)

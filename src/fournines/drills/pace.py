@@ -22,7 +22,7 @@ def now(cloud: Cloud) -> float:
     return pace() if cloud.fidelity == "container" else 1.0
 
 
-def usual(cloud: Cloud, cores: float | None = None) -> float:
+def default_rate(cloud: Cloud, cores: float | None = None) -> float:
     """The default multiplier for probe rates: 1, or less when a lab's hosts share few or slow cores with the probes.
 
     `cores` defaults to this machine's core count times its current relative speed.
@@ -34,7 +34,7 @@ def usual(cloud: Cloud, cores: float | None = None) -> float:
     return round(min(1.0, HOSTS_A_CORE * cores / len(cloud.hosts)), 2)
 
 
-class Lately:
+class RecentRates:
     """The lowest recent probe rate, for consecutive drills.
 
     CPUs that were slow recently are likely to slow down again mid-drill, when the rate is fixed. The probes alone can

@@ -21,7 +21,7 @@ from typing import IO, Any
 from fournines.clients.prober.run import Beat
 from fournines.clients.prober.samples import Sample
 from fournines.clients.probes import HostProbe
-from fournines.clients.probes._remote import COMMAND, sent
+from fournines.clients.probes._remote import COMMAND, stdin_for
 from fournines.drills.clock import Offset, Reading
 from fournines.errors import DrillError
 from fournines.hosts import Host
@@ -34,7 +34,7 @@ DRAIN_S = 10
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Errand:
+class Assignment:
     """A host probe with its schedule and its host."""
 
     probe: HostProbe
@@ -43,7 +43,7 @@ class Errand:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Books:
+class WriteLedger:
     """A host probe's write ledger for the audits: the writes issued and acknowledged."""
 
     probe: str
@@ -56,7 +56,7 @@ class Books:
 class HostProber:
     """A probe's program running on a host."""
 
-    def __init__(self, assignment: Errand, samples: Path, errors: Path, first: float) -> None:
+    def __init__(self, assignment: Assignment, samples: Path, errors: Path, first: float) -> None:
         """Start the program. `first`: the delay of its first request. Raises HostError if the host is down."""
         beat = assignment.beat
         self._assignment = assignment
@@ -78,7 +78,7 @@ class HostProber:
             )
         self._pump = threading.Thread(target=self._follow, args=(samples,), daemon=True)
         self._pump.start()
-        self._write(sent(assignment.probe.program, self.request))
+        self._write(stdin_for(assignment.probe.program, self.request))
 
     @property
     def pid(self) -> int:
@@ -122,10 +122,10 @@ class HostProber:
             )
         return data[key]
 
-    def books(self, ended: Mapping[str, Any]) -> Books:
+    def books(self, ended: Mapping[str, Any]) -> WriteLedger:
         """The write ledger in the program's final message."""
         entries = tuple((int(slot), int(acked), int(issued)) for slot, acked, issued in ended["books"])
-        return Books(
+        return WriteLedger(
             probe=self._assignment.probe.name, host=self._assignment.host.name, request=self.request, entries=entries
         )
 

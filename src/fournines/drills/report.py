@@ -17,7 +17,7 @@ from fournines.clients.prober.samples import Noise, Sample
 from fournines.clients.probes import Connections, Probe
 from fournines.drills.audits import Verdict
 from fournines.drills.bounds import Part, bound
-from fournines.drills.outages import INFREQUENT_S, Bounds, Outage, between, caused, held, met, outages, union, worst
+from fournines.drills.outages import INFREQUENT_S, Bounds, Outage, between, caused, mark_stalls, met, outages, union, worst
 from fournines.errors import DrillError
 from fournines.model.budgets import budget
 from fournines.model.columns import Letter
@@ -220,7 +220,7 @@ def probe_report(
 ) -> ProbeReport:
     """Evaluate one probe's samples. Pure. `bounded`: timers end the outage, rather than the heal."""
     most = bound(timers, lost, probe, baseline_latency(samples, marks))
-    return judged(
+    return evaluate_samples(
         name=probe.name,
         service=probe.service,
         stall_s=probe.stall_s,
@@ -238,7 +238,7 @@ def baseline_latency(samples: Sequence[Sample], marks: Marks) -> float:
     return median(found) if found else 0.0
 
 
-def judged(
+def evaluate_samples(
     *,
     name: str,
     service: str,
@@ -255,7 +255,7 @@ def judged(
     """
     samples = [sample for sample in samples if sample.end > marks.since]
     request_s = baseline_latency(samples, marks)
-    found = caused(outages(samples if stall_s is None else held(samples, stall_s), request_s), marks.inject)
+    found = caused(outages(samples if stall_s is None else mark_stalls(samples, stall_s), request_s), marks.inject)
     phases: dict[Phase, PhaseReport] = {}
     for phase, (start, end) in marks.spans().items():
         here = between(found, start, end)

@@ -42,7 +42,7 @@ from fournines.ops.facts import (
 from fournines.services import daemons
 from fournines.state import Vault
 
-NOWHERE = "none"
+NO_TARGET = "none"
 """The target of a drill that affects no host."""
 
 
@@ -114,7 +114,7 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
     )
 
 
-def among(target: str, cloud: Cloud) -> tuple[tuple[str, ...], int]:
+def role_selection(target: str, cloud: Cloud) -> tuple[tuple[str, ...], int]:
     """For a target such as `storage:2`: all hosts of its role, and the number that it selects.
 
     Raises DrillError when that number is zero or too large.

@@ -17,7 +17,7 @@ from fournines.errors import HostError
 from fournines.state.masking import mask
 
 PowerState = Literal["on", "off"]
-FENCED_S = 3.0
+FENCE_SETTLE_S = 3.0
 """Seconds after which a fence agent has certainly seen a power-off. It polls once a second, and powers the host off
 again if it is back on before the next poll."""
 

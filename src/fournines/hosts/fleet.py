@@ -9,7 +9,7 @@ from fournines.hosts import Fleet
 from fournines.hosts.lab.machine import Machine
 from fournines.hosts.nspawn import Nspawn
 from fournines.hosts.redfish import Redfish
-from fournines.hosts.ssh import SshHost, SwitchedSshHost
+from fournines.hosts.ssh import SshHost, BmcSshHost
 from fournines.model.cloud import Cloud, Host
 from fournines.state import State, masking
 
@@ -33,7 +33,7 @@ def _ssh(host: Host, state: State) -> SshHost:
     addresses = {network: str(address) for network, address in host.addresses.items()}
     if bmc is None:
         return SshHost(host.name, host.ssh, folder, addresses=addresses)
-    return SwitchedSshHost(host.name, host.ssh, folder, bmc, addresses=addresses)
+    return BmcSshHost(host.name, host.ssh, folder, bmc, addresses=addresses)
 
 
 def redfish(host: Host, state: State) -> Redfish | None:

@@ -26,7 +26,7 @@ from fournines.events import Event, Observer
 BUILD_TIMEOUT_S = 3600.0
 """Timeout of a build, in seconds."""
 
-OWN = (
+UNSHARE = (
     "setpriv",
     "--pdeathsig",
     "KILL",
@@ -71,7 +71,7 @@ def command(
 ) -> list[str]:
     """The mmdebstrap command that builds `root` with the package cache `debs`. `options` are passed through."""
     return [
-        *OWN,
+        *UNSHARE,
         *("--mount-proc", "mmdebstrap", "--mode=root", f"--variant={variant}", "--format=directory", "--verbose"),
         "--aptopt=APT::Install-Recommends false",
         "--aptopt=Acquire::Languages none",

@@ -72,7 +72,7 @@ class Redfish:
         """Force the power off and return once the BMC reports Off."""
         self._reset("ForceOff", ("Off",), (), bound)
 
-    def check_rights(self) -> None:
+    def check_privileges(self) -> None:
         """Raises HostError when the BMC is unreachable, rejects the password, or does not let the account reset the
         system. Never changes power, and does not raise where the BMC does not reveal the account's privileges."""
         system = self._system()

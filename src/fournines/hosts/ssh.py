@@ -57,7 +57,7 @@ class SshHost:
     """Network name -> the host's address."""
 
     @property
-    def way_in(self) -> str:
+    def ssh_ports(self) -> str:
         """The SSH ports as an nftables list. Includes 22, because NAT may translate the port that we connect to."""
         return ", ".join(map(str, sorted({22, self.access.port})))
 
@@ -106,7 +106,7 @@ class SshHost:
         `healed_after` seconds."""
         own = f"{{ {', '.join(self.addresses[name] for name in networks)} }}"
         dropped = (f"ip daddr {own}", f"ip saddr {own}", "accept") if networks else ("", "", "drop")
-        run(self, ["sh", "-ec", _CUT, "nines", f"{healed_after:g}", self.way_in, *dropped])
+        run(self, ["sh", "-ec", _CUT, "nines", f"{healed_after:g}", self.ssh_ports, *dropped])
 
     def restore_links(self) -> None:
         """Idempotent."""
@@ -125,7 +125,7 @@ class SshHost:
 
 
 @dataclass(frozen=True, slots=True)
-class SwitchedSshHost(SshHost):
+class BmcSshHost(SshHost):
     """An SSH host with a BMC. The power methods raise HostError if the BMC fails."""
 
     bmc: Redfish

@@ -250,7 +250,7 @@ class Host:
         return str(self.addresses["management"])
 
     @property
-    def for_guests(self) -> bool:
+    def compute_only(self) -> bool:
         """Whether the host only runs guests, so that no other host depends on it."""
         return self.roles.isdisjoint(("control", "network", "storage"))
 

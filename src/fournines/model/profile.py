@@ -15,7 +15,7 @@ from fournines.model.timers import Timers
 
 ASSUMED_CORES, ASSUMED_GIGABYTES = 8, 32
 """Defaults for a real controller whose cores or memory are neither configured nor gathered."""
-MOST_WORKERS = 8
+MAX_WORKERS = 8
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,11 +42,11 @@ class Sizes:
     rabbitmq_schedulers: int
 
 
-def sizes_for(cores: float, megabytes: float, max_workers: int = MOST_WORKERS) -> Sizes:
+def sizes_for(cores: float, megabytes: float, max_workers: int = MAX_WORKERS) -> Sizes:
     """Sizes for a real controller with these cores and MiB for its control plane. Memory is rounded to the nearest
     power of two, so that a small change after a kernel or firmware update restarts nothing."""
     memory = 2 ** round(math.log2(max(megabytes, 2048)))
-    workers = _clamp(1, min(cores / 4, memory / 8192, max_workers), MOST_WORKERS)
+    workers = _clamp(1, min(cores / 4, memory / 8192, max_workers), MAX_WORKERS)
     return Sizes(
         workers=workers,
         nova_api_processes=2 * workers,

@@ -85,7 +85,7 @@ class Command(Check):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Keep:
+class CachedResult:
     """Caches a step's result on this machine, so that the next cloud can load it instead of running the step.
 
     The result must hold no secrets: every cloud of this state folder may receive it.
@@ -114,7 +114,7 @@ class Step:
     """Timeout in seconds for `done` to pass after the run."""
     when: Literal["before", "started", "after"] = "after"
     """`before` the stage's units start; once they have `started`, but before any rolling restart; or `after` both."""
-    keep: Keep | None = None
+    keep: CachedResult | None = None
     again: tuple[float, ...] = (2, 10)
     """Seconds before each retry of a failed run: the database or broker may be failing over. A timeout is final."""
     remedy: str = ""

@@ -165,7 +165,7 @@ class Timers(BaseModel):
     def database_hung(self) -> float:
         """Like `database_failover`, for a hung writer: its health agent fails the check once its last status is stale,
         while the other members evict it."""
-        return max(self.evs_inactive + self.evs_install, HEALTH_FRESH + self.server_down()) + self.connect
+        return max(self.evs_inactive + self.evs_install, HEALTH_MAX_AGE_S + self.server_down()) + self.connect
 
     def block_failover(self) -> float:
         """Upper bound for Ceph to serve every object again after a storage host lost power.
@@ -191,7 +191,7 @@ class Timers(BaseModel):
         once a second and is polled in turn. Ignores that a local restart needs no scheduling."""
         return 1 + self.guest_check_interval + self.guest_start
 
-    def compute_left_out(self) -> float:
+    def compute_marked_down(self) -> float:
         """Upper bound for Nova to stop scheduling to a compute host that lost power: its heartbeat expires, or it is
         fenced and forced down."""
         return min(self.service_down, self._guest_host_fenced())
@@ -223,7 +223,7 @@ class Timers(BaseModel):
         return self.osd_heartbeat_interval + 2 * self.paxos_propose_interval
 
 
-HEALTH_FRESH = 2.0
+HEALTH_MAX_AGE_S = 2.0
 """Maximum age in seconds of a database member's last status (`services/galera/onhost/galera_member.py`)."""
 
 LAB = Timers(

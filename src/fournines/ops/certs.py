@@ -32,7 +32,7 @@ def names(cloud: Cloud) -> dict[str, dict[str, str]]:
     return dict(sorted(found.items()))
 
 
-def ends(cloud: Cloud, vault: Vault) -> dict[str, float]:
+def expiries(cloud: Cloud, vault: Vault) -> dict[str, float]:
     """The expiry (Unix time) of each daemon certificate in the vault, and of the CA as `ca`."""
     issued = vault.certificates()
     return {name: issued[name].not_valid_after_utc.timestamp() for name in ("ca", *names(cloud)) if name in issued}

@@ -26,7 +26,7 @@ def facts(views: Views, host: str, service: str) -> Mapping[str, Any] | None:
 
 
 @dataclass(frozen=True, slots=True)
-class Trouble:
+class HealthProblem:
     """An unreachable host or an unhealthy service."""
 
     host: str
@@ -39,34 +39,34 @@ class Trouble:
         return f"{subject}{self.why}".removesuffix(": ")
 
 
-def troubles(views: Views, cloud: Cloud, only: str | None = None) -> list[Trouble]:
+def health_problems(views: Views, cloud: Cloud, only: str | None = None) -> list[HealthProblem]:
     """Unreachable hosts and unhealthy services, on all hosts or on `only` one."""
-    found: list[Trouble] = []
+    found: list[HealthProblem] = []
     for host in cloud.hosts:
         if only not in (None, host.name):
             continue
         view = views.get(host.name)
         if view is None or not view.reachable:
-            found.append(Trouble(host.name, "", view.why if view else ""))
+            found.append(HealthProblem(host.name, "", view.why if view else ""))
             continue
         for placement in cloud.services.values():
             if placement.strategy.supervisor == "elsewhere" or host not in placement.hosts:
                 continue
             service = view.services.get(placement.name)
             if service is None:
-                found.append(Trouble(host.name, placement.name, "not inspected"))
+                found.append(HealthProblem(host.name, placement.name, "not inspected"))
             elif service.health is not None and not service.health.ok:
                 output = one_line(service.health.seen)[:200]
-                found.append(Trouble(host.name, placement.name, output or "not healthy"))
+                found.append(HealthProblem(host.name, placement.name, output or "not healthy"))
     return found
 
 
 def unhealthy(views: Views, cloud: Cloud, only: str | None = None) -> list[str]:
-    """`troubles` as lines: `c1 is unreachable`, `galera on c2: Joining`."""
-    return [str(each) for each in troubles(views, cloud, only)]
+    """`health_problems` as lines: `c1 is unreachable`, `galera on c2: Joining`."""
+    return [str(each) for each in health_problems(views, cloud, only)]
 
 
-def in_short(found: Sequence[Trouble]) -> str:
+def summarize_problems(found: Sequence[HealthProblem]) -> str:
     """A single problem in full; several by name only: `c3; galera on c1, c2; nova on c1`."""
     if len(found) == 1:
         return str(found[0])

@@ -10,7 +10,7 @@ from typing import Any
 
 from fournines.deploy.gather import one_line
 from fournines.deploy.inspect import BOUND, HostView, ServiceView, inspect
-from fournines.deploy.preflight import clocks
+from fournines.deploy.preflight import clock_skew_errors
 from fournines.errors import NinesError
 from fournines.hosts import Fleet, Power
 from fournines.model.cloud import Cloud, Host
@@ -56,7 +56,7 @@ def of(cloud: Cloud, state: State, powers: Mapping[str, str], views: Views) -> d
         *_quorum_problems(quorum),
         *_host_problems(hosts),
         *_service_problems(hosts),
-        *(Remark(error.message, trouble=True, code=error.code) for error in clocks(clock_off)),
+        *(Remark(error.message, trouble=True, code=error.code) for error in clock_skew_errors(clock_off)),
         *_proxy_problems(views),
         *(remark for remark in remarks if remark.trouble),
         *certificate_problems,
@@ -97,7 +97,7 @@ def _host(host: Host, view: HostView, power: str | None) -> dict[str, Any]:
         "why": view.why,
         "address": host.management,
         "bmc": bmc,
-        "ails": list(view.ails),
+        "ails": list(view.host_problems),
         "services": {name: _service(service) for name, service in view.services.items()},
     }
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 from fournines.clients.prober.samples import Sample
 from fournines.clients.probes import catalogue
 from fournines.drills.outages import Bounds, Outage
-from fournines.drills.report import Marks, ProbeReport, judged
+from fournines.drills.report import Marks, ProbeReport, evaluate_samples
 from fournines.report.files import BoundsFile, ReportFile
 
 _SAME_S = 0.002
@@ -25,7 +25,7 @@ def probes(said: ReportFile, samples: Sequence[Sample]) -> tuple[tuple[ProbeRepo
     found: list[ProbeReport] = []
     differs: list[str] = []
     for probe in said.probes:
-        one = judged(
+        one = evaluate_samples(
             name=probe.name,
             service=probe.service,
             stall_s=known[probe.name].stall_s if probe.name in known else None,

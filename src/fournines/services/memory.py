@@ -14,7 +14,7 @@ _BASE, _PER_PROCESS = 1024, 150
 """Assumed MiB for a controller without OpenStack's processes, and for each such process."""
 
 
-def taken(cloud: Cloud, host: Host) -> int:
+def used_megabytes(cloud: Cloud, host: Host) -> int:
     """MiB used by the host's OSDs and its share of the control plane. Small daemons are ignored."""
     return osd_megabytes(cloud, host) + (_controller(cloud) if "control" in host.roles else 0)
 

@@ -59,7 +59,7 @@ def timer(description: str, *when: str) -> str:
     return f"[Unit]\nDescription={description}\n\n[Timer]\n{lines}\n\n[Install]\nWantedBy=timers.target\n"
 
 
-LOADS = ("TimeoutStartSec", "600")
+START_TIMEOUT = ("TimeoutStartSec", "600")
 """For OpenStack daemons. All start together at boot; on saturated CPUs some need more than 300 s, and a timeout makes
 them start over."""
 
@@ -70,7 +70,7 @@ boot: at -5, a Galera member waited 2.7 s for a CPU and the cluster fell apart."
 FD_STORE = (("NotifyAccess", "main"), ("FileDescriptorStoreMax", "1"))
 """For a daemon whose listening socket comes from `onhost/fd_store.py`."""
 
-PASSED = ("Nice", "-5")
+REQUEST_PATH_PRIORITY = ("Nice", "-5")
 """For a daemon on the path of every API request: after a failover, the whole backlog reaches it at once."""
 
 

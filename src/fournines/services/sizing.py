@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.profile import ASSUMED_CORES, ASSUMED_GIGABYTES, MOST_WORKERS, Sizes, sizes_for
+from fournines.model.profile import ASSUMED_CORES, ASSUMED_GIGABYTES, MAX_WORKERS, Sizes, sizes_for
 from fournines.services.ceph import cluster as ceph
 
 _CONNECTIONS = 130
@@ -30,7 +30,7 @@ def sizes(cloud: Cloud) -> Sizes:
         for host in hosts
         if host.memory_gigabytes
     ]
-    max_workers = limit // (_CONNECTIONS * len(hosts)) if isinstance(limit, int) and hosts else MOST_WORKERS
+    max_workers = limit // (_CONNECTIONS * len(hosts)) if isinstance(limit, int) and hosts else MAX_WORKERS
     return sizes_for(min(cores, default=ASSUMED_CORES), min(memory, default=ASSUMED_GIGABYTES * 1024), max_workers)
 
 

@@ -7,12 +7,12 @@ from fournines.model.resources import File
 from fournines.services import Certificate
 from fournines.state import Vault
 
-AUTHORITIES = "/usr/local/share/ca-certificates/fournines-"
+CA_FILE_PREFIX = "/usr/local/share/ca-certificates/fournines-"
 
 
 def authority_file(cloud: Cloud) -> str:
     """The path of the CA certificate on every host. The stage `base` installs it."""
-    return f"{AUTHORITIES}{cloud.name}.crt"
+    return f"{CA_FILE_PREFIX}{cloud.name}.crt"
 
 
 def pem_file(vault: Vault, certificate: Certificate, owner: str = "root", readers: str | None = None) -> File:

@@ -22,7 +22,7 @@ def test_what_a_host_had_that_left_the_cloud_may_end(nines: Nines) -> None:
     vault = State("lab").vault()
     for name in ("galera-c1", "galera-c9"):
         vault.certificate(name, [name])
-    assert list(certs.ends(load("lab"), vault)) == ["ca", "galera-c1"]
+    assert list(certs.expiries(load("lab"), vault)) == ["ca", "galera-c1"]
 
 
 def test_the_list_says_which_hosts_were_not_seen(nines: Nines) -> None:

@@ -42,9 +42,9 @@ def test_what_is_there_alike_is_not_written_again(state: State) -> None:
 def test_another_address_of_the_api_is_told(state: State) -> None:
     """Nothing serves at the old one while services are restarted one after another."""
     cloud = load("lab")
-    assert not clouds_yaml.moves(cloud, state)
+    assert not clouds_yaml.address_change_warning(cloud, state)
     path = clouds_yaml.write(cloud, state)
-    assert not clouds_yaml.moves(cloud, state)
+    assert not clouds_yaml.address_change_warning(cloud, state)
     path.write_text(path.read_text().replace("10.71.0.10", "10.71.0.9"))
-    told = clouds_yaml.moves(cloud, state)
+    told = clouds_yaml.address_change_warning(cloud, state)
     assert told.startswith("the API moves from https://10.71.0.9:5000/v3 to https://10.71.0.10:5000/v3: ")

@@ -29,7 +29,7 @@ from fournines.errors import HostError, NinesError
 from fournines.events import silent
 from fournines.model.resources import Disk, File, Package, Resource, Unit
 from fournines.model.steps import Check, Command, HostPart, Http, Obstacle, Stage, Tcp
-from fournines.services.tls import AUTHORITIES
+from fournines.services.tls import CA_FILE_PREFIX
 from fournines.state import Vault
 
 NAMES = ("c1", "c2", "c3")
@@ -141,7 +141,7 @@ def test_an_obstacle_blocks_the_apply(cloud: Cloud, tmp_path: Path) -> None:
 
 def test_a_state_folder_that_did_not_build_the_hosts(cloud: Cloud, tmp_path: Path) -> None:
     """Reported alone, without the misleading advice to wipe disks that now look foreign."""
-    authority = f"{AUTHORITIES}lab.crt"
+    authority = f"{CA_FILE_PREFIX}lab.crt"
     disk = Disk(path="/disk", ours="CEPH", serial="S1", called="S1", had="/had", minimum=0)
 
     def built_from(folder: str) -> Stage:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 
-from fournines.deploy.gather import Change, HostLook, Seen
+from fournines.deploy.gather import Change, HostState, CheckResult
 from fournines.deploy.plan import plan_from
 from fournines.model.steps import Command, HostPart, Stage, Step
 
-YES, NO = Seen(ok=True, seen="", seconds=0.1), Seen(ok=False, seen="no table", seconds=0.2)
+YES, NO = CheckResult(ok=True, seen="", seconds=0.1), CheckResult(ok=False, seen="no table", seconds=0.2)
 
 
 def change(host: str, subject: str, diff: str = "", service: str = "db") -> Change:
@@ -28,10 +28,10 @@ def stages() -> tuple[Stage, ...]:
 def test_text_groups_identical_changes_in_stage_order() -> None:
     diff = "--- /etc/a\n+++ /etc/a\n-1\n+2\n"
     states = {
-        "c1": HostLook(
+        "c1": HostState(
             (change("c1", "/etc/a", diff), change("c1", "/etc/hosts", service="base")), {"db": NO}, {0: NO}, 0
         ),
-        "c2": HostLook((change("c2", "/etc/a", diff), change("c2", "/etc/b")), {"db": YES}, {1: YES}, 0),
+        "c2": HostState((change("c2", "/etc/a", diff), change("c2", "/etc/b")), {"db": YES}, {1: YES}, 0),
     }
     found = plan_from(stages(), states)
     assert str(found) == (
@@ -54,7 +54,7 @@ def test_text_groups_identical_changes_in_stage_order() -> None:
 
 
 def test_nothing_to_do() -> None:
-    found = plan_from(stages(), {"c1": HostLook((), {"db": YES}, {0: YES}, 0), "c2": HostLook((), {}, {1: YES}, 0)})
+    found = plan_from(stages(), {"c1": HostState((), {"db": YES}, {0: YES}, 0), "c2": HostState((), {}, {1: YES}, 0)})
     assert found.empty
     assert found.healthy
     assert str(found) == "Nothing to do: all hosts are as declared.\n"

@@ -190,6 +190,6 @@ def test_status_sees_a_loop(name, unit, host, monkeypatch):
     member = cloud.services[name].hosts[0].name
     monkeypatch.setattr(type(catalogue()[name]), "health", lambda *_: TRUE)
     host.set_unit(unit, active="active")
-    assert inspect_module.glance(cloud, {member: host}, [member])[member].healthy
+    assert inspect_module.check_health(cloud, {member: host}, [member])[member].healthy
     loop(host, unit, uptime=0.5)
-    assert not inspect_module.glance(cloud, {member: host}, [member])[member].healthy
+    assert not inspect_module.check_health(cloud, {member: host}, [member])[member].healthy

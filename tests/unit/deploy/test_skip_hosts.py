@@ -13,7 +13,7 @@ from fournines.cli.clouds import load
 from fournines.deploy import apply, base
 from fournines.deploy import stages as deploy
 from fournines.deploy.apply import Outcome
-from fournines.deploy.skip_hosts import cloud_without, refuse_unless_left, stages_without
+from fournines.deploy.skip_hosts import cloud_without, require_skippable, stages_without
 from fournines.deploy.transport import combine_errors
 from fournines.errors import HostError, NinesError
 from fournines.events import silent
@@ -53,7 +53,7 @@ def test_a_skipped_host_is_not_verified() -> None:
 )
 def test_required_and_unknown_hosts_cannot_be_skipped(name: str, code: str, pattern: str) -> None:
     with pytest.raises(NinesError, match=pattern) as caught:
-        refuse_unless_left(load("lab"), ["g1", name])
+        require_skippable(load("lab"), ["g1", name])
     assert caught.value.code == code
 
 

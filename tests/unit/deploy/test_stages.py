@@ -16,7 +16,7 @@ from deploy_support import NOWHERE, LocalHost
 from fournines.deploy import base, firewall
 from fournines.deploy import inspect as inspect_module
 from fournines.deploy import stages as deploy
-from fournines.deploy.inspect import HostView, glance, inspect
+from fournines.deploy.inspect import HostView, check_health, inspect
 from fournines.errors import NinesError
 from fournines.events import Event
 from fournines.model import Cloud, load
@@ -278,7 +278,7 @@ def test_inspect_reports_health_facts_and_unreachable_hosts(
     assert other.facts is None
     assert other.problem == "no facts: Traceback"
     cut_off = [f"no interface has the address {at} of the network {net}" for net, at in lab.hosts[1].addresses.items()]
-    assert list(view.ails)[: len(cut_off)] == cut_off, "this machine has none of the lab's addresses"
+    assert list(view.host_problems)[: len(cut_off)] == cut_off, "this machine has none of the lab's addresses"
 
 
 def test_inspect_times_out_on_a_hung_host(
@@ -316,7 +316,7 @@ def test_a_health_check_retries_at_normal_priority_only_if_starved(
 
     monkeypatch.setattr(inspect_module, "_STARVED_S", starved_after)
     cloud, plain = small(lab, monkeypatch, Store()), make_host(lab.hosts[0].name)
-    views = glance(cloud, {plain.name: Shared(plain.name, plain.root, plain.doubles)}, [plain.name])
+    views = check_health(cloud, {plain.name: Shared(plain.name, plain.root, plain.doubles)}, [plain.name])
     assert {name: view.reachable for name, view in views.items()} == {plain.name: reached}
 
 

@@ -13,7 +13,7 @@ from little_ceph import ClientHost, LittleCeph
 from little_cloud import LittleCloud, Member
 from test_drill_run import cloud, run_of, views
 
-from fournines.deploy.gather import Seen
+from fournines.deploy.gather import CheckResult
 from fournines.deploy.inspect import HostView, ServiceView
 from fournines.drills.drill import Run
 from fournines.drills.faults import Fault
@@ -69,7 +69,7 @@ class Controller:
 
 
 def seen() -> Mapping[str, HostView]:
-    healthy = HostView(True, "", {name: ServiceView(Seen(True, "", 0.1), {}, "") for name in ("ceph", "ceph-osd")})
+    healthy = HostView(True, "", {name: ServiceView(CheckResult(True, "", 0.1), {}, "") for name in ("ceph", "ceph-osd")})
     return {**views(), **dict.fromkeys(STORAGE, healthy)}
 
 

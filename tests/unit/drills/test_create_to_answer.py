@@ -27,7 +27,7 @@ from fournines.clients.verify.run import Verified
 from fournines.deploy.inspect import HostView
 from fournines.drills.faults import named
 from fournines.drills.fleet import ProbeFleet
-from fournines.drills.targets import NOWHERE
+from fournines.drills.targets import NO_TARGET
 from fournines.errors import DrillError
 from fournines.model.cloud import Endpoint, Placement
 from fournines.model.strategies import ACTIVE_ACTIVE
@@ -207,7 +207,7 @@ def test_a_failed_baseline_also_deletes_its_guests(keystone: LittleCloud, drille
 
 def test_the_probe_needs_the_demo(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
     with pytest.raises(DrillError, match=NAME) as caught:
-        drilled(named("null"), NOWHERE, guest=lambda: None)
+        drilled(named("null"), NO_TARGET, guest=lambda: None)
     assert caught.value.code == "DRILL-NEEDS-DEMO"
     del keystone.guests.of["/v2/images"]["nines-demo"]
     with pytest.raises(ProbeError, match=r"no demo: .*nines-demo"):

@@ -21,14 +21,14 @@ from little_cloud import LittleCloud, Member, Mode
 
 from fournines.clients.probes import Connections
 from fournines.clients.verify.run import Verified
-from fournines.deploy.gather import Seen
+from fournines.deploy.gather import CheckResult
 from fournines.deploy.inspect import HostView, ServiceView
 from fournines.drills.drill import Run, drill
 from fournines.drills.faults import Fault, named, undo_on
 from fournines.drills.forecast import Forecast
 from fournines.drills.healed import always_healed
 from fournines.drills.results import Results
-from fournines.drills.targets import NOWHERE
+from fournines.drills.targets import NO_TARGET
 from fournines.drills.windows import Windows
 from fournines.errors import DrillError
 from fournines.events import Observer, silent
@@ -78,7 +78,7 @@ def views(ok: bool = True) -> Mapping[str, HostView]:
     galera = {"status": "Primary", "uuid": "u", "conf_id": 3, "size": 3, "writer": "c2"}
 
     def member(facts: dict[str, Any] | None = None) -> ServiceView:
-        return ServiceView(Seen(ok, "" if ok else "Joining", 0.1), facts, "")
+        return ServiceView(CheckResult(ok, "" if ok else "Joining", 0.1), facts, "")
 
     return {
         name: HostView(
@@ -154,7 +154,7 @@ def test_a_drill(keystone: LittleCloud, tmp_path: Path) -> None:
 
 def test_an_incomplete_final_inspection_is_repeated(keystone: LittleCloud, tmp_path: Path) -> None:
     busy, mine = threading.Event(), threading.current_thread()
-    without_facts = ServiceView(Seen(True, "", 0.1), None, "no facts: no answer within 15 s")
+    without_facts = ServiceView(CheckResult(True, "", 0.1), None, "no facts: no answer within 15 s")
 
     def look() -> Mapping[str, HostView]:
         seen = dict(views())
@@ -169,13 +169,13 @@ def test_an_incomplete_final_inspection_is_repeated(keystone: LittleCloud, tmp_p
         return (Verified("keystone", True, "a token", 0.1),)
 
     timed_out: list[str] = []
-    report = run_of(keystone, tmp_path, named("null"), NOWHERE, look=look, verify=verify)()
+    report = run_of(keystone, tmp_path, named("null"), NO_TARGET, look=look, verify=verify)()
     assert timed_out == ["late"]
     assert {audit.name: audit.verdict for audit in report.audits}["one-vip-holder"] == "ok"
 
 
 def test_an_incomplete_inspection_is_repeated_before_targeting(keystone: LittleCloud, tmp_path: Path) -> None:
-    without_facts = ServiceView(Seen(True, "", 0.1), None, "no facts: no answer within 15 s")
+    without_facts = ServiceView(CheckResult(True, "", 0.1), None, "no facts: no answer within 15 s")
     looks = [{**views(), "c1": HostView(True, "", {**views()["c1"].services, "pacemaker": without_facts})}, views()]
 
     class Unable(Stop):
@@ -253,7 +253,7 @@ def test_null_measures_noise_and_changes_nothing(
         yield
         note("cores were slow")
 
-    report = run_of(keystone, tmp_path, named("null"), NOWHERE, connections=connections, neighbours=slow)()
+    report = run_of(keystone, tmp_path, named("null"), NO_TARGET, connections=connections, neighbours=slow)()
     assert report.as_json()["connections"] == connections
     assert "cores were slow" in report.notes
     assert report.noise.starts == sum(probe.requests for probe in report.probes) > 0
@@ -274,7 +274,7 @@ def test_a_drill_refuses_an_unhealthy_cloud(keystone: LittleCloud, tmp_path: Pat
 def test_slow_cpus_extend_the_health_timeout(keystone: LittleCloud, tmp_path: Path) -> None:
     looks = iter([False, False])
     slow = run_of(
-        *(keystone, tmp_path, Stop(keystone), NOWHERE),
+        *(keystone, tmp_path, Stop(keystone), NO_TARGET),
         look=lambda: views(next(looks, True)),
         pace=lambda: 0.01,
         windows=Windows(healthy=0.2),
@@ -301,7 +301,7 @@ def test_slow_cpus_extend_the_round_trip_timeout(tmp_path: Path, monkeypatch: py
     monkeypatch.setattr("fournines.drills.drill.Run", run)
     monkeypatch.setattr("fournines.drills.drill.verify", trips)
     monkeypatch.setattr("fournines.drills.drill.now", pace)
-    drill(cloud(), {}, State("lab"), named("null"), NOWHERE)
+    drill(cloud(), {}, State("lab"), named("null"), NO_TARGET)
     assert bounds == [360]
 
 

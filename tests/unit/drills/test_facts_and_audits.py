@@ -16,13 +16,13 @@ from fournines.deploy.inspect import HostView
 from fournines.drills.audits import Evidence, Verdict, audit_all, catalogue
 from fournines.drills.faults import named
 from fournines.drills.impact import lost_parts, parts_on
-from fournines.drills.remote import Books
+from fournines.drills.remote import WriteLedger
 from fournines.drills.targets import resolve
 from fournines.errors import DrillError, HostError
 from fournines.hosts import Fleet
 from fournines.model.cloud import Cloud, Placement
 from fournines.model.strategies import QUORUM
-from fournines.ops.facts import Trouble, Views, in_short, unhealthy
+from fournines.ops.facts import HealthProblem, Views, summarize_problems, unhealthy
 
 CLOUD = cloud()
 NO_API = Api(endpoints={}, ca_file="", username="", password="", project="")
@@ -203,11 +203,11 @@ class Reader:
 def test_acknowledged_blocks() -> None:
     cloud, views = stored()
     request = {"image": "i", "run": "00" * 16, "depth": 512}
-    books = Books(probe="block-write", host="c1", request=request, entries=((0, 7, 7), (1, 7, 8)))
+    books = WriteLedger(probe="block-write", host="c1", request=request, entries=((0, 7, 7), (1, 7, 8)))
     good: Mapping[str, object] = {"looked": 2, "acked": 2, "bad": 0, "such": []}
     lost: Mapping[str, object] = {"looked": 2, "acked": 2, "bad": 1, "such": ["slot 0: holds 6"]}
 
-    def look(*books: Books, **output: Mapping[str, object] | None) -> tuple[str, str]:
+    def look(*books: WriteLedger, **output: Mapping[str, object] | None) -> tuple[str, str]:
         fleet = {name: Reader(name, output.get(name)) for name in ("c1", "c2", "c3")}
         return catalogue()["acknowledged-blocks"].look(Evidence(cloud, fleet, views, {}, NO_API, books))
 
@@ -286,17 +286,17 @@ def test_unhealthy_lists_each_problem() -> None:
 
 
 def test_in_short_summarises_several_problems() -> None:
-    assert in_short([]) == ""
-    assert in_short([Trouble("c2", "galera", "Joining")]) == "galera on c2: Joining"
-    off = in_short([Trouble("c3", "", "is off")])
+    assert summarize_problems([]) == ""
+    assert summarize_problems([HealthProblem("c2", "galera", "Joining")]) == "galera on c2: Joining"
+    off = summarize_problems([HealthProblem("c3", "", "is off")])
     assert off.startswith("c3 ")
     assert off.endswith(": is off")
     found = [
-        Trouble("c1", "galera", "down: (2013, ...)"),
-        Trouble("c1", "nova", "500"),
-        Trouble("c2", "galera", "down"),
+        HealthProblem("c1", "galera", "down: (2013, ...)"),
+        HealthProblem("c1", "nova", "500"),
+        HealthProblem("c2", "galera", "down"),
     ]
-    assert in_short([*found, Trouble("c3", "", "is off")]) == "c3; galera on c1, c2; nova on c1"
+    assert summarize_problems([*found, HealthProblem("c3", "", "is off")]) == "c3; galera on c1, c2; nova on c1"
 
 
 def test_one_vip_holder() -> None:

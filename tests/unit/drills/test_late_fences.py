@@ -4,7 +4,7 @@ from switches import Switched
 
 from fournines.drills.late_fences import LateFences
 from fournines.errors import HostError
-from fournines.hosts import FENCED_S, PowerState
+from fournines.hosts import FENCE_SETTLE_S, PowerState
 
 
 class FlakyBmc(Switched):
@@ -37,7 +37,7 @@ def test_the_host_stays_off_until_the_fence_has_confirmed_it() -> None:
     for _ in range(2):
         host.power_off()
         assert late.power_on_due() == []
-        clock.now += FENCED_S - 0.1
+        clock.now += FENCE_SETTLE_S - 0.1
         assert late.power_on_due() == []
         clock.now += 0.1
         assert late.power_on_due() == ["c1"]
@@ -51,7 +51,7 @@ def test_an_unresponsive_bmc_is_retried() -> None:
     host.power_off()
     assert late.power_on_due() == []
     host.answers = False
-    clock.now += FENCED_S
+    clock.now += FENCE_SETTLE_S
     assert late.power_on_due() == []
     host.answers = True
     assert late.power_on_due() == ["c1"]

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fournines.clients.prober.samples import Sample
-from fournines.drills.outages import NONE, Bounds, Outage, between, caused, held, outages, union, worst
+from fournines.drills.outages import NONE, Bounds, Outage, between, caused, mark_stalls, outages, union, worst
 
 
 def record(*rows: tuple[float, float, str]) -> list[Sample]:
@@ -301,7 +301,7 @@ def stalled(begin: float, length: float) -> list[Sample]:
 @given(st.floats(1, 9), st.floats(LIMIT + EVERY + 2 * TOOK, 25))
 def test_a_stall_is_known_to_within_two_starts(begin: float, length: float) -> None:
     """Late responses show when the stall ended, whether or not it exceeded the deadline."""
-    (outage,) = outages(held(stalled(begin, length), LIMIT), quiet_s=TOOK)
+    (outage,) = outages(mark_stalls(stalled(begin, length), LIMIT), quiet_s=TOOK)
     assert outage.upper_s is not None
     assert outage.lower_s <= length + TOOK + 1e-6
     assert outage.upper_s >= length - 1e-6
@@ -309,11 +309,11 @@ def test_a_stall_is_known_to_within_two_starts(begin: float, length: float) -> N
 
 
 def test_a_short_wait_is_no_stall() -> None:
-    assert outages(held(stalled(5, LIMIT - 2 * TOOK), LIMIT)) == []
+    assert outages(mark_stalls(stalled(5, LIMIT - 2 * TOOK), LIMIT)) == []
 
 
 def test_a_wait_that_never_ended_is_of_unknown_length() -> None:
     samples = [replace(one, late=None) if one.late else one for one in stalled(5, 100)]
-    (outage,) = outages(held(samples, LIMIT))
+    (outage,) = outages(mark_stalls(samples, LIMIT))
     assert outage.upper_s is None
     assert outage.lower_s == outage.last_bad - outage.first_bad > 30

@@ -3,26 +3,26 @@ from __future__ import annotations
 from fournines.cli.clouds import load
 from fournines.clients.prober.run import Beat
 from fournines.clients.probes import catalogue
-from fournines.drills.pace import Lately, usual
+from fournines.drills.pace import RecentRates, default_rate
 
 
 def test_probe_rate_scales_with_cores_per_lab_host() -> None:
     lab = load("lab")
     assert len(lab.hosts) == 10
-    assert usual(lab, 2) == 0.4
-    assert usual(lab, 0.5) == 0.1, "two cores of a quarter of their speed"
-    assert usual(lab, 8) == 1.0, "never more than the probes' own rates"
+    assert default_rate(lab, 2) == 0.4
+    assert default_rate(lab, 0.5) == 0.1, "two cores of a quarter of their speed"
+    assert default_rate(lab, 8) == 1.0, "never more than the probes' own rates"
 
 
 def test_recent_slowness_lowers_the_rate() -> None:
-    lately = Lately(least=0.25, drills=3)
+    lately = RecentRates(least=0.25, drills=3)
     assert [lately.share(each) for each in (0.6, 0.3, 0.6, 0.6, 0.6)] == [0.6, 0.3, 0.3, 0.3, 0.6]
     assert [lately.share(each) for each in (0.1, 0.6)] == [0.1, 0.25], "a past low is limited by `least`"
 
 
 def test_real_hosts_get_the_full_rate() -> None:
     cloud = load("metal-example")
-    assert usual(cloud, 0.5) == 1.0
+    assert default_rate(cloud, 0.5) == 1.0
 
 
 def test_block_probes_are_never_slowed_down() -> None:

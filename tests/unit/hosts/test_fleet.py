@@ -9,7 +9,7 @@ import pytest
 from fournines.errors import HostError
 from fournines.hosts.fleet import fleet
 from fournines.hosts.nspawn import Nspawn
-from fournines.hosts.ssh import SshHost, SwitchedSshHost
+from fournines.hosts.ssh import SshHost, BmcSshHost
 from fournines.model.cloud import Bmc, Cloud, Host, Network, Ssh
 from fournines.state import State
 
@@ -41,7 +41,7 @@ def test_other_clouds_have_ssh_hosts_with_their_bmc(state: State, tmp_path: Path
     secret = tmp_path / "password"
     bmc = Bmc("192.0.2.1", 443, "/redfish/v1/Systems/1", "admin", str(secret))
     found = fleet(cloud(host(bmc, Ssh("192.0.2.11", 22, "root", None))), state)["c1"]
-    assert isinstance(found, SwitchedSshHost)
+    assert isinstance(found, BmcSshHost)
     assert found.bmc.password == secret
 
 
@@ -60,7 +60,7 @@ def test_a_host_without_ssh_settings_is_reported(state: State) -> None:
 def test_a_missing_bmc_password_breaks_only_power_control(state: State) -> None:
     bmc = Bmc("192.0.2.1", 443, "/redfish/v1/Systems/1", "admin", "/nonexistent/password")
     found = fleet(cloud(host(bmc, Ssh("192.0.2.11", 22, "root", None))), state)["c1"]
-    assert isinstance(found, SwitchedSshHost)
+    assert isinstance(found, BmcSshHost)
     with pytest.raises(HostError, match="/nonexistent/password") as caught:
         found.power()
     assert caught.value.code == "BMC-PASSWORD-UNREADABLE"

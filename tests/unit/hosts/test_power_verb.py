@@ -14,7 +14,7 @@ from typer.testing import CliRunner
 from fournines.cli.app import application
 from fournines.cli.clouds import load
 from fournines.errors import HostError
-from fournines.hosts.ssh import SwitchedSshHost
+from fournines.hosts.ssh import BmcSshHost
 from fournines.ops.maintain.site import Site
 from fournines.state import State
 
@@ -25,7 +25,7 @@ def bmc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Generator[MockBmc]:
     cloud = load("metal-example")
     with serving(tmp_path) as server:
         access = replace(cloud.host("ctl1").ssh, address="127.0.0.1")
-        fleet = {"ctl1": SwitchedSshHost("ctl1", access, tmp_path / "ssh", server.client())}
+        fleet = {"ctl1": BmcSshHost("ctl1", access, tmp_path / "ssh", server.client())}
         monkeypatch.setattr("fournines.cli.clouds.connect", lambda _: (cloud, State(cloud.name), fleet))
         monkeypatch.setattr("fournines.hosts.fleet.redfish", lambda *_: server.client())
         monkeypatch.setattr(Site, "run", lambda *_: "")

@@ -85,7 +85,7 @@ def test_an_untrusted_certificate_is_accepted_without_verify(server: MockBmc, tm
     assert Redfish("c1", bmc, "secret", other_ca.ca_file, timeout=5).power() == "on"
 
 
-@pytest.mark.parametrize("call", [Redfish.power, Redfish.power_on, Redfish.check_rights])
+@pytest.mark.parametrize("call", [Redfish.power, Redfish.power_on, Redfish.check_privileges])
 def test_an_unreachable_bmc(call) -> None:
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
@@ -186,16 +186,16 @@ def test_privileges_are_checked_without_a_change_of_power(server: MockBmc, quirk
     vars(server).update(quirks)
     if denied:
         with raises("BMC-PERMISSION-DENIED", denied) as caught:
-            server.client().check_rights()
+            server.client().check_privileges()
         assert "Operator" in caught.value.remedy
     else:
-        server.client().check_rights()
+        server.client().check_privileges()
     assert (server.posts, server.resets) == (posts, [])
 
 
 def test_a_wrong_password_is_tried_once(server: MockBmc) -> None:
     """BMCs lock an account after a few failed logins."""
     with raises("BMC-LOGIN-FAILED", "401 to GET") as caught:
-        server.client(password="guess").check_rights()
+        server.client(password="guess").check_privileges()
     assert "bmc.password_file" in caught.value.remedy
     assert server.logins_refused == 1

@@ -16,7 +16,7 @@ import pytest
 from rich.console import Console
 
 from fournines.cli.clouds import load
-from fournines.deploy.gather import Seen
+from fournines.deploy.gather import CheckResult
 from fournines.deploy.inspect import HostView, ServiceView
 from fournines.errors import HostError
 from fournines.hosts import Fleet
@@ -57,7 +57,7 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> State:
 
 
 def member(facts: Mapping[str, Any] | None = None, ok: bool = True, seen: str = "") -> ServiceView:
-    return ServiceView(Seen(ok, seen, 0.1), facts, "")
+    return ServiceView(CheckResult(ok, seen, 0.1), facts, "")
 
 
 def healthy(name: str) -> HostView:
@@ -265,11 +265,11 @@ def test_a_traceback_is_reduced_to_its_last_line(cloud: Cloud, state: State) -> 
 
 
 def test_host_problems_are_shown_although_all_daemons_are_healthy(cloud: Cloud, state: State) -> None:
-    degraded = replace(healthy("c2"), ails=("/ is not writable: Read-only file system",))
+    degraded = replace(healthy("c2"), host_problems=("/ is not writable: Read-only file system",))
     found = of(cloud, state, views(c2=degraded, g1=replace(healthy("g1"), clock_off=-31.0), g2=GONE))
     assert_problems(
         found,
-        ("HOST-DEGRADED", "c2", degraded.ails[0]),
+        ("HOST-DEGRADED", "c2", degraded.host_problems[0]),
         ("HOST-UNREACHABLE", "g2", GONE.why),
         (None, "g1", "31 s behind"),
     )
@@ -326,11 +326,11 @@ def test_nothing_is_reachable(cloud: Cloud, state: State) -> None:
     drawn(found)
 
 
-def served(state: State, *names: str) -> dict[str, Seen]:
+def served(state: State, *names: str) -> dict[str, CheckResult]:
     """The certificate checks of a host that serves the vault's certificates."""
     held = state.vault().certificates()
     return {
-        name: Seen(
+        name: CheckResult(
             True,
             json.dumps(
                 {
@@ -344,7 +344,7 @@ def served(state: State, *names: str) -> dict[str, Seen]:
     }
 
 
-def serving(state: State, **others: dict[str, Seen]) -> dict[str, HostView]:
+def serving(state: State, **others: dict[str, CheckResult]) -> dict[str, HostView]:
     """Healthy controllers that serve the vault's newly issued certificates."""
     vault = state.vault()
     names = ["api", *(f"{service}-{host}" for service in ("galera", "rabbitmq") for host in ("c1", "c2", "c3"))]
@@ -373,7 +373,7 @@ def test_certificates_are_listed_with_the_days_they_have_left(cloud: Cloud, stat
 
 def test_an_expiring_certificate_is_a_problem(cloud: Cloud, state: State) -> None:
     soon = json.dumps({"not_after": time.time() + 10.5 * 86400, "serial": "1"})
-    found = of(cloud, state, serving(state, c2={"galera-c2": Seen(True, soon, 0.1)}))
+    found = of(cloud, state, serving(state, c2={"galera-c2": CheckResult(True, soon, 0.1)}))
     assert found["certificates"]["galera-c2"]["days_left"] == 10, "the served certificate counts, not the vault's"
     assert_problems(
         found,
@@ -389,7 +389,7 @@ def unhealthy_broker(seen: dict[str, HostView]) -> dict[str, HostView]:
 
 
 def test_a_missing_certificate_is_a_problem_only_for_a_healthy_service(cloud: Cloud, state: State) -> None:
-    seen = serving(state, c3={"rabbitmq-c3": Seen(False, "timed out", 0.1)})
+    seen = serving(state, c3={"rabbitmq-c3": CheckResult(False, "timed out", 0.1)})
     assert_problems(of(cloud, state, seen), ("CERT-NOT-SERVED", "rabbitmq-c3", "timed out"))
     assert_problems(of(cloud, state, unhealthy_broker(seen)), ("SERVICE-UNHEALTHY", "rabbitmq on c3", "refused"))
 
@@ -401,7 +401,7 @@ def test_a_failed_verification_is_a_problem_also_for_an_unhealthy_service(
     cloud: Cloud, state: State, why: str, remedy: str
 ) -> None:
     output = f"[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: {why} (_ssl.c:1029)"
-    found = of(cloud, state, unhealthy_broker(serving(state, c3={"rabbitmq-c3": Seen(False, output, 0.1)})))
+    found = of(cloud, state, unhealthy_broker(serving(state, c3={"rabbitmq-c3": CheckResult(False, output, 0.1)})))
     assert_problems(found, ("SERVICE-UNHEALTHY", "rabbitmq"), ("CERT-VERIFY-FAILED", "rabbitmq-c3", "on c3"))
     assert found["problems"][1].endswith(f"({why}){remedy}")
     assert "certificates: 8, 1 failing" in drawn(found)

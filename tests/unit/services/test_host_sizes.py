@@ -16,7 +16,7 @@ from fournines.model.profile import sizes_for
 from fournines.services import catalogue
 from fournines.services import memory as _memory
 from fournines.services.galera import service as galera
-from fournines.services.galera.connections import opened
+from fournines.services.galera.connections import connection_count
 from fournines.services.sizing import sizes
 
 NEUTRON, NOVA, RABBITMQ = "/etc/neutron/neutron.conf", "/etc/nova/nova.conf", "/etc/rabbitmq/rabbitmq.conf"
@@ -89,8 +89,8 @@ def test_the_smallest_known_controller_counts_without_its_osds_and_guests(metal)
 @pytest.mark.parametrize(("cores", "memory"), [(2, 6), (8, 12), (16, 24), (32, 46), (64, 256)])
 def test_the_defaults_fit_into_memory_and_connection_limits(metal, vault, cores, memory):
     cloud = metal(cores, memory)
-    assert _memory.taken(cloud, cloud.host("ctl1")) <= memory * 1024
-    most = sum(opened(catalogue()[name], cloud).most for name in cloud.services)
+    assert _memory.used_megabytes(cloud, cloud.host("ctl1")) <= memory * 1024
+    most = sum(connection_count(catalogue()[name], cloud).most for name in cloud.services)
     rendered = files(cloud, vault)
     assert int(re.search(r"^max_connections = (\d+)", rendered[GALERA], re.M)[1]) > 3 * most
     assert min(map(int, re.findall(r"maxconn (\d+)", rendered["/etc/haproxy/local.cfg"]))) > most
@@ -100,7 +100,7 @@ def test_the_defaults_fit_into_memory_and_connection_limits(metal, vault, cores,
 def test_a_stated_connection_limit_bounds_the_default_workers(metal, limit):
     cloud = metal(64, 256, galera={"max_connections": limit})
     assert galera.settings(cloud).max_connections == limit
-    assert 3 * sum(opened(catalogue()[name], cloud).kept for name in cloud.services) <= limit
+    assert 3 * sum(connection_count(catalogue()[name], cloud).kept for name in cloud.services) <= limit
 
 
 def test_a_controller_ejects_itself_before_its_broker_blocks(metal, vault):

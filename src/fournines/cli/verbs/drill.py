@@ -41,8 +41,8 @@ def drill(
     from fournines.cli.progress import watch
     from fournines.drills import faults
     from fournines.drills.drill import drill as run
-    from fournines.drills.pace import usual
-    from fournines.drills.targets import NOWHERE
+    from fournines.drills.pace import default_rate
+    from fournines.drills.targets import NO_TARGET
     from fournines.ops.maintain import in_maintenance
 
     injury = faults.named(fault)
@@ -59,8 +59,8 @@ def drill(
     resolved, state, fleet = connect(cloud)
     with watch(f"drill {fault} on {resolved.name}") as observer:
         report = run(
-            *(resolved, fleet, state, injury, target or NOWHERE, observer),
-            speed=speed or usual(resolved),
+            *(resolved, fleet, state, injury, target or NO_TARGET, observer),
+            speed=speed or default_rate(resolved),
             aside=lambda views: in_maintenance(resolved, views),
             connections=connections or "fresh",
             requested=probe or (),

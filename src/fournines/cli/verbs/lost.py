@@ -31,14 +31,14 @@ def lost(
     from fournines.cli.clouds import host as one_of
     from fournines.cli.progress import watch
     from fournines.errors import NinesError
-    from fournines.ops.maintain.confirm_off import at_stake, declare_lost, protected
+    from fournines.ops.maintain.confirm_off import confirmation_warning, declare_lost, protected
     from fournines.ops.maintain.site import Site
 
     resolved, state, fleet = connect(cloud)
     names = list(dict.fromkeys(one_of(fleet, host).name for host in hosts))
     said = ", ".join(names)
     if computes := protected(resolved, names):
-        typer.echo(at_stake(computes), err=True)
+        typer.echo(confirmation_warning(computes), err=True)
         if not yes and sys.stdin.isatty() and not typer.confirm(f"Is {', '.join(computes)} powered off?", err=True):
             raise NinesError("not confirmed: nothing was changed")
     with state.lock(f"lost {said}"), watch(f"lost {said}") as observer:

@@ -33,7 +33,7 @@ def plan(
         found = plan_of(stages.stages(resolved, state.vault()), fleet, bmc_checks(fleet))
     for warning in found.warnings:
         typer.echo(f"warning: {warning}", err=True)
-    if moves := clouds_yaml.moves(resolved, state):
+    if moves := clouds_yaml.address_change_warning(resolved, state):
         typer.echo(moves, err=True)
     if as_json:
         typer.echo(json.dumps(found.as_json()))

@@ -52,4 +52,4 @@ def power(
     told = {"cloud": resolved.name, "host": name, "power": now, "changed": changed}
     typer.echo(json.dumps(told) if as_json else f"{name} is powered {now}")
     if action == Action.STATUS and (bmc := redfish(resolved.host(name), state)):
-        bmc.check_rights()
+        bmc.check_privileges()

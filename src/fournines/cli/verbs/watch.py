@@ -45,4 +45,4 @@ def watch(
     def tell(text: str) -> None:
         typer.echo(text, err=True)
 
-    watch(resolved, at, where, speed, tell, probe or (), lambda: certs.ends(resolved, vault))
+    watch(resolved, at, where, speed, tell, probe or (), lambda: certs.expiries(resolved, vault))

@@ -13,11 +13,11 @@ from fournines.clients.verify.s3 import keys, remove_bucket, s3
 from fournines.errors import WaitError
 from fournines.events import Event, Observer
 from fournines.model.cloud import Cloud
-from fournines.model.names import DEMO, EXTERNAL, MARK, WATCHES
+from fournines.model.names import DEMO, EXTERNAL, PROBE_PREFIX, WATCH_PREFIX
 from fournines.state import State
 
 _STAGE = "demo"
-_NAMES = f"^({DEMO}$|({MARK}|{WATCHES})-)"
+_NAMES = f"^({DEMO}$|({PROBE_PREFIX}|{WATCH_PREFIX})-)"
 """Matches guest and volume names and floating IP descriptions. It includes those of probes, since a killed prober
 leaves them on the demo's network and guest."""
 

@@ -14,7 +14,7 @@ from fournines.clients.demo import possible
 from fournines.clients.probes import GUEST, Api, Probe, ProbeError, Session, catalogue, describe
 from fournines.errors import DrillError
 from fournines.model.cloud import Cloud
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 from fournines.state import Vault
 
 _BOUND_S = 60
@@ -47,7 +47,7 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
 
 def api_of(cloud: Cloud, vault: Vault) -> Api:
     """The endpoints and admin credentials for probes, including an S3 key."""
-    return replace(admin_of(cloud, vault), access=MARK, secret=vault.password("s3 key of probes"))
+    return replace(admin_of(cloud, vault), access=PROBE_PREFIX, secret=vault.password("s3 key of probes"))
 
 
 def admin_of(cloud: Cloud, vault: Vault) -> Api:
@@ -63,7 +63,7 @@ def admin_of(cloud: Cloud, vault: Vault) -> Api:
     )
 
 
-def answerable(api: Api, probes: Sequence[Probe]) -> tuple[list[Probe], list[str]]:
+def supported_by_guest(api: Api, probes: Sequence[Probe]) -> tuple[list[Probe], list[str]]:
     """(the probes that the demo guest supports, a note for each skipped one).
 
     A guest from an older image lacks some paths. Without a guest, all guest probes are skipped without a note.

@@ -8,7 +8,7 @@ from typing import Any
 
 from fournines.clients.probes import HostProbe
 from fournines.model.cloud import Cloud, Host
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 USER, POOL = "cinder", "volumes"
 LANES = 4
@@ -40,5 +40,5 @@ def on_pool(do: str, limit_s: float, **more: Any) -> Mapping[str, Any]:
 def on_new_image(verb: str) -> Mapping[str, Any]:
     """A request to probe a new, uniquely named image."""
     run = uuid.uuid4().hex
-    image = f"{MARK}-{run}"
+    image = f"{PROBE_PREFIX}-{run}"
     return on_pool("probe", 3600, verb=verb, image=image, run=run, lanes=LANES, depth=DEPTH)

@@ -18,7 +18,7 @@ from typing import Any, Self, cast
 import aiohttp
 
 from fournines.clients.probes._connections import Connections, connector
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 GUEST = "guest"
 """The key of the demo guest in `Api.endpoints`."""
@@ -55,7 +55,7 @@ class Api:
     """The id of the demo guest, if there is one."""
     guest_fixed: str = ""
     """The demo guest's fixed IP."""
-    names: str = MARK
+    names: str = PROBE_PREFIX
     """The name prefix of the guests, floating IPs and volumes that probes create."""
 
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import hashlib
 
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 SIZE = 16 * 1024
 
 
 def path(key: str = "") -> str:
     """The URL path of an object, or of the bucket."""
-    return f"/{MARK}/{key}" if key else f"/{MARK}"
+    return f"/{PROBE_PREFIX}/{key}" if key else f"/{PROBE_PREFIX}"
 
 
 def content(key: str) -> bytes:

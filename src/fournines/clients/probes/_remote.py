@@ -12,6 +12,6 @@ from fournines.programs import STDIN_LOADER, framed
 COMMAND = ("python3", "-sP", "-c", STDIN_LOADER)
 
 
-def sent(program: str, request: Mapping[str, Any]) -> str:
+def stdin_for(program: str, request: Mapping[str, Any]) -> str:
     """Standard input for `COMMAND`: the program `onhost/PROGRAM.py`, then its request."""
     return f"{framed(f'{program}.py').decode()}{json.dumps(request)}\n"

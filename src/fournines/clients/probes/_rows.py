@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,4 +37,4 @@ class Rows:
     @classmethod
     def named(cls, table: str, key: str = "id", unlink: str = "") -> Rows:
         """Rows whose names begin with MARK."""
-        return cls(table=table, mine=f"name LIKE '{MARK}-%'", key=key, unlink=unlink)
+        return cls(table=table, mine=f"name LIKE '{PROBE_PREFIX}-%'", key=key, unlink=unlink)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.clients.probes import ApiProbe, Rows, Session
 from fournines.clients.probes._rest import create
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 
 class ComputeWrite(ApiProbe):
@@ -16,5 +16,5 @@ class ComputeWrite(ApiProbe):
     rows = Rows.named("nova_api.flavors", key="flavorid")
 
     async def once(self, session: Session, seq: int) -> str | None:
-        wanted = {"name": f"{MARK}-{seq}", "ram": 1, "vcpus": 1, "disk": 0, "os-flavor-access:is_public": False}
+        wanted = {"name": f"{PROBE_PREFIX}-{seq}", "ram": 1, "vcpus": 1, "disk": 0, "os-flavor-access:is_public": False}
         return await create(session, self.service, "/v2.1/flavors", wanted, 200, "flavor")

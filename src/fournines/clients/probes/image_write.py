@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.clients.probes import ApiProbe, Rows, Session
 from fournines.clients.probes._rest import create
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 
 class ImageWrite(ApiProbe):
@@ -16,5 +16,5 @@ class ImageWrite(ApiProbe):
     rows = Rows.named("glance.images")
 
     async def once(self, session: Session, seq: int) -> str | None:
-        wanted = {"name": f"{MARK}-{seq}", "visibility": "private"}
+        wanted = {"name": f"{PROBE_PREFIX}-{seq}", "visibility": "private"}
         return await create(session, self.service, "/v2/images", wanted, 201)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.clients.probes import ApiProbe, Rows, Session
 from fournines.clients.probes._rest import create
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 
 class NetworkWrite(ApiProbe):
@@ -16,5 +16,5 @@ class NetworkWrite(ApiProbe):
     rows = Rows.named("neutron.address_scopes")
 
     async def once(self, session: Session, seq: int) -> str | None:
-        wanted = {"name": f"{MARK}-{seq}", "ip_version": 4}
+        wanted = {"name": f"{PROBE_PREFIX}-{seq}", "ip_version": 4}
         return await create(session, self.service, "/v2.0/address-scopes", wanted, 201, "address_scope")

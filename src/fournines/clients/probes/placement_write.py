@@ -5,7 +5,7 @@ from __future__ import annotations
 import uuid
 
 from fournines.clients.probes import ApiProbe, ProbeError, Rows, Session
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 
 class PlacementWrite(ApiProbe):
@@ -18,7 +18,7 @@ class PlacementWrite(ApiProbe):
 
     async def once(self, session: Session, seq: int) -> str | None:
         wanted = str(uuid.uuid4())
-        body = {"name": f"{MARK}-{seq}", "uuid": wanted}
+        body = {"name": f"{PROBE_PREFIX}-{seq}", "uuid": wanted}
         answer = await session.request("POST", self.service, "/resource_providers", body=body, token=True)
         # In the default microversion, 1.0, the response has a Location header and no body.
         answer.want(201)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from fournines.clients.probes import ApiProbe, ProbeError, Session
 from fournines.clients.probes._objects import content, path
 from fournines.clients.probes._s3 import GATEWAY, ask
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
-_KEY = f"{MARK}-read"
+_KEY = f"{PROBE_PREFIX}-read"
 
 
 class S3Get(ApiProbe):

@@ -7,7 +7,7 @@ import hashlib
 from fournines.clients.probes import ApiProbe, ProbeError, Session
 from fournines.clients.probes._objects import content, path
 from fournines.clients.probes._s3 import GATEWAY, ask
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 
 class S3Put(ApiProbe):
@@ -19,7 +19,7 @@ class S3Put(ApiProbe):
     stores = True
 
     async def once(self, session: Session, seq: int) -> str | None:
-        key = f"{MARK}-{seq}"
+        key = f"{PROBE_PREFIX}-{seq}"
         data = content(key)
         answer = (await ask(session, "PUT", path(key), data)).want(200)
         if answer.headers.get("ETag", "").strip('"') != hashlib.md5(data, usedforsecurity=False).hexdigest():

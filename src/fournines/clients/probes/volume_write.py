@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.clients.probes import ApiProbe, Rows, Session
 from fournines.clients.probes._rest import create
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 
 class VolumeWrite(ApiProbe):
@@ -16,5 +16,5 @@ class VolumeWrite(ApiProbe):
     rows = Rows.named("cinder.volume_types")
 
     async def once(self, session: Session, seq: int) -> str | None:
-        wanted = {"name": f"{MARK}-{seq}", "os-volume-type-access:is_public": False}
+        wanted = {"name": f"{PROBE_PREFIX}-{seq}", "os-volume-type-access:is_public": False}
         return await create(session, self.service, "/v3/types", wanted, 200, "volume_type")

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 
 from fournines.clients.probes import ApiProbe, ProbeError, Rows, Session
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 
 class Write(ApiProbe):
@@ -18,11 +18,11 @@ class Write(ApiProbe):
     column = "write"
     interval_s = 0.5
     deadline_s = 5
-    rows = Rows(table="keystone.credential", mine=f"type = '{MARK}'")
+    rows = Rows(table="keystone.credential", mine=f"type = '{PROBE_PREFIX}'")
 
     async def once(self, session: Session, seq: int) -> str | None:
         blob = json.dumps({"seq": seq})
-        wanted = {"type": MARK, "user_id": session.token.user, "blob": blob}
+        wanted = {"type": PROBE_PREFIX, "user_id": session.token.user, "blob": blob}
         answer = await session.request("POST", "keystone", "/v3/credentials", body={"credential": wanted}, token=True)
         created = answer.want(201).object("credential")
         if not created.get("id") or created.get("blob") != blob:

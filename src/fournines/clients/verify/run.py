@@ -84,7 +84,7 @@ def verify(cloud: Cloud, vault: Vault, observer: Observer = silent, bound: float
     return found
 
 
-def proved(found: Sequence[Verified]) -> None:
+def require_verified(found: Sequence[Verified]) -> None:
     """Raises WaitError naming every API that failed, with its last error."""
     if failed := [each for each in found if each.ok is False]:
         seconds = max(each.seconds or 0 for each in failed)

@@ -9,8 +9,8 @@ from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._figures import number
 from fournines.design.checks._formatting import listed
 from fournines.model.cloud import Cloud, Host
-from fournines.services.memory import taken
-from fournines.services.openstack.nova.compute import NovaComputeOptions, kept_memory
+from fournines.services.memory import used_megabytes
+from fournines.services.openstack.nova.compute import NovaComputeOptions, reserved_memory
 
 _SERVICE = "nova-compute"
 
@@ -112,7 +112,7 @@ def _daemons(cloud: Cloud) -> Iterable[Finding]:
     """On real controllers whose memory is said; those alike are one finding."""
     small: dict[tuple[int, int], list[str]] = {}
     for host in cloud.having("control") if cloud.profile.production_checks else ():
-        needs = taken(cloud, host)
+        needs = used_megabytes(cloud, host)
         if host.memory_gigabytes is not None and needs > host.memory_gigabytes * 1024:
             small.setdefault((needs, host.memory_gigabytes), []).append(host.name)
     for (needs, has), names in small.items():
@@ -134,7 +134,7 @@ def _kinds(design: Design) -> tuple[_Kind, ...]:
     def memory(host: Host) -> float | None:
         if host.memory_gigabytes is None:
             return None
-        return max(0.0, host.memory_gigabytes - kept_memory(design.cloud, host) / 1024) * options.ram_allocation_ratio
+        return max(0.0, host.memory_gigabytes - reserved_memory(design.cloud, host) / 1024) * options.ram_allocation_ratio
 
     return (
         _Kind("guest_vcpus", "cores", "vCPUs", load.guest_vcpus, vcpus),

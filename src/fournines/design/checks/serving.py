@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed
-from fournines.services.galera.connections import Opened, opened
+from fournines.services.galera.connections import ConnectionCount, connection_count
 from fournines.services.galera.service import settings
-from fournines.services.haproxy.service import at_a_time
+from fournines.services.haproxy.service import server_maxconn
 from fournines.services.sizing import sizes
 
 API = Code(
@@ -86,7 +86,7 @@ def _apis(design: Design) -> Iterable[Finding]:
             capacity = design.services[name].capacity(design.cloud, endpoint.name)
             # Of one member nothing is left; that is said elsewhere.
             if endpoint.public and capacity is not None and members > 1:
-                each = at_a_time(capacity)
+                each = server_maxconn(capacity)
                 if wanted is None or each * (members - 1) < wanted:
                     served[endpoint.name] = each * (members - 1), each
     if not served:
@@ -116,8 +116,8 @@ def _connections(design: Design) -> Iterable[Finding]:
     if galera is None or not galera.hosts:
         return
     limit = settings(cloud).max_connections or 0
-    found: Mapping[str, tuple[int, Opened]] = {
-        name: (len(placement.hosts), opened(design.services[name], cloud)) for name, placement in cloud.services.items()
+    found: Mapping[str, tuple[int, ConnectionCount]] = {
+        name: (len(placement.hosts), connection_count(design.services[name], cloud)) for name, placement in cloud.services.items()
     }
     kept = sum(hosts * each.kept for hosts, each in found.values())
     most = sum(hosts * each.most for hosts, each in found.values())

@@ -14,7 +14,7 @@ from fournines.design.checks._formatting import listed
 from fournines.model.budgets import CLASSES, budget
 from fournines.model.columns import Column, Letter
 from fournines.model.timers import Timers
-from fournines.services.openstack.neutron.dhcp import alone
+from fournines.services.openstack.neutron.dhcp import one_agent_per_network
 
 _ROUNDING = 1e-9
 _FIX = "Timers follow provider.kind, as far as the cloud file does not set them under `timers`. "
@@ -111,11 +111,11 @@ def _bounds(design: Design) -> Iterable[_Bound]:
     if guests := costs.get("compute-agent"):
         columns: tuple[Column, ...] = ("attach", "volume-io", "fip", "dhcp")
         yield _Bound("H", columns, guests, "the host is fenced and its guests run on another one")
-        yield _Bound("H", ("create",), Timers.compute_left_out, "Nova gives the host no more guests")
+        yield _Bound("H", ("create",), Timers.compute_marked_down, "Nova gives the host no more guests")
     if router := costs.get("neutron-l3"):
         for letter in ("G", "S"):
             yield _Bound(letter, ("fip",), router, "VRRP makes another host active")
-    if alone(design.cloud):
+    if one_agent_per_network(design.cloud):
         yield _Bound("G", ("dhcp",), Timers.network_reassigned, "another DHCP agent is given its networks")
 
 

@@ -18,7 +18,7 @@ from functools import cache
 from typing import ClassVar, Literal
 
 from fournines.clients.probes import Api
-from fournines.drills.remote import Books
+from fournines.drills.remote import WriteLedger
 from fournines.errors import NinesError
 from fournines.hosts import Fleet
 from fournines.model.cloud import Cloud
@@ -52,7 +52,7 @@ class Evidence:
     """Write probe -> ids of its acknowledged writes. Has an entry for every write probe that ran."""
     api: Api
     """The clients' endpoints and credentials."""
-    books: tuple[Books, ...] = ()
+    books: tuple[WriteLedger, ...] = ()
     """Write ledgers of the probes that ran on hosts."""
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from fournines.clients.probes import HostProbe, catalogue
 from fournines.drills import blocks
 from fournines.drills.audits import Audit, Evidence, Outcome
-from fournines.drills.remote import Books
+from fournines.drills.remote import WriteLedger
 from fournines.errors import HostError
 
 
@@ -26,7 +26,7 @@ class AcknowledgedBlocks(Audit):
         return "fail" if "fail" in outcomes else "unknown" if "unknown" in outcomes else "ok", details
 
 
-def _read(books: Books, evidence: Evidence) -> tuple[Outcome, str]:
+def _read(books: WriteLedger, evidence: Evidence) -> tuple[Outcome, str]:
     """Verify the blocks from the first client that can read them."""
     errors: list[str] = []
     for name in _readers(books, evidence):
@@ -41,7 +41,7 @@ def _read(books: Books, evidence: Evidence) -> tuple[Outcome, str]:
     return "unknown", f"could not read the blocks on {', '.join(errors) or 'any host'}"
 
 
-def _readers(books: Books, evidence: Evidence) -> list[str]:
+def _readers(books: WriteLedger, evidence: Evidence) -> list[str]:
     """The client hosts, with the writer last."""
     probe = catalogue()[books.probe]
     clients = probe.clients(evidence.cloud) if isinstance(probe, HostProbe) else ()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from fournines.deploy.transport import pick
+from fournines.deploy.transport import get_host
 from fournines.drills.audits import Audit, Evidence, Outcome
 from fournines.errors import HostError
 from fournines.hosts import run
@@ -37,7 +37,7 @@ class OneVipHolder(Audit):
 def _holds_vip(evidence: Evidence, name: str) -> bool | None:
     """Whether the host's kernel has the VIP on a link. None: the host does not respond."""
     try:
-        links = json.loads(run(pick(evidence.fleet, name), ("ip", "-json", "-4", "address", "show"), timeout=30))
+        links = json.loads(run(get_host(evidence.fleet, name), ("ip", "-json", "-4", "address", "show"), timeout=30))
     except (HostError, ValueError):
         return None
     # Every controller has the VIP on its loopback.

@@ -32,7 +32,7 @@ class QuorumQueuesWhole(Audit):
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         brokers = [host.name for host in evidence.cloud.services[_BROKER].hosts]
-        within_s = rabbitmq.REGROWN_S + _CATCH_UP_S
+        within_s = rabbitmq.RECONCILIATION_INTERVAL_S + _CATCH_UP_S
         return poll_until_ok(
             lambda: judge(_query(evidence.fleet, brokers), brokers),
             within_s,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fournines.drills.faults import AND, recorded
-from fournines.drills.targets import LEADERS, NOWHERE
+from fournines.drills.targets import LEADERS, NO_TARGET
 
 Aimed = tuple[str, str]
 """(fault, target)"""
@@ -12,7 +12,7 @@ Aimed = tuple[str, str]
 def doubled(one: Aimed, other: Aimed) -> Aimed | None:
     """The two as one; None: they cannot both be done. What silences its hosts comes second: on those nothing could
     be done after it."""
-    if NOWHERE in (one[1], other[1]):
+    if NO_TARGET in (one[1], other[1]):
         return None
     known = [recorded(*each) for each in (one, other)]
     silent = [bool(each and each.silences) for each in known]

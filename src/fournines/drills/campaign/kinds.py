@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from typing import Any, Self, get_args
 
 from fournines.drills.faults import Fault, named
-from fournines.drills.targets import LEADERS, NOWHERE, among
+from fournines.drills.targets import LEADERS, NO_TARGET, role_selection
 from fournines.errors import DrillError, NinesError
 from fournines.model.budgets import CLASSES, ROLES
 from fournines.model.cloud import Cloud, Role
@@ -134,7 +134,7 @@ def _kind(cloud: Cloud, fault: Fault) -> Kind:
     role = fault.target.partition(":")[0]
     count = 1
     if role in get_args(Role):
-        pool, count = among(fault.target, cloud)
+        pool, count = role_selection(fault.target, cloud)
     elif fault.target:
         return Kind(fault.name, (fault.target,))
     elif fault.silences or fault.severs:
@@ -144,7 +144,7 @@ def _kind(cloud: Cloud, fault: Fault) -> Kind:
     elif members is not None:
         pool = members
     else:
-        return Kind(fault.name, (NOWHERE,))
+        return Kind(fault.name, (NO_TARGET,))
     if members is not None:
         pool = tuple(name for name in pool if name in members)
     if len(pool) < count:

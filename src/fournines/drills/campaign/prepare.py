@@ -24,8 +24,8 @@ from fournines.drills.campaign.run import Asked, Campaign, tidy
 from fournines.drills.drill import drill
 from fournines.drills.faults import Fault, catalogue, named
 from fournines.drills.healthy import await_healthy
-from fournines.drills.pace import Lately, now, usual
-from fournines.drills.targets import LEADERS, NOWHERE, means, resolve
+from fournines.drills.pace import RecentRates, now, default_rate
+from fournines.drills.targets import LEADERS, NO_TARGET, means, resolve
 from fournines.drills.windows import Windows
 from fournines.errors import DrillError, LockedError
 from fournines.events import Event, Observer
@@ -47,7 +47,7 @@ class Site:
     fleet: Fleet
     state: State
     observer: Observer
-    lately: Lately = field(default_factory=lambda: Lately(least=min(SPEEDS)))
+    lately: RecentRates = field(default_factory=lambda: RecentRates(least=min(SPEEDS)))
 
     def begin(
         self,
@@ -171,7 +171,7 @@ class Site:
                 planned.target,
                 observer,
                 planned.windows,
-                min(planned.speed, self.lately.share(usual(self.cloud))),
+                min(planned.speed, self.lately.share(default_rate(self.cloud))),
                 folder.results,
                 folder.foretell,
                 lambda views: in_maintenance(self.cloud, views),
@@ -203,7 +203,7 @@ class Site:
         self._tell("done", "rest")
 
     def _able(self, views: Views, fault: Fault, target: str) -> None:
-        if target == NOWHERE:
+        if target == NO_TARGET:
             return
         names: Sequence[str] = resolve(target, views, self.cloud)
         if target in LEADERS:

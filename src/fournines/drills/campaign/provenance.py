@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from fournines.deploy.gather import HostLook
+from fournines.deploy.gather import HostState
 from fournines.model.cloud import Cloud
 from fournines.model.resources import File
 from fournines.model.steps import Stage
@@ -29,7 +29,7 @@ def configuration(stages: Iterable[Stage]) -> str:
     return digest.hexdigest()
 
 
-def versions(looked: Mapping[str, HostLook]) -> dict[str, dict[str, str]]:
+def versions(looked: Mapping[str, HostState]) -> dict[str, dict[str, str]]:
     """Host -> package -> version."""
     return {name: dict(sorted(look.versions.items())) for name, look in sorted(looked.items())}
 

@@ -21,7 +21,7 @@ from typing import ClassVar, Literal
 from fournines.drills.faults._timer import HEALED_AFTER_S as HEALED_AFTER_S
 from fournines.drills.faults._timer import undo_all as undo_all
 from fournines.errors import DrillError, HostError
-from fournines.hosts import FENCED_S, Fleet, Host, Mains, Power, run
+from fournines.hosts import FENCE_SETTLE_S, Fleet, Host, Mains, Power, run
 from fournines.model.cloud import Cloud
 from fournines.model.columns import Letter
 from fournines.parallel import parallel
@@ -151,7 +151,7 @@ def booted(host: Host) -> None:
             # The caller's next command reports the error.
             if time.monotonic() >= end:
                 return
-            time.sleep(FENCED_S)
+            time.sleep(FENCE_SETTLE_S)
 
 
 def undo_on(hosts: Sequence[Host], command: Sequence[str], timeout: float = 60) -> None:
@@ -174,7 +174,7 @@ def undo(host: Host, how: Callable[[], object]) -> None:
             if last or not isinstance(host, Power):
                 raise
             # If a fence interrupted the command, the host is off after this delay.
-            time.sleep(FENCED_S)
+            time.sleep(FENCE_SETTLE_S)
 
 
 @cache

@@ -55,4 +55,4 @@ class Filter(Fault):
 
 
 def _ssh_ports(host: Host) -> str:
-    return host.way_in if isinstance(host, SshHost) else "22"
+    return host.ssh_ports if isinstance(host, SshHost) else "22"

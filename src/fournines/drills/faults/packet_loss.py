@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 
 from fournines.drills.faults._filter import Filter
 from fournines.hosts import Host, Sharing
-from fournines.services.supervision.onhost.outlier import LATER, OUT
+from fournines.services.supervision.onhost.outlier import STOP_DELAY_S, OUT
 
 PERCENT = 30
 
@@ -26,7 +26,7 @@ class PacketLoss(Filter):
         for host in targets:
             if isinstance(host, Sharing):
                 # A controller that ejects itself reloads its daemons. A real one would do that on its own CPUs.
-                host.give_way_while(str(OUT), LATER)
+                host.give_way_while(str(OUT), STOP_DELAY_S)
         super().inject(targets)
 
     def dropped(self, host: Host, targets: Sequence[Host]) -> Mapping[str, Sequence[str]]:

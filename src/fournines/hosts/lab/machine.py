@@ -32,7 +32,7 @@ from pathlib import Path
 from typing import Literal
 
 from fournines.errors import HostError, NinesError
-from fournines.hosts import FENCED_S
+from fournines.hosts import FENCE_SETTLE_S
 from fournines.hosts.lab import links, network, weights
 from fournines.hosts.lab.cgroups import BOOT, EXEC, JOIN, Group
 from fournines.hosts.lab.names import Names
@@ -238,7 +238,7 @@ class Machine:
                 self.await_init()
                 break
             except HostError:
-                time.sleep(FENCED_S)
+                time.sleep(FENCE_SETTLE_S)
                 if last or self.power() == "on":
                     raise
 

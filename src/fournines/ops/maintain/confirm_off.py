@@ -35,7 +35,7 @@ def protected(cloud: Cloud, names: Sequence[str]) -> list[str]:
     return [name for name in names if runs and "compute" in cloud.host(name).roles]
 
 
-def at_stake(names: Sequence[str]) -> str:
+def confirmation_warning(names: Sequence[str]) -> str:
     """What the operator must know before confirming."""
     return (
         f"The guests of {', '.join(names)} will be started on other hosts without fencing. If such a host still runs, "

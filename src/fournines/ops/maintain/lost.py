@@ -15,7 +15,7 @@ from fournines.events import Event
 from fournines.hosts import Power
 from fournines.model.cloud import Cloud, Placement
 from fournines.model.steps import Command
-from fournines.ops.facts import in_short, troubles
+from fournines.ops.facts import summarize_problems, health_problems
 from fournines.ops.maintain.site import ANSWER_S, Site
 from fournines.parallel import parallel
 from fournines.services import catalogue
@@ -43,8 +43,8 @@ def force_quorum(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
             site.observer(Event("done", name, "quorum forced", host=host, seconds=time.monotonic() - begun))
 
     def pending() -> str:
-        found = troubles(site.look(left), site.cloud)
-        return in_short([each for each in found if each.host in left and each.service in ("", *commands)])
+        found = health_problems(site.look(left), site.cloud)
+        return summarize_problems([each for each in found if each.host in left and each.service in ("", *commands)])
 
     site.wait("recover", ANSWER_S, pending, "see nines status and nines logs HOST; then run it again")
     return left

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
-from fournines.ops.facts import facts, troubles, unhealthy
+from fournines.ops.facts import facts, health_problems, unhealthy
 from fournines.ops.maintain import Views
 from fournines.services import catalogue
 
@@ -27,7 +27,7 @@ def refusal(cloud: Cloud, views: Views, present: Mapping[str, Collection[str]], 
     if problems:
         # Suggest removal only for pure compute hosts: other hosts vote or hold replicas.
         down = [
-            each for each in troubles(views, cloud) if not each.service and cloud.host(each.host).roles <= {"compute"}
+            each for each in health_problems(views, cloud) if not each.service and cloud.host(each.host).roles <= {"compute"}
         ]
         names = " and ".join(each.host for each in down if each.host != host)
         removal = f"; if {names} stays down: remove it from the cloud file, then nines apply" if names else ""

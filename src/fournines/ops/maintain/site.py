@@ -9,13 +9,13 @@ from typing import TypeVar
 
 from fournines.clients.verify.client import Client, clients, failures
 from fournines.deploy.inspect import HostView, inspect
-from fournines.deploy.transport import pick
+from fournines.deploy.transport import get_host
 from fournines.errors import NinesError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet, run
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
-from fournines.ops.facts import Trouble, troubles
+from fournines.ops.facts import HealthProblem, health_problems
 from fournines.state import Vault
 
 ANSWER_S = 600.0
@@ -47,7 +47,7 @@ class Site:
 
     def run(self, host: str, command: Command) -> str:
         """Run a command on a host and return its output. Raises HostError."""
-        return run(pick(self.fleet, host), command.argv, stdin=command.stdin, timeout=command.timeout)
+        return run(get_host(self.fleet, host), command.argv, stdin=command.stdin, timeout=command.timeout)
 
     def note(self, stage: str, text: str, host: str | None = None) -> None:
         self.observer(Event("note", stage, text, host=host))
@@ -68,16 +68,16 @@ class Site:
     def wait_healthy(self, stage: str, host: str) -> None:
         """Wait until the host's services are healthy, except for problems that other hosts share. Raises WaitError."""
 
-        before: list[Trouble] = []
+        before: list[HealthProblem] = []
 
         def left() -> str:
             nonlocal before
-            last, before = before, troubles(self.look([host]), self.cloud, host)
+            last, before = before, health_problems(self.look([host]), self.cloud, host)
             own = before
             # Inspecting all hosts loads them, so do that only when this host's state has stopped changing.
             if own and own == last:
                 # While another controller is dead, Corosync is unhealthy everywhere. That must not block this host.
-                common = {(each.service, each.why) for each in troubles(self.look(), self.cloud) if each.host != host}
+                common = {(each.service, each.why) for each in health_problems(self.look(), self.cloud) if each.host != host}
                 own = [each for each in own if not each.service or (each.service, each.why) not in common]
             return "; ".join(map(str, own))
 

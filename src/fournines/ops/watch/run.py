@@ -16,7 +16,7 @@ from fournines.clients.prober.selection import admin_of, probes_of
 from fournines.clients.probes import Api, ApiProbe, Probe
 from fournines.errors import DrillError, NinesError
 from fournines.model.cloud import Cloud
-from fournines.model.names import WATCHES
+from fournines.model.names import WATCH_PREFIX
 from fournines.ops.watch import certificates
 from fournines.ops.watch.metrics import Metrics
 from fournines.ops.watch.probers import ContinuousProbers
@@ -59,7 +59,7 @@ def api(cloud: Cloud, state: State) -> Api:
             "run nines watch where nines up or apply ran, with the same NINES_STATE",
             code="WATCH-NO-CREDENTIALS",
         )
-    return replace(admin_of(cloud, vault), names=WATCHES)
+    return replace(admin_of(cloud, vault), names=WATCH_PREFIX)
 
 
 def watch(

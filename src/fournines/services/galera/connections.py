@@ -15,7 +15,7 @@ _SPARE = 50
 
 
 @dataclass(frozen=True, slots=True)
-class Opened:
+class ConnectionCount:
     """Connections that one service's daemons open on one host."""
 
     kept: int
@@ -24,14 +24,14 @@ class Opened:
     """At peak, including pool overflow."""
 
 
-def opened(service: Service, cloud: Cloud) -> Opened:
+def connection_count(service: Service, cloud: Cloud) -> ConnectionCount:
     """Each process has one pool per schema. A request holds one connection of a pool at a time, so an API's pool never
     has more connections than its process has threads."""
     database = getattr(service, "database", None)
     if not isinstance(database, Database):
-        return Opened(0, 0)
+        return ConnectionCount(0, 0)
     pools = [(count * len(database.schemas), threads or POOL + OVERFLOW) for count, threads in service.processes(cloud)]
-    return Opened(
+    return ConnectionCount(
         sum(count * min(POOL, threads) for count, threads in pools),
         sum(count * min(POOL + OVERFLOW, threads) for count, threads in pools),
     )
@@ -42,14 +42,14 @@ def database_limit(cloud: Cloud) -> int:
     if cloud.profile.sizes is not None:
         return _MINIMUM
     most = sum(
-        len(placement.hosts) * opened(catalogue()[name], cloud).most for name, placement in cloud.services.items()
+        len(placement.hosts) * connection_count(catalogue()[name], cloud).most for name, placement in cloud.services.items()
     )
     return max(_MINIMUM, _round_up(most + _SPARE))
 
 
 def proxy_limit(cloud: Cloud) -> int:
     """`maxconn` of a controller's local HAProxy, through which all its daemons reach the database and etcd."""
-    return max(4000, _round_up(sum(opened(catalogue()[name], cloud).most for name in cloud.services) + _STEP))
+    return max(4000, _round_up(sum(connection_count(catalogue()[name], cloud).most for name in cloud.services) + _STEP))
 
 
 def _round_up(connections: int) -> int:

@@ -22,7 +22,7 @@ from fournines.model.strategies import LOCAL
 from fournines.services import Certificate, Service, catalogue
 from fournines.services.galera.connections import proxy_limit
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
-from fournines.services.render import PASSED, template, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, template, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -135,6 +135,6 @@ def _unit() -> str:
             ("SuccessExitStatus", "143"),
             ("Restart", "always"),
             ("RestartSec", "1"),
-            PASSED,
+            REQUEST_PATH_PRIORITY,
         ],
     )

@@ -18,7 +18,7 @@ from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
 from fournines.model.steps import Check, Http
 from fournines.model.strategies import ADDRESS
 from fournines.services import Certificate, Options, Remark, Said, Service, catalogue, public_name
-from fournines.services.render import PASSED, template
+from fournines.services.render import REQUEST_PATH_PRIORITY, template
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -104,7 +104,7 @@ def _public_with_certificate(cloud: Cloud) -> Public | None:
     return cloud.public if cloud.public and cloud.public.certificate else None
 
 
-def at_a_time(capacity: int) -> int:
+def server_maxconn(capacity: int) -> int:
     """`maxconn` for a server with that capacity: three quarters, so that a health check always finds a free thread.
     A failed check then means that the server is hung, not busy."""
     return max(1, capacity * 3 // 4)
@@ -126,7 +126,7 @@ def _maxconn(cloud: Cloud) -> dict[str, tuple[str, str]]:
     for name, placement in cloud.services.items():
         for endpoint in placement.endpoints:
             capacity = catalogue()[name].capacity(cloud, endpoint.name)
-            total = at_a_time(capacity) if capacity else 0
+            total = server_maxconn(capacity) if capacity else 0
             lasting = max(1, total * 2 // 3) if endpoint.lasting else 0
             limits[endpoint.name] = f" maxconn {max(1, total - lasting)}" if total else "", f" maxconn {lasting}"
     return limits
@@ -138,5 +138,5 @@ def _drop_in(vip: str) -> str:
         "[Unit]\nStartLimitIntervalSec=0\n\n"
         f"[Service]\nExecStartPre=/sbin/ip address replace {vip}/32 dev lo scope host\n"
         "ExecStartPost=/usr/bin/touch /var/lib/fournines/haproxy-served\n"
-        f"{'='.join(PASSED)}\nKillSignal=SIGUSR1\nTimeoutStopSec=40\n"
+        f"{'='.join(REQUEST_PATH_PRIORITY)}\nKillSignal=SIGUSR1\nTimeoutStopSec=40\n"
     )

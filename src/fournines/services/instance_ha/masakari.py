@@ -90,7 +90,7 @@ class Masakari(OpenStack):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         # HAProxy already checks the API continuously.
-        return _oslo.hears(cloud, ["masakari-engine.service"])
+        return _oslo.broker_connected(cloud, ["masakari-engine.service"])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
@@ -181,7 +181,7 @@ def _segment(cloud: Cloud, vault: Vault) -> Step:
         cloud,
         vault,
         name="make a failover segment of the compute hosts",
-        done=admin_steps.alike("the segment", queries),
+        done=admin_steps.no_differences("the segment", queries),
         program="masakari_segment.py",
         nova=admin_steps.url(cloud, "nova"),
         masakari=admin_steps.url(cloud, Masakari.name),

@@ -117,7 +117,7 @@ class InstanceHa(Service):
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield ceph.provide(cloud, vault, self.name, users={f"client.{_USER}": _CAPS})
-        yield pacemaker.started(cloud, _UNIT)
+        yield pacemaker.start_step(cloud, _UNIT)
 
     def _config(self, cloud: Cloud, vault: Vault) -> str:
         options = InstanceHaOptions.model_validate(cloud.services[self.name].options)

@@ -17,7 +17,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Tcp
 from fournines.model.strategies import LOCAL
 from fournines.services import Options, Service
-from fournines.services.render import PASSED, template
+from fournines.services.render import REQUEST_PATH_PRIORITY, template
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -68,7 +68,7 @@ class Memcached(Service):
         yield Directory(path="/etc/systemd/system/memcached.service.d")
         # High priority: clients treat a slow cache as dead, and then do several times the work. No start limit:
         # Debian's unit gives up after five failed starts within half a second, as when memory is short.
-        drop_in = f"[Unit]\nStartLimitIntervalSec=0\n\n[Service]\n{'='.join(PASSED)}\nRestartSec=1\n"
+        drop_in = f"[Unit]\nStartLimitIntervalSec=0\n\n[Service]\n{'='.join(REQUEST_PATH_PRIORITY)}\nRestartSec=1\n"
         yield File(path=_DROP_IN, content=drop_in)
         yield Unit(name="memcached.service", reads=tuple(reads))
 

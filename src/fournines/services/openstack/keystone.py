@@ -25,7 +25,7 @@ from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED, ac
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches import digests
 from fournines.services.openstack.patches.startup import startup_hook
-from fournines.services.render import PASSED, ini, timer, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, ini, timer, unit
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -171,7 +171,7 @@ class Keystone(Service):
                 user="keystone",
                 ini_path=_UWSGI,
                 before=["/bin/systemctl start keystone-fernet.service"],
-                more=[PASSED],
+                more=[REQUEST_PATH_PRIORITY],
             ),
         )
         yield Unit(name="keystone-fernet.timer", reads=(_TIMER,))

@@ -178,7 +178,7 @@ def _fenced_non_members(cloud: Cloud) -> tuple[Host, ...]:
     return tuple(host for host in fenced.values() if host not in members)
 
 
-def started(cloud: Cloud, unit: str) -> Step:
+def start_step(cloud: Cloud, unit: str) -> Step:
     """Clears the start failures that Pacemaker recorded before the unit was installed; it does not retry by itself."""
     name = unit.removesuffix(".service")
     found = f"crm_resource --locate --resource {name} 2>&1 | grep 'is running on'"

@@ -49,7 +49,7 @@ _REMOVED_NODES = (
 )
 _PACKAGES_MB = 3000
 """Allowance for a controller's packages and their downloads. Those of all roles together install 2.2 GB."""
-REGROWN_S = 60
+RECONCILIATION_INTERVAL_S = 60
 """How often each broker adds missing replicas to quorum queues (continuous membership reconciliation)."""
 
 
@@ -99,7 +99,7 @@ class Rabbitmq(Service):
                 options=options,
                 definitions=_DEFINITIONS,
                 port=PORT,
-                reconciliation_ms=REGROWN_S * 1000,
+                reconciliation_ms=RECONCILIATION_INTERVAL_S * 1000,
                 authority=authority_file(cloud),
                 pem=_PEM,
             ),

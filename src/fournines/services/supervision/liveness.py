@@ -16,7 +16,7 @@ from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Service, catalogue
-from fournines.services.render import PASSED, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, unit
 from fournines.state import Vault
 
 _UNIT = "liveness.service"
@@ -57,6 +57,6 @@ def _unit() -> str:
             ("StandardInput", f"file:{_CONF}"),
             ("Restart", "always"),
             ("RestartSec", "1"),
-            PASSED,
+            REQUEST_PATH_PRIORITY,
         ],
     )

@@ -19,12 +19,12 @@ from fournines.clients.prober.run import Beat, Plan
 from fournines.clients.prober.samples import Noise, Sample
 from fournines.clients.probes import HostProbe, catalogue
 from fournines.clients.probes._blocks import DEPTH, LANES
-from fournines.clients.probes._remote import COMMAND, sent
+from fournines.clients.probes._remote import COMMAND, stdin_for
 from fournines.clients.probes.onhost.blocks import BLOCK, NEVER, block, missing, number, place
 from fournines.drills import blocks
 from fournines.drills.fleet import ProbeFleet
-from fournines.drills.outages import held, outages
-from fournines.drills.remote import Books, Errand
+from fournines.drills.outages import mark_stalls, outages
+from fournines.drills.remote import WriteLedger, Assignment
 from fournines.errors import DrillError, HostError
 
 RUN = bytes(range(16))
@@ -65,15 +65,15 @@ def test_slots_do_not_overlap_and_each_lane_is_an_object() -> None:
     assert [here // (4 << 20) for here in places] == [slot // DEPTH for slot in range(LANES * DEPTH)]
 
 
-def errand(host: ClientHost, name: str = "block-write", deadline: float = 0.6) -> Errand:
+def errand(host: ClientHost, name: str = "block-write", deadline: float = 0.6) -> Assignment:
     probe = catalogue()[name]
     assert isinstance(probe, HostProbe)
-    return Errand(probe=probe, beat=Beat(probe=name, interval_s=0.05, deadline_s=deadline), host=host)
+    return Assignment(probe=probe, beat=Beat(probe=name, interval_s=0.05, deadline_s=deadline), host=host)
 
 
 def probed(
-    keystone: LittleCloud, folder: Path, do: Callable[[ProbeFleet], None], *errands: Errand
-) -> tuple[list[Sample], Noise, tuple[Books, ...]]:
+    keystone: LittleCloud, folder: Path, do: Callable[[ProbeFleet], None], *errands: Assignment
+) -> tuple[list[Sample], Noise, tuple[WriteLedger, ...]]:
     beat = Beat(probe="token", interval_s=0.5, deadline_s=5)
     plan = Plan(api=keystone.api(), beats=(beat,), samples=folder / "samples.jsonl")
     with ProbeFleet(plan, errands) as fleet:
@@ -158,13 +158,13 @@ def test_a_stall_is_bracketed_and_its_blocks_are_accounted_for(
         assert one.end <= one.late, "it failed at its deadline, and may complete just then"
     slack = max(one.latency for one in writes if one.end < down_from) + 0.1
     slack += max(one.start - one.intended for one in writes)
-    (outage,) = [each for each in outages(held(writes, 1.5), quiet_s=slack) if each.bad > 5]
+    (outage,) = [each for each in outages(mark_stalls(writes, 1.5), quiet_s=slack) if each.bad > 5]
     assert outage.upper_s is not None
     # Timeouts of later requests come from this machine's own slowness.
     end = max([up_by, *(one.intended for one in bad)])
     assert outage.lower_s <= end - down_from + slack
     assert outage.upper_s >= up_from - down_by
-    assert outage.stood > bad[-1].intended - bad[0].intended, "more than the deadlines alone show"
+    assert outage.stalled_s > bad[-1].intended - bad[0].intended, "more than the deadlines alone show"
     assert {entry[1] == entry[2] for entry in books.entries} == {True}, "the late ones are acknowledged blocks as well"
     assert blocks.verify(ClientHost("c2", ceph), books)["bad"] == 0
 
@@ -252,7 +252,7 @@ def test_the_program_exits_with_its_caller(ceph: LittleCeph, begun: bool) -> Non
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdin is not None
         assert process.stdout is not None
-        process.stdin.write(sent("blocks", request).encode())
+        process.stdin.write(stdin_for("blocks", request).encode())
         process.stdin.flush()
         assert json.loads(process.stdout.readline()) == {"ready": True}
         if begun:

@@ -9,7 +9,7 @@ import aiohttp
 import pytest
 from little_cloud import PASSWORD, SECRET, LittleCloud, Member, Mode
 
-from fournines.clients.prober.selection import answerable
+from fournines.clients.prober.selection import supported_by_guest
 from fournines.clients.probes import Api, ApiProbe, Connections, ProbeError, Session, api_probe, catalogue, describe
 from fournines.clients.probes._objects import content
 from fournines.drills import objects, rows
@@ -164,17 +164,17 @@ def test_probes_that_the_guest_does_not_support_are_skipped(keystone: LittleClou
     every = [*catalogue().values()]
     guest_probes = {probe.name for probe in every if probe.guest_path}
     assert guest_probes == {"guest-http", "guest-write", "dhcp-renew", "attach"}
-    assert answerable(keystone.api(), every) == (every, [])
+    assert supported_by_guest(keystone.api(), every) == (every, [])
     keystone.guest_lacks.add("/cgi-bin/renew")
-    probes, (note,) = answerable(keystone.api(), every)
+    probes, (note,) = supported_by_guest(keystone.api(), every)
     assert {*every} - {*probes} == {catalogue()["dhcp-renew"]}
     assert note.startswith("dhcp-renew ")
     assert "nines demo --delete" in note
     keystone.become("error")
-    assert answerable(keystone.api(), every) == (every, []), "the baseline reports a broken guest"
+    assert supported_by_guest(keystone.api(), every) == (every, []), "the baseline reports a broken guest"
     keystone.become("refuse")
-    assert answerable(keystone.api(), every) == (every, [])
-    probes, notes = answerable(keystone.api(guest=""), every)
+    assert supported_by_guest(keystone.api(), every) == (every, [])
+    probes, notes = supported_by_guest(keystone.api(guest=""), every)
     assert ({probe.name for probe in every} - {probe.name for probe in probes}, notes) == (guest_probes, [])
 
 

@@ -20,7 +20,7 @@ from fournines.drills.audits import Evidence
 from fournines.drills.audits import catalogue as audits
 from fournines.errors import DrillError
 from fournines.model.cloud import Endpoint
-from fournines.model.names import MARK
+from fournines.model.names import PROBE_PREFIX
 
 S3_PROBES = [catalogue()["s3-get"], catalogue()["s3-put"]]
 
@@ -93,16 +93,16 @@ def test_the_client_of_round_trips(keystone: LittleCloud, monkeypatch: pytest.Mo
     http = SimpleNamespace(verify=keystone.ca_file)
     at: Any = SimpleNamespace(cloud=cloud, http=http, until=time.monotonic() + 120, one_request=65)
     objects.ready(keystone.api(), S3_PROBES)
-    client = s3(at, "radosgw", MARK, SECRET)
+    client = s3(at, "radosgw", PROBE_PREFIX, SECRET)
     assert client.meta.config.read_timeout == 65, "inherited from the round trip's client"
-    client.put_object(Bucket=MARK, Key="key", Body=b"whole")
-    assert client.get_object(Bucket=MARK, Key="key")["Body"].read() == b"whole"
+    client.put_object(Bucket=PROBE_PREFIX, Key="key", Body=b"whole")
+    assert client.get_object(Bucket=PROBE_PREFIX, Key="key")["Body"].read() == b"whole"
     keystone.become("error")
     keystone.requests.clear()
     with pytest.raises(failures(), match="503"):
-        client.get_object(Bucket=MARK, Key="key")
+        client.get_object(Bucket=PROBE_PREFIX, Key="key")
     assert len(keystone.requests) == 1, "no retry"
     at.until = time.monotonic() + 0.2
     keystone.become("hang")
     with pytest.raises(failures(), match=r"[Tt]imeout"):
-        s3(at, "radosgw", MARK, SECRET).get_object(Bucket=MARK, Key="key")
+        s3(at, "radosgw", PROBE_PREFIX, SECRET).get_object(Bucket=PROBE_PREFIX, Key="key")

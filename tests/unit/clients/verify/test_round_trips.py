@@ -21,7 +21,7 @@ import pytest
 from fournines.cli.clouds import load
 from fournines.clients.verify import NAME, TripError, catalogue
 from fournines.clients.verify.client import all_up, clients, failures
-from fournines.clients.verify.run import proved, verify
+from fournines.clients.verify.run import require_verified, verify
 from fournines.errors import WaitError
 from fournines.events import Event, silent
 from fournines.model.cloud import Cloud, Endpoint
@@ -151,7 +151,7 @@ def fails(cloud: Cloud, state: State, *words: str) -> None:
         assert found.ok is False
         assert state.vault().password("admin") not in found.detail
         with pytest.raises(WaitError, match="keystone") as caught:
-            proved([found])
+            require_verified([found])
         assert caught.value.code == "VERIFY-FAILED"
         if all(word in found.detail for word in words):
             return
@@ -173,7 +173,7 @@ def test_a_successful_round_trip_leaves_nothing_behind(state: State, keystone: K
     assert set(keystone.projects) == {"other"}, "the leftovers of a killed run are deleted too"
     assert [event.kind for event in events if event.kind != "wait"] == ["start", "note", "done"]
     assert events[-2].text.startswith("keystone ")
-    proved([found])
+    require_verified([found])
 
 
 def test_connections_are_closed_afterwards(state: State, keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -200,7 +200,7 @@ def test_transient_errors_are_retried(state: State, keystone: Keystone) -> None:
 def test_a_service_without_a_round_trip_is_not_verified(state: State, keystone: Keystone) -> None:
     found = verify(cloud_at(keystone.server_port, "zaqar"), state.vault())
     assert [(each.service, each.ok) for each in found] == [("keystone", True), ("zaqar", None)]
-    proved(found)
+    require_verified(found)
 
 
 def test_a_wrong_password(state: State, keystone: Keystone) -> None:

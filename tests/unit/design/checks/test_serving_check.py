@@ -8,7 +8,7 @@ from pathlib import Path
 from fournines.design.checks import Finding
 from fournines.model import load
 from fournines.services import catalogue
-from fournines.services.galera.connections import Opened, opened
+from fournines.services.galera.connections import ConnectionCount, connection_count
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.database import OVERFLOW, POOL
 from fournines.state import Vault
@@ -42,22 +42,22 @@ def test_the_pools_are_those_that_are_rendered(tmp_path: Path) -> None:
 def test_what_daemons_open(tmp_path: Path) -> None:
     cloud = load(LAB, catalogue())
 
-    def of(name: str) -> Opened:
-        return opened(catalogue()[name], cloud)
+    def of(name: str) -> ConnectionCount:
+        return connection_count(catalogue()[name], cloud)
 
-    assert of("keystone") == Opened(4, 4), "one process; four threads in a lab"
-    assert of("neutron") == Opened(5 + 5, 8 + 25), "and one worker"
+    assert of("keystone") == ConnectionCount(4, 4), "one process; four threads in a lab"
+    assert of("neutron") == ConnectionCount(5 + 5, 8 + 25), "and one worker"
     # Two APIs that serve one request at a time and three workers, each with its own, the cell's and cell0's database.
-    assert of("nova") == Opened(3 * (2 + 3 * 5), 3 * (2 + 3 * 25))
-    assert of("haproxy") == Opened(0, 0)
+    assert of("nova") == ConnectionCount(3 * (2 + 3 * 5), 3 * (2 + 3 * 25))
+    assert of("haproxy") == ConnectionCount(0, 0)
     file = tmp_path / "lab.yaml"
     file.write_text(LAB.read_text() + "services: {nova: {conductor_workers: 4}, keystone: {processes: 3}}\n")
     cloud = load(file, catalogue())
     assert of("nova").kept == 3 * (2 + 6 * 5)
-    assert of("keystone") == Opened(12, 12)
+    assert of("keystone") == ConnectionCount(12, 12)
     file.write_text(LAB.read_text() + "services: {keystone: {processes: 3, threads: 16}}\n")
     cloud = load(file, catalogue())
-    assert of("keystone") == Opened(15, 48)
+    assert of("keystone") == ConnectionCount(15, 48)
 
 
 def test_more_connections_than_the_writer_takes(spoilt: Spoilt, good: str, findings: Findings) -> None:

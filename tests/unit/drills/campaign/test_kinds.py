@@ -10,7 +10,7 @@ import pytest
 from fournines.drills.campaign.kinds import Kind, kinds
 from fournines.drills.faults import Fault, catalogue, named
 from fournines.drills.faults.kill import Kill
-from fournines.drills.targets import LEADERS, NOWHERE
+from fournines.drills.targets import LEADERS, NO_TARGET
 from fournines.errors import DrillError
 from fournines.model import Cloud, load
 from fournines.services import catalogue as services
@@ -70,7 +70,7 @@ def test_every_fault_is_either_drilled_or_left_out_with_a_reason(name: str) -> N
         if named(kind.fault).choices(full):
             assert all(word.partition(":")[2] in {"primary", *names} for word in kind.words)
             continue
-        assert set(kind.words) <= {*LEADERS, NOWHERE}
+        assert set(kind.words) <= {*LEADERS, NO_TARGET}
         assert set(kind.pool) <= names
         if service := named(kind.fault).stops or named(kind.fault).service:
             assert set(kind.pool) <= {host.name for host in full.services[service].hosts}
@@ -84,7 +84,7 @@ def test_where_faults_strike_in_the_lab() -> None:
     assert here["two-storage-hosts"] == Kind("two-storage-hosts", (), ("s1", "s2", "s3"), 2)
     assert here["dhcp-agent-kill"] == Kind("dhcp-agent-kill", ("router",), ("n1", "n2"))
     assert here["ovs-kill"] == Kind("ovs-kill", ("router",)), "a leader that the fault names, and no other host"
-    assert here["null"] == Kind("null", (NOWHERE,))
+    assert here["null"] == Kind("null", (NO_TARGET,))
 
 
 def test_daemons_are_struck_class_by_class() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from fournines.deploy.gather import Seen
+from fournines.deploy.gather import CheckResult
 from fournines.deploy.inspect import HostView, ServiceView
 from fournines.model import Cloud, load
 from fournines.services import catalogue
@@ -27,7 +27,7 @@ def cloud(folder: Path) -> Cloud:
 
 
 def member(facts: dict[str, Any] | None = None, ok: bool = True) -> ServiceView:
-    return ServiceView(Seen(ok, "" if ok else "broken", 0.1), facts, "")
+    return ServiceView(CheckResult(ok, "" if ok else "broken", 0.1), facts, "")
 
 
 def healthy(cloud: Cloud, **marks: Any) -> dict[str, HostView]:

@@ -43,7 +43,7 @@ class FakeCluster:
 
 def spare(host: str, **answers: Any) -> tuple[list[str], list[tuple[str, Any]]]:
     cluster: Any = FakeCluster(**answers)
-    return ceph_maintain.spare(cluster, host), cluster.asked
+    return ceph_maintain.stop_blockers(cluster, host), cluster.asked
 
 
 def test_ok_to_stop_covers_only_that_hosts_daemons() -> None:
@@ -70,7 +70,7 @@ def test_a_scrub_counts_as_clean() -> None:
     states = [("active+clean", 20), ("active+clean+scrubbing", 1), ("active+undersized+degraded", 4)]
     groups = [{"state_name": name, "count": count} for name, count in states]
     cluster: Any = FakeCluster(status={"pgmap": {"pgs_by_state": groups}})
-    assert ceph_maintain.whole(cluster, "s1") == ["4 active+undersized+degraded"]
+    assert ceph_maintain.unclean_pgs(cluster, "s1") == ["4 active+undersized+degraded"]
 
 
 @pytest.mark.parametrize(("down", "waits"), [(0, True), (2, False)], ids=["its own", "another host's"])
@@ -79,7 +79,7 @@ def test_recovery_is_not_awaited_for_osds_of_another_dead_host(down: int, waits:
     groups = [{"state_name": "active+undersized+degraded", "count": 4}]
     tree = {"nodes": [*_TREE["nodes"], *disks]}
     cluster: Any = FakeCluster(**{"osd tree": tree, "status": {"pgmap": {"pgs_by_state": groups}}})
-    assert bool(ceph_maintain.whole(cluster, "s1")) is waits
+    assert bool(ceph_maintain.unclean_pgs(cluster, "s1")) is waits
 
 
 def test_another_mon_is_used_when_the_first_is_dead(tmp_path: Path) -> None:

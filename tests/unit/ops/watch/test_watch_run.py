@@ -22,7 +22,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from test_watch_metrics import Series
 
 from fournines.errors import NinesError
-from fournines.model.names import WATCHES
+from fournines.model.names import WATCH_PREFIX
 from fournines.ops.watch.run import until_signal
 from fournines.ops.watch.serve import Listen, served
 from fournines.state import State
@@ -131,7 +131,7 @@ def test_a_booting_guest_is_deleted_when_the_watch_stops(keystone: LittleCloud, 
     with watching(environment, "create-to-answer") as process:
         try:
             assert process.stdin
-            process.stdin.write(json.dumps(asdict(keystone.api(names=WATCHES))))
+            process.stdin.write(json.dumps(asdict(keystone.api(names=WATCH_PREFIX))))
             process.stdin.close()
             ends = time.monotonic() + 90
             while not keystone.guests.addresses:

@@ -14,7 +14,7 @@ import pymysql
 import pytest
 
 from fournines.model.ports import Port
-from fournines.model.timers import HEALTH_FRESH
+from fournines.model.timers import HEALTH_MAX_AGE_S
 from fournines.services.galera.onhost import galera_data, galera_farewell, galera_member, galera_peers
 from fournines.services.galera.onhost.galera_data import read_grastate, read_view
 from fournines.services.galera.onhost.galera_farewell import (
@@ -227,7 +227,7 @@ def test_sst_port_differs_from_those_of_recent_starts():
 
 
 def test_timer_model_matches_the_status_max_age():
-    assert STATUS_MAX_AGE_S == HEALTH_FRESH
+    assert STATUS_MAX_AGE_S == HEALTH_MAX_AGE_S
 
 
 def test_lost_member_is_omitted_only_while_unreachable(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:

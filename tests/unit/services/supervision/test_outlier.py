@@ -228,7 +228,7 @@ def test_ejection_runs_once_and_stops_the_remaining_units_later(ran: list[tuple[
         host.evaluate(peers)
     assert len(ran) == 3
     for _ in range(5):
-        now[0] += program.LATER
+        now[0] += program.STOP_DELAY_S
         host.evaluate(peers)
     assert ran[3:] == [STOP_ALL]
 
@@ -297,7 +297,7 @@ def test_an_early_return_cancels_the_delayed_stop(
     host.evaluate(peers)
     host.evaluate(peers)
     assert starting
-    now[0] += program.LATER
+    now[0] += program.STOP_DELAY_S
     host.evaluate(peers)
     assert STOP_ALL not in ran
 

@@ -176,7 +176,7 @@ def _build(wanted: Recipe, observer: Observer) -> None:
     )
     log = staging / "tools.log"
     status = mmdebstrap.run(
-        (*mmdebstrap.OWN, f"--mount-proc={root}/proc", "chroot", str(root), "sh", "-c", wanted.tools),
+        (*mmdebstrap.UNSHARE, f"--mount-proc={root}/proc", "chroot", str(root), "sh", "-c", wanted.tools),
         log,
         _STAGE,
         observer,

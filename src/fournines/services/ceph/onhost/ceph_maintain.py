@@ -32,7 +32,7 @@ def osd_stop_blockers(cluster: Cluster, host: str) -> "list[str]":
     return [message or f"osd ok-to-stop: {code}"] if code else []
 
 
-def spare(cluster: Cluster, host: str) -> "list[str]":
+def stop_blockers(cluster: Cluster, host: str) -> "list[str]":
     """Ceph's reasons why the host's OSDs and monitor must not stop."""
     reasons = osd_stop_blockers(cluster, host)
     if host in [mon["name"] for mon in cluster.must("mon dump")["mons"]]:
@@ -42,7 +42,7 @@ def spare(cluster: Cluster, host: str) -> "list[str]":
     return reasons
 
 
-def whole(cluster: Cluster, host: str) -> "list[str]":
+def unclean_pgs(cluster: Cluster, host: str) -> "list[str]":
     """Counts of the PGs that are not active+clean, by state. Empty while an OSD of another host is down, because the
     PGs may then never become clean."""
     nodes = cluster.must("osd tree")["nodes"]
@@ -62,11 +62,11 @@ def main(mode: str, host: str) -> int:
     found: list[str] = []
     with Cluster() as cluster:
         if mode == "spare":
-            found = spare(cluster, host)
+            found = stop_blockers(cluster, host)
         elif mode == "spared":
             found = osd_stop_blockers(cluster, host)
         elif mode == "whole":
-            found = whole(cluster, host)
+            found = unclean_pgs(cluster, host)
         else:
             cluster.must("osd set-group" if mode == "out" else "osd unset-group", flags="noout", who=[host])
     print(json.dumps(found))

@@ -221,15 +221,15 @@ def other_serving(states: dict[str, State | None], name: str) -> str:
     return next((other for other, state in states.items() if other != name and state and state.serves), "")
 
 
-LATELY = 600.0
+FLAP_WINDOW_S = 600.0
 """Seconds for which a loss of the group counts towards flap damping."""
 
 
 def failback_delay(losses: Sequence[float], now: float) -> float:
     """Flap damping: seconds for which a member that lost its group at these times leaves the clients to the others.
     Zero after a single loss. Behind a flapping link, each failback would cost another failover."""
-    recent = sum(now - each < LATELY for each in losses)
-    return min(30.0 * 2 ** (recent - 2), LATELY) if recent > 1 else 0.0
+    recent = sum(now - each < FLAP_WINDOW_S for each in losses)
+    return min(30.0 * 2 ** (recent - 2), FLAP_WINDOW_S) if recent > 1 else 0.0
 
 
 def stranded(name: str, states: dict[str, State | None]) -> bool:

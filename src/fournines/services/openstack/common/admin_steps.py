@@ -21,7 +21,7 @@ def url(cloud: Cloud, name: str) -> str:
     return f"http://{cloud.services['galera'].hosts[0].management}:{endpoint.port}{endpoint.path}"
 
 
-def alike(awaits: str, queries: Iterable[str]) -> Command:
+def no_differences(awaits: str, queries: Iterable[str]) -> Command:
     """Passes when no query returns a row. Each query returns one row per difference from the desired state."""
     return database.sql(awaits, f"SELECT count(*) FROM ({' UNION ALL '.join(queries)}) differences", "0")
 

@@ -25,7 +25,7 @@ from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.common.uwsgi import ARENAS, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.pacemaker import service as pacemaker
-from fournines.services.render import LOADS, IniValue, ini, unit
+from fournines.services.render import START_TIMEOUT, IniValue, ini, unit
 from fournines.state import Vault
 
 NEEDS = (
@@ -201,7 +201,7 @@ class OpenStack(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         if not self.endpoints:
-            return oslo.hears(cloud, [f"{worker.unit}.service" for worker in self.workers(cloud)])
+            return oslo.broker_connected(cloud, [f"{worker.unit}.service" for worker in self.workers(cloud)])
         units = [f"{daemon.unit}.service" for daemon in (*self.apis(cloud), *self.workers(cloud))]
         return Http(
             awaits=f"{self.name} to respond",
@@ -219,7 +219,7 @@ class OpenStack(Service):
             pools = [pool for client in clients for pool in client.pools]
             users = {f"client.{client.user}": client.caps for client in clients}
             yield ceph.provide(cloud, vault, self.name, pools=pools, users=users)
-        yield from (pacemaker.started(cloud, unit) for unit in self.moved if self._under_pacemaker(cloud, unit))
+        yield from (pacemaker.start_step(cloud, unit) for unit in self.moved if self._under_pacemaker(cloud, unit))
 
     def _under_pacemaker(self, cloud: Cloud, unit: str) -> bool:
         return unit in self.moved and cloud.services[self.name].strategy.supervisor == "pacemaker"
@@ -254,7 +254,7 @@ def worker_unit(worker: Worker, user: str, *, reloads: bool = False) -> str:
             *([("ExecStartPre", f"-/usr/bin/find {worker.scratch} -mindepth 1 -delete")] if worker.scratch else []),
             ("ExecStart", worker.command),
             *([("ExecReload", "/bin/kill -HUP $MAINPID")] if reloads else []),
-            LOADS,
+            START_TIMEOUT,
             ("TimeoutStopSec", "30"),
             ("KillMode", "process" if worker.leaves_children else "mixed"),
             ("Restart", "always"),

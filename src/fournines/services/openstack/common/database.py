@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.steps import Command, Keep, Obstacle, Step
+from fournines.model.steps import Command, CachedResult, Obstacle, Step
 from fournines.programs import on_host
 from fournines.state import Vault
 
@@ -168,7 +168,7 @@ def migrate(cloud: Cloud, database: Database) -> Step:
             *database.schemas,
             timeout=3600,
         ),
-        keep=Keep(
+        keep=CachedResult(
             name=f"schema-{service}",
             key=schema_command("version", package, timeout=60),
             save=schema_command("save", service, *database.schemas, timeout=60),

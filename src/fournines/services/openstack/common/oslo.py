@@ -56,7 +56,7 @@ def transport_url(cloud: Cloud, vault: Vault, service: str) -> str:
     return f"rabbit://{','.join(members)}/{service}"
 
 
-def hears(cloud: Cloud, units: Iterable[str]) -> Command:
+def broker_connected(cloud: Cloud, units: Iterable[str]) -> Command:
     """Passes when each unit is connected to a broker: the closest to an RPC round trip that one host can check."""
     return Command(
         awaits="its daemons to connect to RabbitMQ",

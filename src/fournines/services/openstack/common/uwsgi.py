@@ -12,7 +12,7 @@ from fournines.model.cloud import ALIVE, Cloud
 from fournines.model.resources import Directory, File, Resource
 from fournines.model.steps import Command
 from fournines.programs import on_host
-from fournines.services.render import LOADS, IniValue, ini, unit
+from fournines.services.render import START_TIMEOUT, IniValue, ini, unit
 
 ARENAS = "MALLOC_ARENA_MAX=2"
 """glibc's default of one malloc arena per thread wastes memory with many threads."""
@@ -131,7 +131,7 @@ def uwsgi_unit(
             ("ExecStart", f"/usr/bin/uwsgi_python3 --ini {ini_path}"),
             ("ExecStartPost", f"{drain} open {ini_path}"),
             ("ExecStop", f"{drain} drain {ini_path}"),
-            LOADS,
+            START_TIMEOUT,
             # Applies separately to ExecStop, which has its own timeout, and to the server's exit.
             ("TimeoutStopSec", "40"),
             ("KillMode", "mixed"),

@@ -24,7 +24,7 @@ class NeutronDhcp(NeutronAgent):
         return {"DEFAULT": {"enable_isolated_metadata": True, "resync_interval": 5}, **METADATA_RATE_LIMIT}
 
 
-def alone(cloud: Cloud) -> bool:
+def one_agent_per_network(cloud: Cloud) -> bool:
     """Whether each network has one DHCP agent although there are more. Only then do clients wait for a failover."""
     agents, servers = cloud.services.get(NeutronDhcp.name), cloud.services.get(Neutron.name)
     if agents is None or servers is None or len(agents.hosts) < 2:

@@ -249,7 +249,7 @@ def _delete_removed_agents(cloud: Cloud, vault: Vault) -> Step:
         cloud,
         vault,
         name="forget network agents of hosts that left",
-        done=admin_steps.alike(
+        done=admin_steps.no_differences(
             "stale Neutron agents to be deleted",
             [f"SELECT 1 FROM neutron.agents WHERE ({elsewhere}) AND {stale}"],
         ),

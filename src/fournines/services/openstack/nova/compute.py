@@ -67,7 +67,7 @@ def may_emulate(cloud: Cloud) -> bool:
     return cloud.profile.allow_emulation if configured is None else configured
 
 
-def kept_memory(cloud: Cloud, host: Host) -> int:
+def reserved_memory(cloud: Cloud, host: Host) -> int:
     """MiB that a compute host withholds from guests. If it is too little, the OOM killer ends a guest."""
     configured = NovaComputeOptions.model_validate(cloud.services["nova-compute"].options).reserved_memory_megabytes
     if configured is not None:
@@ -75,7 +75,7 @@ def kept_memory(cloud: Cloud, host: Host) -> int:
     if cloud.profile.reserved_memory_megabytes is not None:
         return cloud.profile.reserved_memory_megabytes
     total = (host.memory_gigabytes or 0) * 1024
-    return min(4096, total // 4 or 4096) + total // 20 + memory.taken(cloud, host)
+    return min(4096, total // 4 or 4096) + total // 20 + memory.used_megabytes(cloud, host)
 
 
 class NovaCompute(OpenStack):
@@ -136,7 +136,7 @@ class NovaCompute(OpenStack):
                     "resume_guests_state_on_host_boot": True,
                     "cpu_allocation_ratio": options.cpu_allocation_ratio,
                     "ram_allocation_ratio": options.ram_allocation_ratio,
-                    "reserved_host_memory_mb": kept_memory(cloud, host),
+                    "reserved_host_memory_mb": reserved_memory(cloud, host),
                     # Otherwise thin-provisioned disks in Ceph count with their full size.
                     "disk_allocation_ratio": 10,
                     "vif_plugging_timeout": 120,

@@ -14,20 +14,20 @@ import urllib.error
 import urllib.request
 from typing import Any
 
-from fournines.services.openstack.common.onhost.openstack_api import ask, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
 
 
 def ensure(kind: str, wanted: dict[str, Any], **query: str) -> str:
     """Ensures that exactly one object matches `query` and has the `wanted` attributes. Returns its ID."""
     parameters = "&".join(f"{key}={value}" for key, value in query.items())
     url = f"{request['keystone']}/{kind}s"
-    found = ask("GET", f"{url}?{parameters}")[f"{kind}s"]
+    found = call_api("GET", f"{url}?{parameters}")[f"{kind}s"]
     if not found:
-        return ask("POST", url, {kind: {**query, **wanted}})[kind]["id"]
+        return call_api("POST", url, {kind: {**query, **wanted}})[kind]["id"]
     if wanted:
-        ask("PATCH", f"{url}/{found[0]['id']}", {kind: wanted})
+        call_api("PATCH", f"{url}/{found[0]['id']}", {kind: wanted})
     for surplus in found[1:]:
-        ask("DELETE", f"{url}/{surplus['id']}")
+        call_api("DELETE", f"{url}/{surplus['id']}")
     return found[0]["id"]
 
 
@@ -56,10 +56,10 @@ for service in request["services"]:
         wanted = {} if password_works(name, service["password"]) else {"password": service["password"]}
         users[name] = ensure("user", wanted, name=name, domain_id="default")
         url = f"{request['keystone']}/projects/{project}/users/{users[name]}/roles"
-        assigned = {role["id"] for role in ask("GET", url)["roles"]}
+        assigned = {role["id"] for role in call_api("GET", url)["roles"]}
         for role, role_id in roles.items():
             if (role in service["roles"]) != (role_id in assigned):
-                ask("DELETE" if role_id in assigned else "PUT", f"{url}/{role_id}")
+                call_api("DELETE" if role_id in assigned else "PUT", f"{url}/{role_id}")
     entry = ensure("service", {"name": service["name"]}, type=service["type"])
     for interface in ("public", "internal", "admin"):
         ensure(

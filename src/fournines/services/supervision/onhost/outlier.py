@@ -74,7 +74,7 @@ NEEDED_AFTER_S = 5.0
 """How long too few peers must be in service before this host returns despite its condition."""
 FULL_AFTER_S = 3.0
 """How long a disk must be nearly full before ejection. Peers that share the disk have reported it by then."""
-LATER = 3.0
+STOP_DELAY_S = 3.0
 """Seconds from ejection until the remaining units stop, so that the VIP and the database's clients move first. Stopping
 a broker makes its clients reconnect on all hosts, which in a lab would starve those moves of CPU."""
 STALE_S = 15.0
@@ -304,7 +304,7 @@ class Outlier:
             self._starting = None
         # The VIP first, then the database, then the API ports. `evaluate` stops the broker and workers later.
         self._set_attribute(unfit)
-        self._stop_at = time.monotonic() + LATER
+        self._stop_at = time.monotonic() + STOP_DELAY_S
         _log_error(_run("systemctl", "stop", "--no-block", *self._first))
         _log_error(_run(sys.executable, DRAIN, "close", *self._servers))
 

@@ -17,7 +17,7 @@ import pytest
 
 from fournines.services.openstack.common.onhost import drain
 from fournines.services.openstack.common.uwsgi import uwsgi_ini
-from fournines.services.render import LOADS
+from fournines.services.render import START_TIMEOUT
 
 
 def test_the_address_is_read_from_the_uwsgi_ini(tmp_path: Path):
@@ -200,4 +200,4 @@ def test_a_server_waits_for_other_applications_only_while_peers_are_up(tmp_path:
 
 
 def test_the_start_timeout_exceeds_the_boot_timeout():
-    assert float(LOADS[1]) > drain.BOOT_TIMEOUT
+    assert float(START_TIMEOUT[1]) > drain.BOOT_TIMEOUT

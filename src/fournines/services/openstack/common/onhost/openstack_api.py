@@ -14,7 +14,7 @@ request: dict[str, Any] = json.load(sys.stdin)
 headers = {"Content-Type": "application/json"}
 
 
-def ask(method: str, url: str, body: object = None) -> dict[str, Any]:
+def call_api(method: str, url: str, body: object = None) -> dict[str, Any]:
     data = None if body is None else json.dumps(body).encode()
     http_request = urllib.request.Request(url, data, headers, method=method)  # noqa: S310 - the cloud's own URL
     try:
@@ -33,4 +33,4 @@ def log_in() -> None:
     user = {"name": "admin", "domain": domain, "password": request["password"]}
     identity = {"methods": ["password"], "password": {"user": user}}
     scope = {"project": {"name": "admin", "domain": domain}}
-    ask("POST", f"{request['keystone']}/auth/tokens", {"auth": {"identity": identity, "scope": scope}})
+    call_api("POST", f"{request['keystone']}/auth/tokens", {"auth": {"identity": identity, "scope": scope}})
