@@ -18,7 +18,7 @@ from standing_lab import NINES, Standing
 
 from fournines.clients.prober.selection import probes_of
 from fournines.clients.verify.run import apis
-from fournines.drills.pace import default_rate
+from fournines.drills.request_rate import default_rate
 
 pytestmark = [
     pytest.mark.lab,

@@ -316,7 +316,11 @@ _CLIENTS = ("python3", "-", _LOGIN, "40")
 def test_a_writer_that_leaves_and_comes_back_cuts_off_nobody(standing: Standing) -> None:
     """Its clients go to another one, and come back. Cut off at once, some were in the middle of a transaction."""
     # One that earlier tests cost its group again and again is well, and yet leaves the clients to the next.
-    until(lambda: all(takes_clients(standing, host) for host in ("c1", "c2")), "c1 and c2 take clients", FLAP_WINDOW_S + 30)
+    until(
+        lambda: all(takes_clients(standing, host) for host in ("c1", "c2")),
+        "c1 and c2 take clients",
+        FLAP_WINDOW_S + 30,
+    )
     log_in(standing, "c2", _LOGIN)
     said: list[list[str]] = []
 

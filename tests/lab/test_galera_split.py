@@ -16,7 +16,7 @@ from standing_lab import Standing, until
 from test_galera import awaited, status
 from test_outlier import said
 
-from fournines.services.galera.onhost.galera_farewell import LEAVING
+from fournines.services.galera.onhost.galera_drain import LEAVING
 from fournines.services.supervision.outlier import PORT
 
 pytestmark = [

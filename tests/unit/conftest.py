@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from little_cloud import LittleCloud
+from fake_cloud import FakeCloud
 from said import Nines, Said
 
 from fournines.cli import app
@@ -40,7 +40,7 @@ def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], t
 
 @pytest.fixture
 def keystone(tmp_path):
-    with LittleCloud(Vault(tmp_path / "vault")).running() as server:
+    with FakeCloud(Vault(tmp_path / "vault")).running() as server:
         yield server
 
 

@@ -13,7 +13,7 @@ from fournines.clients import demo
 from fournines.clients.demo.ensure import ensure
 from fournines.clients.demo.find import Guest
 from fournines.deploy import hardware, stages
-from fournines.drills import pace
+from fournines.drills import request_rate
 from fournines.errors import HostError, SpecError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import lab
@@ -92,7 +92,7 @@ def _attempt(
 
 def _slow_cores(cloud: Cloud) -> str:
     """What no host's status or log tells; nothing where they are as usual, or not this machine's."""
-    if (speed := pace.now(cloud)) >= TOO_SLOW_TO_BUILD:
+    if (speed := request_rate.now(cloud)) >= TOO_SLOW_TO_BUILD:
         return ""
     return f"this machine's cores have {speed:.0%} of their usual speed: a lab of fewer hosts asks less of them"
 

@@ -82,7 +82,9 @@ def inspect(
     return _run_with_progress(tasks, AT_ONCE, observer)
 
 
-def check_health(cloud: Cloud, fleet: Fleet, hosts: Collection[str], observer: Observer = silent) -> Mapping[str, HostView]:
+def check_health(
+    cloud: Cloud, fleet: Fleet, hosts: Collection[str], observer: Observer = silent
+) -> Mapping[str, HostView]:
     """A light `inspect` for use while clients are being measured: health only, without facts and certificates.
 
     Hosts that share cores are checked one at a time. In a lab, all ten at once stalled Keystone for 4 s. The slowest
@@ -158,7 +160,9 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool) -> HostView:
     seen = {key: CheckResult(**value) for key, value in response["checks"].items()}
     views = {name: _service_view(seen.get(f"health {name}"), seen.get(f"facts {name}")) for name in here}
     served = {key.removeprefix("certificate "): one for key, one in seen.items() if key.startswith("certificate ")}
-    return HostView(True, "", views, served, host_problems=_host_problems(seen["host"]) if thorough else (), clock_off=off)
+    return HostView(
+        True, "", views, served, host_problems=_host_problems(seen["host"]) if thorough else (), clock_off=off
+    )
 
 
 def _host_check(cloud: Cloud, host: Host) -> Command:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from fournines.deploy.gather import Change, HostState, CheckResult, steps_of
+from fournines.deploy.gather import Change, CheckResult, HostState, steps_of
 from fournines.deploy.preflight import BmcChecks, preflight
 from fournines.hosts import Fleet
 from fournines.model.steps import Stage

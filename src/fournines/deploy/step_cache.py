@@ -12,7 +12,7 @@ from pathlib import Path
 
 from fournines.errors import HostError
 from fournines.hosts import Host, run
-from fournines.model.steps import Command, CachedResult
+from fournines.model.steps import CachedResult, Command
 from fournines.state import state_root, write_private
 
 

@@ -29,7 +29,7 @@ from fournines.clients.demo.find import Guest, find
 from fournines.clients.prober import samples as sampled
 from fournines.clients.prober.run import Beat, Plan
 from fournines.clients.prober.samples import Sample
-from fournines.clients.prober.selection import supported_by_guest, api_of, probes_of
+from fournines.clients.prober.selection import api_of, probes_of, supported_by_guest
 from fournines.clients.probes import GUEST, Api, Connections, HostProbe, Probe
 from fournines.clients.verify.run import BOUND, Verified, verify
 from fournines.deploy.inspect import check_health, inspect
@@ -39,18 +39,18 @@ from fournines.drills.bounds import bound, floor
 from fournines.drills.faults import Fault, booted, undo_all
 from fournines.drills.fleet import ProbeFleet
 from fournines.drills.forecast import Forecast, forecast
-from fournines.drills.healed import always_healed
+from fournines.drills.heal_guard import always_healed
 from fournines.drills.healthy import await_healthy
 from fournines.drills.host_probes import assign_hosts
 from fournines.drills.impact import classes, lost_parts
 from fournines.drills.late_fences import LateFences, rebooted
 from fournines.drills.leftovers import Leftovers
 from fournines.drills.neighbours import monitoring
-from fournines.drills.pace import now
 from fournines.drills.phases import PROGRESS_EVERY_S, Phases
+from fournines.drills.quorum_loss import standstill, stops_storage
 from fournines.drills.report import Marks, Report, probe_report, void_reasons
+from fournines.drills.request_rate import now
 from fournines.drills.results import Results
-from fournines.drills.standstill import standstill, stops_storage
 from fournines.drills.targets import NO_TARGET, means, resolve
 from fournines.drills.windows import Windows
 from fournines.errors import DrillError

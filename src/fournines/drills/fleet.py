@@ -11,7 +11,7 @@ from fournines.clients.prober.processes import READY_S, Processes
 from fournines.clients.prober.run import UNDO_S, Beat, Plan
 from fournines.clients.prober.samples import Noise, Sample, parse, read
 from fournines.clients.probes import api_probe
-from fournines.drills.remote import WriteLedger, Assignment, HostProber
+from fournines.drills.remote import Assignment, HostProber, WriteLedger
 
 
 class ProbeFleet:

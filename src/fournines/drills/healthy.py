@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Collection
 
 from fournines.model.cloud import Cloud
-from fournines.ops.facts import Views, summarize_problems, health_problems
+from fournines.ops.facts import Views, health_problems, summarize_problems
 
 _LOOK_EVERY_S = 2.0
 

@@ -17,7 +17,18 @@ from fournines.clients.prober.samples import Noise, Sample
 from fournines.clients.probes import Connections, Probe
 from fournines.drills.audits import Verdict
 from fournines.drills.bounds import Part, bound
-from fournines.drills.outages import INFREQUENT_S, Bounds, Outage, between, caused, mark_stalls, met, outages, union, worst
+from fournines.drills.outages import (
+    INFREQUENT_S,
+    Bounds,
+    Outage,
+    between,
+    caused,
+    mark_stalls,
+    met,
+    outages,
+    union,
+    worst,
+)
 from fournines.errors import DrillError
 from fournines.model.budgets import budget
 from fournines.model.columns import Letter

@@ -9,7 +9,7 @@ from fournines.hosts import Fleet
 from fournines.hosts.lab.machine import Machine
 from fournines.hosts.nspawn import Nspawn
 from fournines.hosts.redfish import Redfish
-from fournines.hosts.ssh import SshHost, BmcSshHost
+from fournines.hosts.ssh import BmcSshHost, SshHost
 from fournines.model.cloud import Cloud, Host
 from fournines.state import State, masking
 

@@ -14,7 +14,7 @@ from typing import Any
 import host_os
 
 from fournines.deploy.agent import programs
-from fournines.deploy.agent.line import Channel
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.machine import Machine, Refusal
 from fournines.deploy.agent.main import OPERATIONS
 from fournines.deploy.agent.programs import Result

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from fournines.deploy.gather import Change, HostState, CheckResult
+from fournines.deploy.gather import Change, CheckResult, HostState
 from fournines.deploy.plan import plan_from
 from fournines.model.steps import Command, HostPart, Stage, Step
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from little_ceph import ClientHost, LittleCeph
-from little_cloud import LittleCloud, Member
+from fake_ceph import ClientHost, FakeCeph
+from fake_cloud import FakeCloud, Member
 from test_drill_run import cloud, run_of, views
 
 from fournines.deploy.gather import CheckResult
@@ -33,7 +33,7 @@ class Stall(Fault):
     letter = "F"
     silences = True
     target = "storage"
-    ceph: LittleCeph
+    ceph: FakeCeph
     seconds: float = 0.0
     injected_on: list[list[str]] = field(default_factory=list[list[str]])
 
@@ -58,7 +58,7 @@ class StallUntilHealed(Stall):
 class Controller:
     """A controller that is both a database member and a Ceph client."""
 
-    def __init__(self, name: str, keystone: LittleCloud, ceph: LittleCeph) -> None:
+    def __init__(self, name: str, keystone: FakeCloud, ceph: FakeCeph) -> None:
         self.name = name
         self._member = Member(name, keystone.tables.folder)
         self._client = ClientHost(name, ceph)
@@ -69,11 +69,13 @@ class Controller:
 
 
 def seen() -> Mapping[str, HostView]:
-    healthy = HostView(True, "", {name: ServiceView(CheckResult(True, "", 0.1), {}, "") for name in ("ceph", "ceph-osd")})
+    healthy = HostView(
+        True, "", {name: ServiceView(CheckResult(True, "", 0.1), {}, "") for name in ("ceph", "ceph-osd")}
+    )
     return {**views(), **dict.fromkeys(STORAGE, healthy)}
 
 
-def drilled(keystone: LittleCloud, ceph: LittleCeph, folder: Path, fault: Stall, **windows: float) -> dict[str, Any]:
+def drilled(keystone: FakeCloud, ceph: FakeCeph, folder: Path, fault: Stall, **windows: float) -> dict[str, Any]:
     here = cloud()
     control = tuple(replace(host, roles=frozenset({"control"})) for host in here.hosts)
     storage = tuple(replace(here.hosts[0], name=name, roles=frozenset({"storage"})) for name in STORAGE)
@@ -100,8 +102,8 @@ def drilled(keystone: LittleCloud, ceph: LittleCeph, folder: Path, fault: Stall,
     return report.as_json()
 
 
-def test_loss_of_one_storage_host(keystone: LittleCloud, tmp_path: Path) -> None:
-    ceph = LittleCeph(tmp_path / "ceph")
+def test_loss_of_one_storage_host(keystone: FakeCloud, tmp_path: Path) -> None:
+    ceph = FakeCeph(tmp_path / "ceph")
     fault = Stall(ceph, seconds=6)
     data = drilled(keystone, ceph, tmp_path / "results", fault)
     assert fault.injected_on == [["s1"]]
@@ -120,9 +122,9 @@ def test_loss_of_one_storage_host(keystone: LittleCloud, tmp_path: Path) -> None
     assert ceph.images() == [], "the probes' images are removed"
 
 
-def test_loss_of_two_storage_hosts(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_loss_of_two_storage_hosts(keystone: FakeCloud, tmp_path: Path) -> None:
     """Writes must pause, lose nothing, and resume."""
-    ceph = LittleCeph(tmp_path / "ceph")
+    ceph = FakeCeph(tmp_path / "ceph")
     (ceph.folder / "volumes" / "fournines-probe-of-a-killed-drill").touch()
     fault = StallUntilHealed(ceph)
     data = drilled(keystone, ceph, tmp_path / "results", fault, blocked=5)

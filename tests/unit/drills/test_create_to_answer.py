@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from little_cloud import LittleCloud, within
-from little_guests import Guest
+from fake_cloud import FakeCloud, within
+from fake_guests import Guest
 from test_drill_run import Stop, cloud, run_of, views
 
 from fournines.cli.clouds import load
@@ -40,7 +40,7 @@ def once(session: Session) -> Coroutine[Any, Any, str | None]:
     return api_probe(NAME).once(session, 7)
 
 
-def test_the_guest_is_created_answers_and_is_deleted(keystone: LittleCloud) -> None:
+def test_the_guest_is_created_answers_and_is_deleted(keystone: FakeCloud) -> None:
     other = Guest("fournines-probe-70", {})
     keystone.guests.servers[other.id] = other
     within(keystone, once)
@@ -58,7 +58,7 @@ def test_the_guest_is_created_answers_and_is_deleted(keystone: LittleCloud) -> N
     assert keystone.guests.names == {other.name}, "another request's guest is untouched"
 
 
-def test_a_rejected_create_and_a_failed_guest_are_errors(keystone: LittleCloud) -> None:
+def test_a_rejected_create_and_a_failed_guest_are_errors(keystone: FakeCloud) -> None:
     keystone.guests.refuses = 403
     with pytest.raises(ProbeError, match=r"status 403: .*Quota exceeded"):
         within(keystone, once)
@@ -70,7 +70,7 @@ def test_a_rejected_create_and_a_failed_guest_are_errors(keystone: LittleCloud) 
     assert keystone.guests.names == set()
 
 
-def test_a_failed_status_poll_does_not_fail_the_request(keystone: LittleCloud) -> None:
+def test_a_failed_status_poll_does_not_fail_the_request(keystone: FakeCloud) -> None:
     keystone.guests.boots_s = 1.5
 
     async def disturbed(session: Session) -> None:
@@ -87,7 +87,7 @@ def test_a_failed_status_poll_does_not_fail_the_request(keystone: LittleCloud) -
     assert polls, "the guest was polled while it booted"
 
 
-def test_a_timeout_reports_the_address_and_guest_status(keystone: LittleCloud) -> None:
+def test_a_timeout_reports_the_address_and_guest_status(keystone: FakeCloud) -> None:
     keystone.guests.boots_s = 60
     with pytest.raises(TimeoutError) as caught:
         within(keystone, once, deadline=5)
@@ -97,7 +97,7 @@ def test_a_timeout_reports_the_address_and_guest_status(keystone: LittleCloud) -
     assert "BUILD" in detail
 
 
-def test_timed_out_guests_are_deleted_before_the_prober_exits(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_timed_out_guests_are_deleted_before_the_prober_exits(keystone: FakeCloud, tmp_path: Path) -> None:
     keystone.guests.boots_s = 600
     keystone.guests.stays = True
     beats = (Beat(probe=NAME, interval_s=1, deadline_s=2),)
@@ -116,7 +116,7 @@ def test_timed_out_guests_are_deleted_before_the_prober_exits(keystone: LittleCl
     assert keystone.guests.names == set()
 
 
-def test_leftovers_of_a_killed_prober_are_found_by_name(keystone: LittleCloud, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_leftovers_of_a_killed_prober_are_found_by_name(keystone: FakeCloud, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("fournines-probe-0", "fournines-probe-31", "nines-demo", "fournines-watch-2", "my fournines-probe-1"):
         guest = Guest(name, {})
         keystone.guests.servers[guest.id] = guest
@@ -149,7 +149,7 @@ def test_the_probe_is_opt_in() -> None:
 
 
 @pytest.fixture
-def drilled(keystone: LittleCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
+def drilled(keystone: FakeCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
     """Runs a drill with the probe (interval 2 s, deadline 20 s) on a cloud with Keystone and Nova."""
     monkeypatch.setattr(CreateToAnswer, "interval_s", 2)
     monkeypatch.setattr(CreateToAnswer, "deadline_s", 20)
@@ -173,7 +173,7 @@ def drilled(keystone: LittleCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPat
     return run
 
 
-def test_a_drill_deletes_its_guests_before_the_audits(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
+def test_a_drill_deletes_its_guests_before_the_audits(keystone: FakeCloud, drilled: Callable[..., Any]) -> None:
     left = Guest("fournines-probe-0", {})
     keystone.guests.servers[left.id] = left
     keystone.guests.boots_s = 2
@@ -196,7 +196,7 @@ def test_a_drill_deletes_its_guests_before_the_audits(keystone: LittleCloud, dri
     assert keystone.guests.asked <= probe.requests, "nothing is retried"
 
 
-def test_a_failed_baseline_also_deletes_its_guests(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
+def test_a_failed_baseline_also_deletes_its_guests(keystone: FakeCloud, drilled: Callable[..., Any]) -> None:
     keystone.guests.fails = "No valid host was found."
     with pytest.raises(DrillError, match=r"create-to-answer: guest ERROR No valid host was found\.") as caught:
         drilled(Stop(keystone), "c3")
@@ -205,7 +205,7 @@ def test_a_failed_baseline_also_deletes_its_guests(keystone: LittleCloud, drille
     assert keystone.guests.names == set()
 
 
-def test_the_probe_needs_the_demo(keystone: LittleCloud, drilled: Callable[..., Any]) -> None:
+def test_the_probe_needs_the_demo(keystone: FakeCloud, drilled: Callable[..., Any]) -> None:
     with pytest.raises(DrillError, match=NAME) as caught:
         drilled(named("null"), NO_TARGET, guest=lambda: None)
     assert caught.value.code == "DRILL-NEEDS-DEMO"

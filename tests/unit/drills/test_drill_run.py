@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from little_cloud import LittleCloud, Member, Mode
+from fake_cloud import FakeCloud, Member, Mode
 
 from fournines.clients.probes import Connections
 from fournines.clients.verify.run import Verified
@@ -26,7 +26,7 @@ from fournines.deploy.inspect import HostView, ServiceView
 from fournines.drills.drill import Run, drill
 from fournines.drills.faults import Fault, named, undo_on
 from fournines.drills.forecast import Forecast
-from fournines.drills.healed import always_healed
+from fournines.drills.heal_guard import always_healed
 from fournines.drills.results import Results
 from fournines.drills.targets import NO_TARGET
 from fournines.drills.windows import Windows
@@ -50,7 +50,7 @@ class Stop(Fault):
     name = "stop"
     letter = "D"
     silences = True
-    keystone: LittleCloud
+    keystone: FakeCloud
     healed: int = 0
     transitions: list[tuple[float, float]] = field(default_factory=list[tuple[float, float]])
 
@@ -90,7 +90,7 @@ def views(ok: bool = True) -> Mapping[str, HostView]:
     }
 
 
-def run_of(keystone: LittleCloud, folder: Path, fault: Fault, target: str, **changed: Any) -> Run:
+def run_of(keystone: FakeCloud, folder: Path, fault: Fault, target: str, **changed: Any) -> Run:
     known: dict[str, Any] = {
         "cloud": cloud(),
         "fleet": {name: Member(name, keystone.tables.folder) for name in ("c1", "c2", "c3")},
@@ -106,7 +106,7 @@ def run_of(keystone: LittleCloud, folder: Path, fault: Fault, target: str, **cha
     return Run(**(known | changed))
 
 
-def test_a_drill(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_drill(keystone: FakeCloud, tmp_path: Path) -> None:
     fault = Stop(keystone)
     # c3 is only a database member, so no failover floor can void the drill.
     forecasts: list[Forecast] = []
@@ -152,7 +152,7 @@ def test_a_drill(keystone: LittleCloud, tmp_path: Path) -> None:
         assert report.exit_code == 0
 
 
-def test_an_incomplete_final_inspection_is_repeated(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_an_incomplete_final_inspection_is_repeated(keystone: FakeCloud, tmp_path: Path) -> None:
     busy, mine = threading.Event(), threading.current_thread()
     without_facts = ServiceView(CheckResult(True, "", 0.1), None, "no facts: no answer within 15 s")
 
@@ -174,7 +174,7 @@ def test_an_incomplete_final_inspection_is_repeated(keystone: LittleCloud, tmp_p
     assert {audit.name: audit.verdict for audit in report.audits}["one-vip-holder"] == "ok"
 
 
-def test_an_incomplete_inspection_is_repeated_before_targeting(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_an_incomplete_inspection_is_repeated_before_targeting(keystone: FakeCloud, tmp_path: Path) -> None:
     without_facts = ServiceView(CheckResult(True, "", 0.1), None, "no facts: no answer within 15 s")
     looks = [{**views(), "c1": HostView(True, "", {**views()["c1"].services, "pacemaker": without_facts})}, views()]
 
@@ -208,7 +208,7 @@ class Switch(Member):
         self.state = "off"
 
 
-def test_a_host_fenced_late_is_powered_on_again(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_host_fenced_late_is_powered_on_again(keystone: FakeCloud, tmp_path: Path) -> None:
     """A fence leaves a lab host off, and nothing else would power it on."""
     fault = Stop(keystone)
     host = Switch("c3", keystone.tables.folder)
@@ -226,7 +226,7 @@ def test_a_host_fenced_late_is_powered_on_again(keystone: LittleCloud, tmp_path:
 
 
 def test_a_rebooted_host_boots_before_the_heal(
-    keystone: LittleCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    keystone: FakeCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("fournines.drills.faults.FENCED_S", 0.1)
     host = Switch("c3", keystone.tables.folder)
@@ -245,9 +245,7 @@ def test_a_rebooted_host_boots_before_the_heal(
 
 
 @pytest.mark.parametrize("connections", ["fresh", "kept"])
-def test_null_measures_noise_and_changes_nothing(
-    connections: Connections, keystone: LittleCloud, tmp_path: Path
-) -> None:
+def test_null_measures_noise_and_changes_nothing(connections: Connections, keystone: FakeCloud, tmp_path: Path) -> None:
     @contextmanager
     def slow(note: Callable[[str], None], file: Path) -> Generator[None]:
         yield
@@ -261,7 +259,7 @@ def test_null_measures_noise_and_changes_nothing(
     assert keystone.changes == []
 
 
-def test_a_drill_refuses_an_unhealthy_cloud(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_drill_refuses_an_unhealthy_cloud(keystone: FakeCloud, tmp_path: Path) -> None:
     fault = Stop(keystone)
     windows = Windows(healthy=0.2)
     with pytest.raises(DrillError, match=r"galera.* c1.* Joining") as caught:
@@ -271,7 +269,7 @@ def test_a_drill_refuses_an_unhealthy_cloud(keystone: LittleCloud, tmp_path: Pat
     assert fault.healed == 2, "at the start and on exit"
 
 
-def test_slow_cpus_extend_the_health_timeout(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_slow_cpus_extend_the_health_timeout(keystone: FakeCloud, tmp_path: Path) -> None:
     looks = iter([False, False])
     slow = run_of(
         *(keystone, tmp_path, Stop(keystone), NO_TARGET),
@@ -305,7 +303,7 @@ def test_slow_cpus_extend_the_round_trip_timeout(tmp_path: Path, monkeypatch: py
     assert bounds == [360]
 
 
-def test_a_drill_refuses_while_a_host_is_in_maintenance(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_drill_refuses_while_a_host_is_in_maintenance(keystone: FakeCloud, tmp_path: Path) -> None:
     def in_maintenance(seen: Mapping[str, HostView]) -> list[str]:
         return [name for name in seen if name == "c2"]
 
@@ -324,7 +322,7 @@ def test_a_drill_refuses_while_a_host_is_in_maintenance(keystone: LittleCloud, t
     ids=["an error response", "only timeouts, as on a busy machine"],
 )
 def test_no_fault_is_injected_after_a_failed_baseline(
-    keystone: LittleCloud, tmp_path: Path, mode: Mode, seen: str, busy: bool
+    keystone: FakeCloud, tmp_path: Path, mode: Mode, seen: str, busy: bool
 ) -> None:
     fault = Stop(keystone)
 
@@ -341,7 +339,7 @@ def test_no_fault_is_injected_after_a_failed_baseline(
 
 HEALS = """
 import subprocess, time
-from fournines.drills.healed import always_healed
+from fournines.drills.heal_guard import always_healed
 
 def heal() -> None:
     print("healing", flush=True)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from little_cloud import LittleCloud
+from fake_cloud import FakeCloud
 
 from fournines.drills import inventory
 from fournines.drills.audits import Outcome, guests_agree, no_orphans
@@ -45,7 +45,7 @@ def port(id: str, owner: str, device: str, host: str) -> dict[str, Any]:
 
 
 @pytest.fixture
-def nova(keystone: LittleCloud) -> LittleCloud:
+def nova(keystone: FakeCloud) -> FakeCloud:
     """A cloud whose APIs return INVENTORY."""
     keystone.lists = {
         "/v2.1/servers/detail": [server(each) for each in INVENTORY.servers],
@@ -64,17 +64,17 @@ def nova(keystone: LittleCloud) -> LittleCloud:
     return keystone
 
 
-def test_inventory_is_read_from_the_apis(nova: LittleCloud) -> None:
+def test_inventory_is_read_from_the_apis(nova: FakeCloud) -> None:
     assert inventory.take(nova.api()) == INVENTORY
     assert not [path for _, path, _ in nova.requests if "migrations" in path], "every consumer is a server"
 
 
-def test_inventory_detects_a_guest_paused_by_its_hypervisor(nova: LittleCloud) -> None:
+def test_inventory_detects_a_guest_paused_by_its_hypervisor(nova: FakeCloud) -> None:
     nova.lists["/v2.1/servers/detail"] = [server(replace(ON_G1, paused=True))]
     assert inventory.take(nova.api()).servers == (replace(ON_G1, paused=True),)
 
 
-def test_unknown_consumers_may_be_migrations(nova: LittleCloud) -> None:
+def test_unknown_consumers_may_be_migrations(nova: FakeCloud) -> None:
     nova.allocations["u2"]["m1"] = nova.allocations["u2"]["m2"] = {"resources": {}}
     nova.lists["/v2.1/os-migrations"] = [{"uuid": "m1", "status": "running"}, {"uuid": "m2", "status": "completed"}]
     listed = inventory.take(nova.api())
@@ -84,12 +84,12 @@ def test_unknown_consumers_may_be_migrations(nova: LittleCloud) -> None:
     assert detail.endswith("an allocation on g2.example of m2"), "and not of m1"
 
 
-def test_inventory_follows_pagination(nova: LittleCloud) -> None:
+def test_inventory_follows_pagination(nova: FakeCloud) -> None:
     nova.lists["/v2.1/servers/detail"] = [server(replace(STOPPED, id=f"s{n}")) for n in range(1001)]
     assert len(inventory.take(nova.api()).servers) == 1001
 
 
-def test_an_api_error_raises(nova: LittleCloud) -> None:
+def test_an_api_error_raises(nova: FakeCloud) -> None:
     nova.become("error")
     with pytest.raises(DrillError, match=r"list guests.* status 503"):
         inventory.take(nova.api())

@@ -15,7 +15,7 @@ from views import cloud
 from fournines.clients.probes import Api
 from fournines.drills.audits import Evidence, Outcome, catalogue
 from fournines.drills.audits import quorum_queues_whole as queues
-from fournines.drills.audits._settled import poll_until_ok
+from fournines.drills.audits._polling import poll_until_ok
 from fournines.errors import HostError
 from fournines.model.cloud import Placement
 from fournines.model.strategies import QUORUM

@@ -9,7 +9,7 @@ import pytest
 from fournines.errors import HostError
 from fournines.hosts.fleet import fleet
 from fournines.hosts.nspawn import Nspawn
-from fournines.hosts.ssh import SshHost, BmcSshHost
+from fournines.hosts.ssh import BmcSshHost, SshHost
 from fournines.model.cloud import Bmc, Cloud, Host, Network, Ssh
 from fournines.state import State
 

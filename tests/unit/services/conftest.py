@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from little_openstack import There
+from fake_openstack import There
 from real_hosts import Metal, metal_cloud
 
 from fournines.model import Cloud, load

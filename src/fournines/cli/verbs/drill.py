@@ -41,7 +41,7 @@ def drill(
     from fournines.cli.progress import watch
     from fournines.drills import faults
     from fournines.drills.drill import drill as run
-    from fournines.drills.pace import default_rate
+    from fournines.drills.request_rate import default_rate
     from fournines.drills.targets import NO_TARGET
     from fournines.ops.maintain import in_maintenance
 

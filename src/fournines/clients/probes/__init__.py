@@ -6,7 +6,7 @@
     HostProbe   a program on a cloud host, for storage that only hosts can reach, where I/O stalls instead of failing
 
 Scheduling, deadlines and samples belong to the prober: `fournines.clients.prober.run` for an ApiProbe, and
-`onhost/rhythm.py` for a HostProbe.
+`onhost/schedule.py` for a HostProbe.
 
 An API request succeeds only with the expected status and body; anything else raises ProbeError. The prober enforces
 deadlines by cancelling.

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterable
 
 from fournines.deploy.agent import programs, restarts
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.checks import has_dead_disk
-from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import Data, Machine
 
 LINES = 8

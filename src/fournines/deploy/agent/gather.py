@@ -6,10 +6,10 @@ import os
 import threading
 import time
 
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.checks import evaluate_all, fail_restart_loops
 from fournines.deploy.agent.facts import free_space
 from fournines.deploy.agent.kinds import DIFF, SUBJECT
-from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import Changes, Data, Differences, Machine, Refusal
 from fournines.deploy.agent.oslo import refuse_unknown_options
 from fournines.deploy.agent.packages import POLICY, POLICY_SAVED, POLICY_TEXT, names_in, versions

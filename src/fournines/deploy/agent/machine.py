@@ -12,7 +12,7 @@ from collections.abc import Callable, Generator
 from typing import Any
 
 from fournines.deploy.agent import programs
-from fournines.deploy.agent.line import Channel
+from fournines.deploy.agent.channel import Channel
 
 Data = dict[str, Any]
 Changes = list[Data]

@@ -10,11 +10,11 @@ import traceback
 from collections.abc import Callable
 
 from fournines.deploy.agent import forkserver
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.diagnose import diagnose
 from fournines.deploy.agent.gather import look
-from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import Data, Machine, Refusal, code_of, remedy_of
-from fournines.deploy.agent.moves import units
+from fournines.deploy.agent.unit_actions import units
 from fournines.deploy.agent.waits import run, wait
 from fournines.deploy.agent.write import write
 

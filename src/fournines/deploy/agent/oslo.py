@@ -10,7 +10,7 @@ import json
 import os
 
 from fournines.deploy.agent import programs
-from fournines.deploy.agent.line import Channel
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.machine import Data, Machine, Refusal
 from fournines.hosts.onhost import oslo_schema
 

@@ -8,8 +8,8 @@ import os
 import time
 
 from fournines.deploy.agent import apt_output, programs
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.disks import used_by
-from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import Data, Machine, Refusal
 from fournines.deploy.agent.units import unit_states
 

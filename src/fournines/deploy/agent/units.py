@@ -10,8 +10,8 @@ import time
 from collections.abc import Mapping
 
 from fournines.deploy.agent import programs
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.disks import dead
-from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import STATE, Changes, Data, Differences, Machine, Refusal
 
 STAMPS = STATE + "/stamps.json"

@@ -6,8 +6,8 @@ import time
 from collections.abc import Callable, Iterable
 
 from fournines.deploy.agent import programs, restarts
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.checks import evaluate
-from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import Data, Machine
 from fournines.deploy.agent.ports import holders
 from fournines.deploy.agent.programs import head, tail

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.gather import differences
 from fournines.deploy.agent.kinds import APPLY
-from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import Data, Machine, Refusal, code_of, remedy_of
 from fournines.deploy.agent.oslo import refuse_unknown_options
 from fournines.deploy.agent.packages import INSTALL_TIMEOUT, POLICY, install, names_in, progress, versions

@@ -134,7 +134,9 @@ def _kinds(design: Design) -> tuple[_Kind, ...]:
     def memory(host: Host) -> float | None:
         if host.memory_gigabytes is None:
             return None
-        return max(0.0, host.memory_gigabytes - reserved_memory(design.cloud, host) / 1024) * options.ram_allocation_ratio
+        return (
+            max(0.0, host.memory_gigabytes - reserved_memory(design.cloud, host) / 1024) * options.ram_allocation_ratio
+        )
 
     return (
         _Kind("guest_vcpus", "cores", "vCPUs", load.guest_vcpus, vcpus),

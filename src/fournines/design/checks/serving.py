@@ -117,7 +117,8 @@ def _connections(design: Design) -> Iterable[Finding]:
         return
     limit = settings(cloud).max_connections or 0
     found: Mapping[str, tuple[int, ConnectionCount]] = {
-        name: (len(placement.hosts), connection_count(design.services[name], cloud)) for name, placement in cloud.services.items()
+        name: (len(placement.hosts), connection_count(design.services[name], cloud))
+        for name, placement in cloud.services.items()
     }
     kept = sum(hosts * each.kept for hosts, each in found.values())
     most = sum(hosts * each.most for hosts, each in found.values())

@@ -11,9 +11,9 @@ from collections.abc import Callable, Collection, Mapping
 from fournines.deploy.inspect import inspect
 from fournines.drills import inventory
 from fournines.drills.audits import Evidence, Outcome
-from fournines.drills.audits._settled import poll_until_ok
+from fournines.drills.audits._polling import poll_until_ok
 from fournines.drills.inventory import Inventory
-from fournines.drills.pace import now
+from fournines.drills.request_rate import now
 from fournines.ops.facts import AGENT, guests, members
 
 Running = Mapping[str, Collection[str]]

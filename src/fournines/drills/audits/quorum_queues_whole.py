@@ -14,8 +14,8 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from fournines.drills.audits import Audit, Evidence, Outcome
-from fournines.drills.audits._settled import poll_until_ok
-from fournines.drills.pace import now
+from fournines.drills.audits._polling import poll_until_ok
+from fournines.drills.request_rate import now
 from fournines.errors import HostError
 from fournines.hosts import Fleet, run
 from fournines.services.rabbitmq import service as rabbitmq

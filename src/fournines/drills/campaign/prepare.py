@@ -24,7 +24,7 @@ from fournines.drills.campaign.run import Asked, Campaign, tidy
 from fournines.drills.drill import drill
 from fournines.drills.faults import Fault, catalogue, named
 from fournines.drills.healthy import await_healthy
-from fournines.drills.pace import RecentRates, now, default_rate
+from fournines.drills.request_rate import RecentRates, default_rate, now
 from fournines.drills.targets import LEADERS, NO_TARGET, means, resolve
 from fournines.drills.windows import Windows
 from fournines.errors import DrillError, LockedError

@@ -18,7 +18,7 @@ from fournines.drills.campaign.choice import Choice, Planned
 from fournines.drills.campaign.folder import DrillFolder, Folder
 from fournines.drills.campaign.outcome import KILLED, Outcome
 from fournines.drills.faults import named
-from fournines.drills.healed import always_healed
+from fournines.drills.heal_guard import always_healed
 from fournines.errors import NinesError
 from fournines.state import write_private
 

@@ -110,7 +110,7 @@ class OverlayFault(DaemonFault):
                 "how": change.how,
                 "down": self.down,
             }
-            run(host, ["python3", "-c", on_host("lay_over.py")], stdin=json.dumps(request), timeout=150)
+            run(host, ["python3", "-c", on_host("overlay.py")], stdin=json.dumps(request), timeout=150)
 
     def heal(self, targets: Sequence[Host]) -> None:
         undo_on(targets, ["sh", "-ec", self._undo], timeout=150)

@@ -16,6 +16,6 @@ class CpuStarvation(PressureFault):
     letter = "D"
     severs = True
     bounded = False
-    program = "take_processors.py"
+    program = "hog_cpu.py"
     # CPUWeight applies where systemd uses the cgroup CPU controller, and Nice where it does not.
     properties = ("Nice=-20", "CPUWeight=10000")

@@ -19,7 +19,7 @@ class DiskFull(PressureFault):
     stops = "galera"
     hangs = True
     bounded = False
-    program = "take_disk.py"
+    program = "fill_disk.py"
     arguments = ("/var/lib/mysql",)
     properties = ("Type=notify", "NotifyAccess=all")
 

@@ -16,7 +16,7 @@ class MemoryPressure(PressureFault):
     letter = "D"
     severs = True
     bounded = False
-    program = "take_memory.py"
+    program = "hog_memory.py"
     # Exempt from the OOM killer, which would otherwise end the fault.
     properties = ("Type=notify", "NotifyAccess=all", "OOMScoreAdjust=-1000")
 

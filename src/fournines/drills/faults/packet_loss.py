@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 
 from fournines.drills.faults._filter import Filter
 from fournines.hosts import Host, Sharing
-from fournines.services.supervision.onhost.outlier import STOP_DELAY_S, OUT
+from fournines.services.supervision.onhost.outlier import OUT, STOP_DELAY_S
 
 PERCENT = 30
 

@@ -15,7 +15,7 @@ from fournines.events import Event
 from fournines.hosts import Power
 from fournines.model.cloud import Cloud, Placement
 from fournines.model.steps import Command
-from fournines.ops.facts import summarize_problems, health_problems
+from fournines.ops.facts import health_problems, summarize_problems
 from fournines.ops.maintain.site import ANSWER_S, Site
 from fournines.parallel import parallel
 from fournines.services import catalogue

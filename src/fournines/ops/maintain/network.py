@@ -1,6 +1,6 @@
 """Network: fails routers over to other hosts, then disables the L3 agent, which removes its standby routers.
 
-First keepalived sends a VRRP priority-0 advertisement for each router (`l3_yield.py`), which costs each router less
+First keepalived sends a VRRP priority-0 advertisement for each router (`l3_failover.py`), which costs each router less
 than a second. Only when all are active elsewhere does the agent get `admin_state_up=false`. Neutron then has it remove
 its routers altogether (`services_available`), so none can become active there by accident, whatever happens to the
 host's switch, even after a reboot. Disabling the agent first would unplug ports that are still bound to this host.
@@ -118,7 +118,7 @@ class Network(Duty):
         """Fail over every router that is active on this host."""
         own = (facts(site.look([host]), host, L3) or {}).get("active", ())
         for some in _batches(list(own)):
-            source = on_host("l3_yield.py")
+            source = on_host("l3_failover.py")
             site.run(host, Command(awaits="", argv=("python3", "-c", source, *some), timeout=30))
 
             def left(some: Sequence[str] = some) -> str:

@@ -27,7 +27,9 @@ def refusal(cloud: Cloud, views: Views, present: Mapping[str, Collection[str]], 
     if problems:
         # Suggest removal only for pure compute hosts: other hosts vote or hold replicas.
         down = [
-            each for each in health_problems(views, cloud) if not each.service and cloud.host(each.host).roles <= {"compute"}
+            each
+            for each in health_problems(views, cloud)
+            if not each.service and cloud.host(each.host).roles <= {"compute"}
         ]
         names = " and ".join(each.host for each in down if each.host != host)
         removal = f"; if {names} stays down: remove it from the cloud file, then nines apply" if names else ""

@@ -77,7 +77,9 @@ class Site:
             # Inspecting all hosts loads them, so do that only when this host's state has stopped changing.
             if own and own == last:
                 # While another controller is dead, Corosync is unhealthy everywhere. That must not block this host.
-                common = {(each.service, each.why) for each in health_problems(self.look(), self.cloud) if each.host != host}
+                common = {
+                    (each.service, each.why) for each in health_problems(self.look(), self.cloud) if each.host != host
+                }
                 own = [each for each in own if not each.service or (each.service, each.why) not in common]
             return "; ".join(map(str, own))
 

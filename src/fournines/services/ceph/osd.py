@@ -193,8 +193,8 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
             # Distinct names make the hosts go one at a time.
             name=f"end the OSDs of disks that left {host.name}",
             host=host.name,
-            done=program("ceph_osd_end.py", "ended", own),
-            run=program("ceph_osd_end.py", "end", own, timeout=_DRAIN_TIMEOUT),
+            done=program("ceph_osd_remove.py", "ended", own),
+            run=program("ceph_osd_remove.py", "end", own, timeout=_DRAIN_TIMEOUT),
         )
     yield Step(
         name="forget disks that left the spec",

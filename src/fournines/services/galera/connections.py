@@ -42,7 +42,8 @@ def database_limit(cloud: Cloud) -> int:
     if cloud.profile.sizes is not None:
         return _MINIMUM
     most = sum(
-        len(placement.hosts) * connection_count(catalogue()[name], cloud).most for name, placement in cloud.services.items()
+        len(placement.hosts) * connection_count(catalogue()[name], cloud).most
+        for name, placement in cloud.services.items()
     )
     return max(_MINIMUM, _round_up(most + _SPARE))
 

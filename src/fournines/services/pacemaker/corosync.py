@@ -68,7 +68,7 @@ class Corosync(Service):
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Reloads before any new member starts, so that the others know it. Runs on every member: some may be down."""
-        program = on_host("corosync_takes.py")
+        program = on_host("corosync_config_check.py")
         for host in cloud.services[self.name].hosts:
             yield Step(
                 name="have Corosync take its configuration",

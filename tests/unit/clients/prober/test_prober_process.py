@@ -13,7 +13,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from little_cloud import PASSWORD, LittleCloud, Mode
+from fake_cloud import PASSWORD, FakeCloud, Mode
 
 from fournines.clients.prober import samples as sampled
 from fournines.clients.prober.run import Beat, Plan
@@ -25,7 +25,7 @@ from fournines.errors import DrillError
 
 
 def plan_of(
-    keystone: LittleCloud,
+    keystone: FakeCloud,
     folder: Path,
     *names: str,
     deadline: float = 1,
@@ -50,7 +50,7 @@ def await_samples(fleet: ProbeFleet, count: int, error: str | None = "any") -> l
 KINDS: dict[Mode, str] = {"refuse": "refused", "hang": "deadline", "error": "status 503"}
 
 
-def test_the_outages_bracket_the_truth(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_outages_bracket_the_truth(keystone: FakeCloud, tmp_path: Path) -> None:
     # Longer than a busy machine's stalls, which would count as outages too.
     plan = plan_of(keystone, tmp_path, deadline=3)
     truth: list[tuple[Mode, float, float, float, float]] = []
@@ -83,7 +83,7 @@ def test_the_outages_bracket_the_truth(keystone: LittleCloud, tmp_path: Path) ->
         assert during <= {KINDS[mode]}, mode
 
 
-def test_the_prober_is_open_loop_and_skips_no_request(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_prober_is_open_loop_and_skips_no_request(keystone: FakeCloud, tmp_path: Path) -> None:
     plan = plan_of(keystone, tmp_path, "token", "read", "write")
     with ProbeFleet(plan) as fleet:
         await_samples(fleet, 10)
@@ -110,7 +110,7 @@ def test_the_prober_is_open_loop_and_skips_no_request(keystone: LittleCloud, tmp
 
 
 @pytest.mark.parametrize("after_s", [0.0, 1.2], ids=["at once", "late"])
-def test_an_infrequent_probe_follows_up_an_error(after_s: float, keystone: LittleCloud, tmp_path: Path) -> None:
+def test_an_infrequent_probe_follows_up_an_error(after_s: float, keystone: FakeCloud, tmp_path: Path) -> None:
     keystone.error_after_s = after_s
     interval = 6.0
     beat = Beat(probe="token", interval_s=interval, deadline_s=5)
@@ -135,7 +135,7 @@ def test_an_infrequent_probe_follows_up_an_error(after_s: float, keystone: Littl
     assert all(regular(sample) for before, sample in pairwise(taken) if before.ok and before.latency < 1)
 
 
-def test_a_hung_api_gets_exactly_three_follow_ups(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_hung_api_gets_exactly_three_follow_ups(keystone: FakeCloud, tmp_path: Path) -> None:
     """Otherwise a few lost requests look like an outage of two intervals."""
     beat = Beat(probe="token", interval_s=5, deadline_s=3)
     plan = Plan(api=keystone.api(), beats=(beat,), samples=tmp_path / "samples.jsonl")
@@ -152,7 +152,7 @@ def test_a_hung_api_gets_exactly_three_follow_ups(keystone: LittleCloud, tmp_pat
 
 @pytest.mark.parametrize(("mode", "again"), [("dark", True), ("hang", False)])
 def test_an_unreachable_guest_gets_follow_ups_and_a_slow_one_does_not(
-    mode: Mode, again: bool, keystone: LittleCloud, tmp_path: Path
+    mode: Mode, again: bool, keystone: FakeCloud, tmp_path: Path
 ) -> None:
     """Follow-ups tell an outage of 3 s from one of 7 s. They overload a guest that is merely slow: probed every second,
     one lagged for 11 s after an outage of 3 s."""
@@ -168,7 +168,7 @@ def test_an_unreachable_guest_gets_follow_ups_and_a_slow_one_does_not(
     assert any(abs(turn - round(turn)) > 1e-4 for turn in turns) == again
 
 
-def test_token_caches_are_warmed_before_the_run(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_token_caches_are_warmed_before_the_run(keystone: FakeCloud, tmp_path: Path) -> None:
     """Otherwise the first requests would measure cold caches. Writes are not warmed up: they would have no sample."""
     # With a deadline of one second, a busy machine cancels some requests before sending them.
     plan = plan_of(keystone, tmp_path, "read", "write", deadline=20)
@@ -182,7 +182,7 @@ def test_token_caches_are_warmed_before_the_run(keystone: LittleCloud, tmp_path:
 
 
 @pytest.mark.parametrize("connections", ["fresh", "kept"])
-def test_the_plan_sets_the_connection_mode(connections: Connections, keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_plan_sets_the_connection_mode(connections: Connections, keystone: FakeCloud, tmp_path: Path) -> None:
     plan = plan_of(keystone, tmp_path, "token", "read", "write", connections=connections, deadline=5)
     assert Plan.from_data(json.loads(plan.as_line())) == plan
     with ProbeFleet(plan) as fleet:
@@ -195,7 +195,7 @@ def test_the_plan_sets_the_connection_mode(connections: Connections, keystone: L
     assert (tmp_path / "prober.err").read_text() == "", "such as warnings about unclosed connections"
 
 
-def test_a_failed_start(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_failed_start(keystone: FakeCloud, tmp_path: Path) -> None:
     with pytest.raises(DrillError, match="status 401") as caught:
         ProbeFleet(plan_of(keystone, tmp_path, password="wrong"))
     assert caught.value.code == "PROBER-START-FAILED"
@@ -204,7 +204,7 @@ def test_a_failed_start(keystone: LittleCloud, tmp_path: Path) -> None:
     assert caught.value.code == "PROBER-START-FAILED"
 
 
-def test_a_dead_prober_is_detected(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_dead_prober_is_detected(keystone: FakeCloud, tmp_path: Path) -> None:
     with ProbeFleet(plan_of(keystone, tmp_path)) as fleet:
         await_samples(fleet, 1)
         os.kill(fleet.pids[0], signal.SIGKILL)
@@ -213,7 +213,7 @@ def test_a_dead_prober_is_detected(keystone: LittleCloud, tmp_path: Path) -> Non
         assert caught.value.code == "PROBER-DIED"
 
 
-def test_the_prober_leaks_no_password_and_exits_with_its_parent(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_prober_leaks_no_password_and_exits_with_its_parent(keystone: FakeCloud, tmp_path: Path) -> None:
     """EOF on standard input means stop, so no prober outlives a killed drill."""
     with ProbeFleet(plan_of(keystone, tmp_path)) as fleet:
         (pid,) = fleet.pids

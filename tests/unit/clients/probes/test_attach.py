@@ -6,8 +6,8 @@ from collections.abc import Coroutine
 from typing import Any
 
 import pytest
-from little_cloud import SERVER, LittleCloud, within
-from little_volumes import Volume
+from fake_cloud import SERVER, FakeCloud, within
+from fake_volumes import Volume
 
 from fournines.cli.clouds import load
 from fournines.clients.prober import cleanup
@@ -23,7 +23,7 @@ def once(session: Session) -> Coroutine[Any, Any, str | None]:
     return api_probe("attach").once(session, 7)
 
 
-def test_the_volume_is_created_attached_read_and_deleted(keystone: LittleCloud) -> None:
+def test_the_volume_is_created_attached_read_and_deleted(keystone: FakeCloud) -> None:
     yours = Volume("fournines-probe-7", {})
     keystone.volumes.all[yours.id] = yours
     within(keystone, once)
@@ -37,14 +37,14 @@ def test_the_volume_is_created_attached_read_and_deleted(keystone: LittleCloud) 
     assert list(keystone.volumes.all.values()) == [yours], "the name alone does not make it ours"
 
 
-def test_success_needs_the_guest_to_see_the_disk(keystone: LittleCloud) -> None:
+def test_success_needs_the_guest_to_see_the_disk(keystone: FakeCloud) -> None:
     keystone.volumes.unseen = True
     with pytest.raises(TimeoutError) as caught:
         within(keystone, once, deadline=4)
     assert describe(caught.value) == ("deadline", "no disk in the guest, the volume was in-use")
 
 
-def test_a_rejected_attach_and_a_volume_error_are_reported(keystone: LittleCloud) -> None:
+def test_a_rejected_attach_and_a_volume_error_are_reported(keystone: FakeCloud) -> None:
     keystone.volumes.refuses = 409
     with pytest.raises(ProbeError, match=r"status 409: .*locked"):
         within(keystone, once)
@@ -53,7 +53,7 @@ def test_a_rejected_attach_and_a_volume_error_are_reported(keystone: LittleCloud
         within(keystone, once)
 
 
-def test_volumes_in_transition_are_deleted_once_they_settle(keystone: LittleCloud) -> None:
+def test_volumes_in_transition_are_deleted_once_they_settle(keystone: FakeCloud) -> None:
     for name, server in (("fournines-probe-3", ""), ("fournines-probe-4", SERVER), ("fournines-watch-3", "")):
         volume = Volume(name, OURS, server=server)
         keystone.volumes.all[volume.id] = volume

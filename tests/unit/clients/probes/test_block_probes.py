@@ -11,8 +11,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from little_ceph import ClientHost, LittleCeph
-from little_cloud import LittleCloud
+from fake_ceph import ClientHost, FakeCeph
+from fake_cloud import FakeCloud
 
 from fournines.clients.prober import samples as sampled
 from fournines.clients.prober.run import Beat, Plan
@@ -24,15 +24,15 @@ from fournines.clients.probes.onhost.blocks import BLOCK, NEVER, block, missing,
 from fournines.drills import blocks
 from fournines.drills.fleet import ProbeFleet
 from fournines.drills.outages import mark_stalls, outages
-from fournines.drills.remote import WriteLedger, Assignment
+from fournines.drills.remote import Assignment, WriteLedger
 from fournines.errors import DrillError, HostError
 
 RUN = bytes(range(16))
 
 
 @pytest.fixture
-def ceph(tmp_path: Path) -> LittleCeph:
-    return LittleCeph(tmp_path / "ceph")
+def ceph(tmp_path: Path) -> FakeCeph:
+    return FakeCeph(tmp_path / "ceph")
 
 
 def test_every_byte_of_a_block_is_checked() -> None:
@@ -72,7 +72,7 @@ def errand(host: ClientHost, name: str = "block-write", deadline: float = 0.6) -
 
 
 def probed(
-    keystone: LittleCloud, folder: Path, do: Callable[[ProbeFleet], None], *errands: Assignment
+    keystone: FakeCloud, folder: Path, do: Callable[[ProbeFleet], None], *errands: Assignment
 ) -> tuple[list[Sample], Noise, tuple[WriteLedger, ...]]:
     beat = Beat(probe="token", interval_s=0.5, deadline_s=5)
     plan = Plan(api=keystone.api(), beats=(beat,), samples=folder / "samples.jsonl")
@@ -103,7 +103,7 @@ def good(count: int, name: str) -> Callable[[list[Sample]], bool]:
     return lambda seen: sum(one.ok for one in seen if one.probe == name) >= count
 
 
-def test_a_quiet_run_and_its_audit(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_a_quiet_run_and_its_audit(keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph) -> None:
     writer, other = ClientHost("c1", ceph), ClientHost("c2", ceph)
 
     def do(fleet: ProbeFleet) -> None:
@@ -130,7 +130,7 @@ def test_a_quiet_run_and_its_audit(keystone: LittleCloud, tmp_path: Path, ceph: 
 
 
 def test_a_stall_is_bracketed_and_its_blocks_are_accounted_for(
-    keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph
+    keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph
 ) -> None:
     truth: list[float] = []
     # Longer than a busy machine's stalls, which would count too.
@@ -169,7 +169,7 @@ def test_a_stall_is_bracketed_and_its_blocks_are_accounted_for(
     assert blocks.verify(ClientHost("c2", ceph), books)["bad"] == 0
 
 
-def test_blocks_that_are_lost_are_found(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_blocks_that_are_lost_are_found(keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph) -> None:
     def do(fleet: ProbeFleet) -> None:
         until(fleet, good(5, "block-write"))
         ceph.become("loses")
@@ -182,7 +182,7 @@ def test_blocks_that_are_lost_are_found(keystone: LittleCloud, tmp_path: Path, c
     assert "holds nothing, acknowledged was" in seen["such"][0]
 
 
-def test_a_refused_write_is_of_unknown_outcome(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_a_refused_write_is_of_unknown_outcome(keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph) -> None:
     def do(fleet: ProbeFleet) -> None:
         until(fleet, good(5, "block-write"))
         ceph.become("fails")
@@ -195,9 +195,7 @@ def test_a_refused_write_is_of_unknown_outcome(keystone: LittleCloud, tmp_path: 
     assert blocks.verify(ClientHost("c2", ceph), books)["bad"] == 0
 
 
-def test_writes_that_never_complete_do_not_block_the_stop(
-    keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph
-) -> None:
+def test_writes_that_never_complete_do_not_block_the_stop(keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph) -> None:
     def do(fleet: ProbeFleet) -> None:
         until(fleet, good(5, "block-write"))
         ceph.become("blocked")
@@ -209,7 +207,7 @@ def test_writes_that_never_complete_do_not_block_the_stop(
     assert last.upper_s is None
 
 
-def test_a_clock_offset_is_subtracted(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_a_clock_offset_is_subtracted(keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph) -> None:
     trial = ["unshare", "--time", "--monotonic", "9", "--fork", "true"]
     if subprocess.run(trial, capture_output=True, check=False).returncode:
         pytest.skip("needs a time namespace")
@@ -223,7 +221,7 @@ def test_a_clock_offset_is_subtracted(keystone: LittleCloud, tmp_path: Path, cep
     assert 0 < noise.clock_s < 0.5
 
 
-def test_a_failed_start(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_a_failed_start(keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph) -> None:
     def nothing(fleet: ProbeFleet) -> None:
         return
 
@@ -234,7 +232,7 @@ def test_a_failed_start(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph)
         blocks.remove(ClientHost("c1", ceph))
 
 
-def test_a_dead_program_is_detected(keystone: LittleCloud, tmp_path: Path, ceph: LittleCeph) -> None:
+def test_a_dead_program_is_detected(keystone: FakeCloud, tmp_path: Path, ceph: FakeCeph) -> None:
     def die(fleet: ProbeFleet) -> None:
         until(fleet, good(3, "block-write"))
         os.kill(fleet.pids[-1], signal.SIGKILL)
@@ -245,7 +243,7 @@ def test_a_dead_program_is_detected(keystone: LittleCloud, tmp_path: Path, ceph:
 
 
 @pytest.mark.parametrize("begun", [False, True])
-def test_the_program_exits_with_its_caller(ceph: LittleCeph, begun: bool) -> None:
+def test_the_program_exits_with_its_caller(ceph: FakeCeph, begun: bool) -> None:
     """EOF on standard input means stop, even while librbd is blocked."""
     request = {**errand(ClientHost("c1", ceph)).probe.request(), "interval_s": 0.05, "deadline_s": 0.2, "drain_s": 0.4}
     argv = ClientHost("c1", ceph).argv(COMMAND)

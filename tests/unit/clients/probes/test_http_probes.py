@@ -7,7 +7,7 @@ from pathlib import Path
 
 import aiohttp
 import pytest
-from little_cloud import PASSWORD, SECRET, LittleCloud, Member, Mode
+from fake_cloud import PASSWORD, SECRET, FakeCloud, Member, Mode
 
 from fournines.clients.prober.selection import supported_by_guest
 from fournines.clients.probes import Api, ApiProbe, Connections, ProbeError, Session, api_probe, catalogue, describe
@@ -23,7 +23,7 @@ KINDS = pytest.mark.parametrize("connections", ["fresh", "kept"])
 
 def once(
     probe: ApiProbe,
-    keystone: LittleCloud,
+    keystone: FakeCloud,
     mode: Mode = "up",
     deadline: float = 5,
     connections: Connections = "fresh",
@@ -68,7 +68,7 @@ def test_the_total_request_rate_is_low() -> None:
 
 
 @pytest.mark.parametrize("probe", PROBES)
-def test_good(probe: ApiProbe, keystone: LittleCloud) -> None:
+def test_good(probe: ApiProbe, keystone: FakeCloud) -> None:
     ack = once(probe, keystone)
     assert len(keystone.requests) == 1
     assert (ack is not None) == probe.writes
@@ -92,7 +92,7 @@ def test_good(probe: ApiProbe, keystone: LittleCloud) -> None:
     ],
 )
 def test_failures_are_classified_and_never_retried(
-    probe: ApiProbe, mode: Mode, kind: str, connections: Connections, keystone: LittleCloud
+    probe: ApiProbe, mode: Mode, kind: str, connections: Connections, keystone: FakeCloud
 ) -> None:
     with pytest.raises((ProbeError, aiohttp.ClientError, OSError)) as caught:
         once(probe, keystone, mode, connections=connections)
@@ -102,13 +102,13 @@ def test_failures_are_classified_and_never_retried(
 
 
 @pytest.mark.parametrize("probe", PROBES)
-def test_hanging_is_ended_by_the_deadline(probe: ApiProbe, keystone: LittleCloud) -> None:
+def test_hanging_is_ended_by_the_deadline(probe: ApiProbe, keystone: FakeCloud) -> None:
     with pytest.raises(TimeoutError) as caught:
         once(probe, keystone, "hang", deadline=0.3)
     assert describe(caught.value)[0] == "deadline"
 
 
-def test_each_request_has_a_connection_of_its_own(keystone: LittleCloud) -> None:
+def test_each_request_has_a_connection_of_its_own(keystone: FakeCloud) -> None:
     async def run() -> None:
         async with Session(keystone.api()) as session:
             await session.prepare(10)
@@ -121,7 +121,7 @@ def test_each_request_has_a_connection_of_its_own(keystone: LittleCloud) -> None
     assert len(set(ports)) == 5
 
 
-def test_the_certificate_is_verified(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_certificate_is_verified(keystone: FakeCloud, tmp_path: Path) -> None:
     other = Vault(tmp_path / "other")
     api = keystone.api(ca_file=str(other.ca_file))
     with pytest.raises(aiohttp.ClientConnectorCertificateError) as caught:
@@ -130,13 +130,13 @@ def test_the_certificate_is_verified(keystone: LittleCloud, tmp_path: Path) -> N
     assert keystone.requests == []
 
 
-def test_wrong_password(keystone: LittleCloud) -> None:
+def test_wrong_password(keystone: FakeCloud) -> None:
     with pytest.raises(ProbeError, match="status 401"):
         asyncio.run(prepared(keystone.api(password="wrong")))
 
 
 @KINDS
-def test_a_refused_token_is_a_failure_once_and_then_renewed(connections: Connections, keystone: LittleCloud) -> None:
+def test_a_refused_token_is_a_failure_once_and_then_renewed(connections: Connections, keystone: FakeCloud) -> None:
     async def run() -> None:
         async with Session(keystone.api(), connections) as session:
             await session.prepare(10)
@@ -153,14 +153,14 @@ def test_a_refused_token_is_a_failure_once_and_then_renewed(connections: Connect
     assert [path for _, path, _ in keystone.requests].count("/v3/auth/tokens") == 2
 
 
-def test_dhcp_must_acknowledge_the_guests_own_address(keystone: LittleCloud) -> None:
+def test_dhcp_must_acknowledge_the_guests_own_address(keystone: FakeCloud) -> None:
     renew = api_probe("dhcp-renew")
     keystone.leased = "192.168.172.99"
     with pytest.raises(ProbeError, match=r"body: 192\.168\.172\.2 acknowledged 192\.168\.172\.99, not"):
         once(renew, keystone)
 
 
-def test_probes_that_the_guest_does_not_support_are_skipped(keystone: LittleCloud) -> None:
+def test_probes_that_the_guest_does_not_support_are_skipped(keystone: FakeCloud) -> None:
     every = [*catalogue().values()]
     guest_probes = {probe.name for probe in every if probe.guest_path}
     assert guest_probes == {"guest-http", "guest-write", "dhcp-renew", "attach"}
@@ -178,7 +178,7 @@ def test_probes_that_the_guest_does_not_support_are_skipped(keystone: LittleClou
     assert ({probe.name for probe in every} - {probe.name for probe in probes}, notes) == (guest_probes, [])
 
 
-def test_rows_are_found_and_removed_and_no_others(keystone: LittleCloud) -> None:
+def test_rows_are_found_and_removed_and_no_others(keystone: FakeCloud) -> None:
     writing = [probe for probe in API_PROBES if probe.rows]
     for probe in writing:
         keystone.tables.add(probe.name, "yours", "an image of yours", "ec2")

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import aiohttp
 import pytest
-from little_cloud import LittleCloud, Mode
+from fake_cloud import FakeCloud, Mode
 
 from fournines.clients.probes import GUEST, ApiProbe, ProbeError, Session, _connections, api_probe, catalogue, describe
 from fournines.state import Vault
@@ -25,7 +25,7 @@ CLOSES: list[Callable[[asyncio.Transport], None]] = [lambda each: each.close(), 
 """A graceful close and an abort."""
 
 
-def run(keystone: LittleCloud, work: Callable[[Session], Awaitable[None]]) -> None:
+def run(keystone: FakeCloud, work: Callable[[Session], Awaitable[None]]) -> None:
     """Run `work` with a token, whose connection is still open."""
 
     async def begin() -> None:
@@ -37,12 +37,12 @@ def run(keystone: LittleCloud, work: Callable[[Session], Awaitable[None]]) -> No
     asyncio.run(begin())
 
 
-def ports(keystone: LittleCloud) -> list[int]:
+def ports(keystone: FakeCloud) -> list[int]:
     """The client port of each request, which identifies its connection."""
     return [port for _, _, port in keystone.requests]
 
 
-def test_one_connection_serves_one_request_after_the_other(keystone: LittleCloud) -> None:
+def test_one_connection_serves_one_request_after_the_other(keystone: FakeCloud) -> None:
     async def work(session: Session) -> None:
         for seq in range(20):
             await (READ, WRITE)[seq % 2].once(session, seq)
@@ -52,7 +52,7 @@ def test_one_connection_serves_one_request_after_the_other(keystone: LittleCloud
     run(keystone, work)
 
 
-def test_a_drills_requests_do_not_wait_for_each_other(keystone: LittleCloud) -> None:
+def test_a_drills_requests_do_not_wait_for_each_other(keystone: FakeCloud) -> None:
     """Probes are open-loop: the pool has room even when all requests to one API hang until their deadlines."""
     asked = [probe for probe in catalogue().values() if isinstance(probe, ApiProbe)]
     for service in {probe.service for probe in asked}:
@@ -73,7 +73,7 @@ def test_a_drills_requests_do_not_wait_for_each_other(keystone: LittleCloud) -> 
     run(keystone, work)
 
 
-def test_guest_requests_use_fresh_connections(keystone: LittleCloud) -> None:
+def test_guest_requests_use_fresh_connections(keystone: FakeCloud) -> None:
     async def work(session: Session) -> None:
         for seq in range(3):
             await GUEST_HTTP.once(session, seq)
@@ -83,7 +83,7 @@ def test_guest_requests_use_fresh_connections(keystone: LittleCloud) -> None:
     run(keystone, work)
 
 
-def test_a_connection_closed_by_the_server_is_not_reused(keystone: LittleCloud) -> None:
+def test_a_connection_closed_by_the_server_is_not_reused(keystone: FakeCloud) -> None:
     async def work(session: Session) -> None:
         for close in CLOSES:
             await READ.once(session, 0)
@@ -96,7 +96,7 @@ def test_a_connection_closed_by_the_server_is_not_reused(keystone: LittleCloud) 
 
 
 @pytest.mark.parametrize(("answer", "kind"), [(UNSOLICITED[:-1], "deadline"), (CLOSING, "")], ids=["half", "close"])
-def test_a_connection_is_reused_only_if_its_response_allows(answer: bytes, kind: str, keystone: LittleCloud) -> None:
+def test_a_connection_is_reused_only_if_its_response_allows(answer: bytes, kind: str, keystone: FakeCloud) -> None:
     """A partial response until the deadline, and a complete one with `Connection: close` (RFC 9112, 9.6)."""
 
     async def work(session: Session) -> None:
@@ -129,7 +129,7 @@ def test_the_client_closes_idle_connections_before_haproxy() -> None:
     assert float(said.get("http-keep-alive", said["http-request"])) / 2 >= _connections.IDLE_S
 
 
-def test_a_long_idle_connection_is_not_reused(keystone: LittleCloud, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_long_idle_connection_is_not_reused(keystone: FakeCloud, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_connections, "IDLE_S", 0.3)
 
     async def work(session: Session) -> None:
@@ -145,7 +145,7 @@ def test_a_long_idle_connection_is_not_reused(keystone: LittleCloud, monkeypatch
 @pytest.mark.parametrize("close", CLOSES, ids=["close", "abort"])
 @pytest.mark.parametrize("turns", [0, 1])
 def test_a_request_that_races_with_the_servers_close_fails(
-    turns: int, probe: ApiProbe, close: Callable[[asyncio.Transport], None], keystone: LittleCloud
+    turns: int, probe: ApiProbe, close: Callable[[asyncio.Transport], None], keystone: FakeCloud
 ) -> None:
     async def work(session: Session) -> None:
         await READ.once(session, 0)
@@ -167,7 +167,7 @@ def test_a_request_that_races_with_the_servers_close_fails(
 @pytest.mark.parametrize("probe", [READ, WRITE], ids=lambda probe: probe.name)
 @pytest.mark.parametrize("mode", ["drop", "hang"])
 def test_a_connection_that_fails_a_request_is_dropped_without_a_retry(
-    mode: Mode, probe: ApiProbe, keystone: LittleCloud
+    mode: Mode, probe: ApiProbe, keystone: FakeCloud
 ) -> None:
     async def work(session: Session) -> None:
         await probe.once(session, 0)
@@ -186,7 +186,7 @@ def test_a_connection_that_fails_a_request_is_dropped_without_a_retry(
     run(keystone, work)
 
 
-def test_unsolicited_data_is_not_taken_for_a_response(keystone: LittleCloud) -> None:
+def test_unsolicited_data_is_not_taken_for_a_response(keystone: FakeCloud) -> None:
     """By default aiohttp takes it for the response to the next request, even though the server may be dead."""
 
     async def work(session: Session) -> None:
@@ -201,7 +201,7 @@ def test_unsolicited_data_is_not_taken_for_a_response(keystone: LittleCloud) -> 
     run(keystone, work)
 
 
-def test_a_complete_error_response_keeps_the_connection(keystone: LittleCloud) -> None:
+def test_a_complete_error_response_keeps_the_connection(keystone: FakeCloud) -> None:
     """A load balancer that returns 503 for a dead server keeps the connection open, and so does the client."""
 
     async def work(session: Session) -> None:
@@ -214,7 +214,7 @@ def test_a_complete_error_response_keeps_the_connection(keystone: LittleCloud) -
     run(keystone, work)
 
 
-def test_no_connection_is_reused_after_a_ca_change(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_no_connection_is_reused_after_a_ca_change(keystone: FakeCloud, tmp_path: Path) -> None:
     renewed = Vault(tmp_path / "renewed")
     known = Path(keystone.ca_file)
 
@@ -233,7 +233,7 @@ def test_no_connection_is_reused_after_a_ca_change(keystone: LittleCloud, tmp_pa
     run(keystone, work)
 
 
-def test_closing_the_session_leaves_nothing_open(keystone: LittleCloud, caplog: pytest.LogCaptureFixture) -> None:
+def test_closing_the_session_leaves_nothing_open(keystone: FakeCloud, caplog: pytest.LogCaptureFixture) -> None:
     async def begin() -> None:
         async with asyncio.timeout(60), Session(keystone.api(), "kept") as session:
             await session.prepare(10)

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from little_cloud import SECRET, LittleCloud
+from fake_cloud import SECRET, FakeCloud
 
 from fournines.clients.probes import Session, api_probe, catalogue
 from fournines.clients.verify.client import failures
@@ -25,7 +25,7 @@ from fournines.model.names import PROBE_PREFIX
 S3_PROBES = [catalogue()["s3-get"], catalogue()["s3-put"]]
 
 
-def stored(keystone: LittleCloud, number: int) -> str:
+def stored(keystone: FakeCloud, number: int) -> str:
     async def run() -> str:
         async with Session(keystone.api()) as session:
             return str(await api_probe("s3-put").once(session, number))
@@ -33,7 +33,7 @@ def stored(keystone: LittleCloud, number: int) -> str:
     return asyncio.run(run())
 
 
-def test_objects_are_set_up_found_and_removed(keystone: LittleCloud) -> None:
+def test_objects_are_set_up_found_and_removed(keystone: FakeCloud) -> None:
     api = keystone.api()
     assert objects.ready(api, [catalogue()["token"]]) == 0
     assert keystone.requests == [], "no probe uses objects"
@@ -54,13 +54,13 @@ def test_objects_are_set_up_found_and_removed(keystone: LittleCloud) -> None:
     assert caught.value.code == "PROBE-REQUEST-FAILED"
 
 
-def test_another_key_is_refused(keystone: LittleCloud) -> None:
+def test_another_key_is_refused(keystone: FakeCloud) -> None:
     objects.ready(keystone.api(), S3_PROBES)
     with pytest.raises(DrillError, match="status 401"):
         objects.lost(keystone.api(secret="another one"), ["fournines-probe-read"])
 
 
-def test_the_audit(keystone: LittleCloud) -> None:
+def test_the_audit(keystone: FakeCloud) -> None:
     audit, cloud = audits()["acknowledged-objects"], SimpleNamespace(services={"radosgw": None})
 
     def look(acknowledged: Mapping[str, tuple[str, ...]]) -> tuple[str, str]:
@@ -84,7 +84,7 @@ def test_the_audit(keystone: LittleCloud) -> None:
         look(written)
 
 
-def test_the_client_of_round_trips(keystone: LittleCloud, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_client_of_round_trips(keystone: FakeCloud, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in {"HTTPS_PROXY": "http://127.0.0.1:1", "AWS_PROFILE": "none", "AWS_CA_BUNDLE": "/none"}.items():
         monkeypatch.setenv(name, value)
     endpoint = Endpoint("radosgw", keystone.port, "/swift/v1")

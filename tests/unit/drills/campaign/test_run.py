@@ -23,7 +23,7 @@ from fournines.drills.campaign.choice import Planned
 from fournines.drills.campaign.folder import DrillFolder, Folder
 from fournines.drills.campaign.outcome import Outcome
 from fournines.drills.campaign.run import RESTS_S, ROOM_BYTES, SILENT, Asked, Campaign, Ending
-from fournines.drills.healed import always_healed
+from fournines.drills.heal_guard import always_healed
 from fournines.errors import DrillError, HostError, LockedError
 
 Drill = Callable[[Planned, DrillFolder], None]

@@ -11,7 +11,7 @@ from switches import Switched
 from fournines.cli.clouds import load
 from fournines.drills.faults import Means, named
 from fournines.drills.late_fences import rebooted
-from fournines.drills.standstill import stops_storage
+from fournines.drills.quorum_loss import stops_storage
 from fournines.state import Vault
 
 

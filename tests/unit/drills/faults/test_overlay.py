@@ -11,7 +11,7 @@ import pytest
 
 from fournines.drills.faults import Fault, Means, named
 from fournines.drills.faults._overlay import Change, OverlayFault
-from fournines.drills.faults.onhost import lay_over
+from fournines.drills.faults.onhost import overlay
 from fournines.errors import DrillError, HostError
 from fournines.model import load
 from fournines.model.cloud import Cloud
@@ -184,13 +184,13 @@ def test_is_down() -> None:
     runs["ExecMainStartTimestampMonotonic"] = "1"
     waits = {"ActiveState": "inactive", "SubState": "dead", "MainPID": "0"}
     begins = {"ActiveState": "activating", "SubState": "start-post", "ExecMainStartTimestampMonotonic": "2"}
-    assert not lay_over.is_down(runs, runs)
-    assert lay_over.is_down(runs, runs | {"NRestarts": "3"})
-    assert lay_over.is_down(runs, runs | {"ActiveState": "activating", "SubState": "auto-restart"})
-    assert lay_over.is_down(runs, runs | {"ActiveState": "failed", "SubState": "failed"})
-    assert not lay_over.is_down(runs, runs | waits), "not started yet"
-    assert not lay_over.is_down(runs, runs | begins)
-    assert lay_over.is_down(runs, runs | begins | {"MainPID": "0"}), "it exited while ExecStartPost still waits"
+    assert not overlay.is_down(runs, runs)
+    assert overlay.is_down(runs, runs | {"NRestarts": "3"})
+    assert overlay.is_down(runs, runs | {"ActiveState": "activating", "SubState": "auto-restart"})
+    assert overlay.is_down(runs, runs | {"ActiveState": "failed", "SubState": "failed"})
+    assert not overlay.is_down(runs, runs | waits), "not started yet"
+    assert not overlay.is_down(runs, runs | begins)
+    assert overlay.is_down(runs, runs | begins | {"MainPID": "0"}), "it exited while ExecStartPost still waits"
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ import pytest
 from fournines.drills.faults import named, undo_all
 from fournines.drills.faults._disk import DiskFault
 from fournines.drills.faults.onhost import step_clock
-from fournines.drills.faults.onhost.take_memory import wanted
+from fournines.drills.faults.onhost.hog_memory import wanted
 from fournines.drills.faults.onhost.tamper_disk import attach
 from fournines.errors import DrillError
 
@@ -82,7 +82,7 @@ def test_memory_pressure_allocation_size() -> None:
 
 
 def test_take_disk_fills_reserved_space_and_frees_it_on_exit() -> None:
-    program = Path(__file__).parents[4] / "src/fournines/drills/faults/onhost/take_disk.py"
+    program = Path(__file__).parents[4] / "src/fournines/drills/faults/onhost/fill_disk.py"
     tried = (
         "mount -t tmpfs -o size=3m nines /mnt && cd /mnt && "
         f'{sys.executable} -c \'import os, runpy; fill = runpy.run_path("{program}")["fill"]; '

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from little_cloud import PASSWORD, LittleCloud
+from fake_cloud import PASSWORD, FakeCloud
 
 from fournines.clients.prober.run import Beat, Plan
 from fournines.clients.prober.samples import Sample
@@ -19,7 +19,7 @@ from fournines.ops.watch import probers as probers_module
 from fournines.ops.watch.probers import ContinuousProbers
 
 
-def plan_of(keystone: LittleCloud, folder: Path, *names: str, **changed: str) -> Plan:
+def plan_of(keystone: FakeCloud, folder: Path, *names: str, **changed: str) -> Plan:
     beats = tuple(Beat(probe=name, interval_s=0.1, deadline_s=2) for name in names)
     return Plan(api=keystone.api(**changed), beats=beats, samples=folder / "samples", continuous=True)
 
@@ -47,7 +47,7 @@ def folder(tmp_path: Path) -> Path:
     return folder
 
 
-def test_samples_arrive_and_none_is_stored(keystone: LittleCloud, folder: Path) -> None:
+def test_samples_arrive_and_none_is_stored(keystone: FakeCloud, folder: Path) -> None:
     with ContinuousProbers(plan_of(keystone, folder, "token", "read")) as probers:
         seen = until_both(probers, 20)
         assert {sample.probe for sample in seen} == {"token", "read"}
@@ -61,7 +61,7 @@ def test_samples_arrive_and_none_is_stored(keystone: LittleCloud, folder: Path) 
         assert PASSWORD not in Path(f"/proc/{probers.pids[0]}/cmdline").read_text()
 
 
-def test_a_cloud_that_is_down_at_the_start_is_measured(keystone: LittleCloud, folder: Path) -> None:
+def test_a_cloud_that_is_down_at_the_start_is_measured(keystone: FakeCloud, folder: Path) -> None:
     keystone.become("refuse")
     with ContinuousProbers(plan_of(keystone, folder, "token", "read")) as probers:
         seen = until_both(probers, 3)
@@ -70,7 +70,7 @@ def test_a_cloud_that_is_down_at_the_start_is_measured(keystone: LittleCloud, fo
         until(probers, lambda sample: sample.probe == "read" and sample.ok)
 
 
-def test_token_expiry_fails_no_request(keystone: LittleCloud, folder: Path) -> None:
+def test_token_expiry_fails_no_request(keystone: FakeCloud, folder: Path) -> None:
     """The first token expires during the test, and the prober renews it in time."""
     keystone.token_life_s = 8
     with ContinuousProbers(plan_of(keystone, folder, "read")) as probers:
@@ -79,7 +79,7 @@ def test_token_expiry_fails_no_request(keystone: LittleCloud, folder: Path) -> N
     assert not [sample for sample in seen if sample.error == "status 401"]
 
 
-def test_a_dead_prober_is_an_error(keystone: LittleCloud, folder: Path) -> None:
+def test_a_dead_prober_is_an_error(keystone: FakeCloud, folder: Path) -> None:
     with ContinuousProbers(plan_of(keystone, folder, "token")) as probers:
         until(probers, lambda sample: sample.ok)
         os.kill(probers.pids[0], signal.SIGKILL)
@@ -88,7 +88,7 @@ def test_a_dead_prober_is_an_error(keystone: LittleCloud, folder: Path) -> None:
         assert caught.value.code == "PROBER-DIED"
 
 
-def test_a_stuck_prober_is_an_error(keystone: LittleCloud, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stuck_prober_is_an_error(keystone: FakeCloud, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(probers_module, "_STUCK_S", -1.5)
     with ContinuousProbers(plan_of(keystone, folder, "token")) as probers:
         until(probers, lambda sample: sample.ok)
@@ -98,7 +98,7 @@ def test_a_stuck_prober_is_an_error(keystone: LittleCloud, folder: Path, monkeyp
         assert caught.value.code == "PROBER-STUCK"
 
 
-def test_the_error_log_is_bounded(keystone: LittleCloud, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_error_log_is_bounded(keystone: FakeCloud, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(probers_module, "_MAX_LOG_BYTES", 1000)
     with ContinuousProbers(plan_of(keystone, folder, "token")) as probers:
         errors = folder / "prober.err"
@@ -108,7 +108,7 @@ def test_the_error_log_is_bounded(keystone: LittleCloud, folder: Path, monkeypat
             assert errors.stat().st_size == left
 
 
-def test_the_folder_is_locked_against_tmpfiles_cleanup(keystone: LittleCloud, folder: Path) -> None:
+def test_the_folder_is_locked_against_tmpfiles_cleanup(keystone: FakeCloud, folder: Path) -> None:
     """systemd-tmpfiles tries this lock before it removes old files from a folder."""
     descriptor = os.open(folder, os.O_RDONLY)
     with ContinuousProbers(plan_of(keystone, folder, "token")), pytest.raises(BlockingIOError):
@@ -117,13 +117,13 @@ def test_the_folder_is_locked_against_tmpfiles_cleanup(keystone: LittleCloud, fo
     os.close(descriptor)
 
 
-def test_no_prober_outlives_the_context(keystone: LittleCloud, folder: Path) -> None:
+def test_no_prober_outlives_the_context(keystone: FakeCloud, folder: Path) -> None:
     with ContinuousProbers(plan_of(keystone, folder, "token")) as probers:
         (pid,) = probers.pids
     assert not Path(f"/proc/{pid}").exists()
 
 
-def test_a_missing_ca_file_fails_the_start(keystone: LittleCloud, folder: Path) -> None:
+def test_a_missing_ca_file_fails_the_start(keystone: FakeCloud, folder: Path) -> None:
     with pytest.raises(DrillError) as caught:
         ContinuousProbers(plan_of(keystone, folder, "token", ca_file="/nowhere"))
     assert caught.value.code == "PROBER-START-FAILED"

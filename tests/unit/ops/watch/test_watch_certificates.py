@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from cryptography import x509
-from little_cloud import LittleCloud
+from fake_cloud import FakeCloud
 from prometheus_client import CollectorRegistry
 
 from fournines.ops.watch import certificates
@@ -19,7 +19,7 @@ _NAME = "fournines_certificate_end_timestamp_seconds"
 _LABELS = {"cloud": "lab", "service": "keystone"}
 
 
-def serve(keystone: LittleCloud, folder: Path, days: int) -> float:
+def serve(keystone: FakeCloud, folder: Path, days: int) -> float:
     """Serve a new certificate from now on, and return its expiry."""
     Vault(folder).certificate("short", ["127.0.0.1"], days=days, renew_before=0)
     keystone._tls.load_cert_chain(folder / "short.pem", folder / "short.key")  # pyright: ignore[reportPrivateUsage]
@@ -34,7 +34,7 @@ def until(good: Callable[[], bool]) -> None:
         time.sleep(0.02)
 
 
-def test_the_metric_follows_the_served_certificate(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_the_metric_follows_the_served_certificate(keystone: FakeCloud, tmp_path: Path) -> None:
     registry = CollectorRegistry()
     endpoints = {"keystone": keystone.api().endpoints["keystone"]}
 
@@ -52,7 +52,7 @@ def test_the_metric_follows_the_served_certificate(keystone: LittleCloud, tmp_pa
         assert exported() == soon, "the last value stays"
 
 
-def test_an_expired_certificate_is_reported_too(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_an_expired_certificate_is_reported_too(keystone: FakeCloud, tmp_path: Path) -> None:
     expired = serve(keystone, tmp_path, -1)
     assert expired < time.time()
     assert certificates.expiry(keystone.api().endpoints["keystone"]) == expired

@@ -15,8 +15,8 @@ from dataclasses import asdict
 from pathlib import Path
 
 import pytest
-from little_cloud import PASSWORD, LittleCloud
-from little_guests import Guest
+from fake_cloud import PASSWORD, FakeCloud
+from fake_guests import Guest
 from prometheus_client import CollectorRegistry
 from prometheus_client.parser import text_string_to_metric_families
 from test_watch_metrics import Series
@@ -86,7 +86,7 @@ def watching(environment: dict[str, str], *requested: str) -> subprocess.Popen[s
     )
 
 
-def test_an_outage_as_prometheus_sees_it(keystone: LittleCloud, environment: dict[str, str]) -> None:
+def test_an_outage_as_prometheus_sees_it(keystone: FakeCloud, environment: dict[str, str]) -> None:
     with watching(environment) as process:
         try:
             assert process.stdin
@@ -123,7 +123,7 @@ def test_an_outage_as_prometheus_sees_it(keystone: LittleCloud, environment: dic
             process.kill()
 
 
-def test_a_booting_guest_is_deleted_when_the_watch_stops(keystone: LittleCloud, environment: dict[str, str]) -> None:
+def test_a_booting_guest_is_deleted_when_the_watch_stops(keystone: FakeCloud, environment: dict[str, str]) -> None:
     for name in ("fournines-watch-9", "fournines-probe-9"):
         guest = Guest(name, {})
         keystone.guests.servers[guest.id] = guest

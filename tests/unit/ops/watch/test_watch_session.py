@@ -10,7 +10,7 @@ from pathlib import Path
 
 import aiohttp
 import pytest
-from little_cloud import LittleCloud
+from fake_cloud import FakeCloud
 
 from fournines.clients.probes import Connections, ProbeError, Session, api_probe
 from fournines.state import Vault
@@ -18,7 +18,7 @@ from fournines.state import Vault
 READ = api_probe("read")
 
 
-def run(keystone: LittleCloud, work: Callable[[Session], Awaitable[None]], connections: Connections = "fresh") -> None:
+def run(keystone: FakeCloud, work: Callable[[Session], Awaitable[None]], connections: Connections = "fresh") -> None:
     async def begin() -> None:
         async with asyncio.timeout(60), Session(keystone.api(), connections) as session:
             await work(session)
@@ -39,7 +39,7 @@ async def until(session: Session, good: Callable[[], bool]) -> None:
         await asyncio.sleep(0.02)
 
 
-def test_a_token_is_replaced_before_it_expires(keystone: LittleCloud) -> None:
+def test_a_token_is_replaced_before_it_expires(keystone: FakeCloud) -> None:
     keystone.token_life_s = 60
 
     async def work(session: Session) -> None:
@@ -63,7 +63,7 @@ def test_a_token_is_replaced_before_it_expires(keystone: LittleCloud) -> None:
     run(keystone, work)
 
 
-def test_a_missing_token_fails_the_request_and_is_requested_again(keystone: LittleCloud) -> None:
+def test_a_missing_token_fails_the_request_and_is_requested_again(keystone: FakeCloud) -> None:
     async def work(session: Session) -> None:
         await asyncio.to_thread(keystone.become, "refuse")
         with pytest.raises(ProbeError, match="no token"):
@@ -79,7 +79,7 @@ def test_a_missing_token_fails_the_request_and_is_requested_again(keystone: Litt
     run(keystone, work)
 
 
-def test_a_renewed_ca_replaces_the_old_one(keystone: LittleCloud, tmp_path: Path) -> None:
+def test_a_renewed_ca_replaces_the_old_one(keystone: FakeCloud, tmp_path: Path) -> None:
     renewed = Vault(tmp_path / "renewed")
     known = Path(keystone.ca_file)
 
@@ -102,7 +102,7 @@ def test_a_renewed_ca_replaces_the_old_one(keystone: LittleCloud, tmp_path: Path
     run(keystone, work)
 
 
-def test_an_outage_longer_than_a_token_is_survived(keystone: LittleCloud) -> None:
+def test_an_outage_longer_than_a_token_is_survived(keystone: FakeCloud) -> None:
     keystone.token_life_s = 1
 
     async def work(session: Session) -> None:

@@ -14,7 +14,7 @@ import pytest
 
 from fournines.model import Cloud
 from fournines.services import catalogue
-from fournines.services.ceph.onhost import ceph_osd_end, ceph_osd_facts
+from fournines.services.ceph.onhost import ceph_osd_facts, ceph_osd_remove
 
 UUID = "11111111-2222-4333-8444-555555555555"
 OURS = f"bluestore block device\n{UUID}\n".encode()
@@ -90,12 +90,12 @@ def test_a_removed_disk_is_wiped_unless_it_was_replaced(tmp_path: Path, now: byt
     slot, link = tmp_path / "slot", tmp_path / "block"
     slot.write_bytes(now + bytes(2 << 20))
     link.symlink_to(slot)
-    ceph_osd_end.wipe_label(str(link), UUID)
+    ceph_osd_remove.wipe_label(str(link), UUID)
     assert slot.read_bytes().startswith(now) == left
     assert slot.stat().st_size == len(now) + (2 << 20)
 
 
 def test_wiping_a_missing_disk_is_no_error(tmp_path: Path) -> None:
     (tmp_path / "block").symlink_to(tmp_path / "gone")
-    ceph_osd_end.wipe_label(str(tmp_path / "block"), UUID)
+    ceph_osd_remove.wipe_label(str(tmp_path / "block"), UUID)
     assert not (tmp_path / "gone").exists()

@@ -16,7 +16,7 @@ from fournines.model.resources import File
 from fournines.services import catalogue
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.onhost import radosgw_facts
-from fournines.services.ceph.onhost.ceph_ask import admin_socket
+from fournines.services.ceph.onhost.ceph_client import admin_socket
 from fournines.state import Vault
 
 RADOSGW = catalogue()["radosgw"]

@@ -15,9 +15,9 @@ import pytest
 
 from fournines.model.ports import Port
 from fournines.model.timers import HEALTH_MAX_AGE_S
-from fournines.services.galera.onhost import galera_data, galera_farewell, galera_member, galera_peers
+from fournines.services.galera.onhost import galera_data, galera_drain, galera_member, galera_peers
 from fournines.services.galera.onhost.galera_data import read_grastate, read_view
-from fournines.services.galera.onhost.galera_farewell import (
+from fournines.services.galera.onhost.galera_drain import (
     ALL_CONNECTIONS,
     EJECTED_DRAIN_S,
     IDLE_CONNECTIONS,
@@ -115,13 +115,13 @@ def test_leave_waits_for_clients_with_a_shorter_timeout_when_ejected(
     if ejected:
         (tmp_path / "ejected").touch()
     monkeypatch.setenv("MAINPID", "7")
-    monkeypatch.setattr(galera_farewell, "EJECTED", str(tmp_path / "ejected"))
-    monkeypatch.setattr(galera_farewell, "LEAVING", str(tmp_path / "leaving"))
-    monkeypatch.setattr(galera_farewell, "configuration", lambda: ("c1", "10.0.0.1", {"c2": "10.0.0.2"}))
-    monkeypatch.setattr(galera_farewell, "connected_clients", fake_count)
-    monkeypatch.setattr(galera_farewell, "fetch_states", fake_fetch)
-    monkeypatch.setattr(galera_farewell, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept)))
-    assert galera_farewell.leave() == 0
+    monkeypatch.setattr(galera_drain, "EJECTED", str(tmp_path / "ejected"))
+    monkeypatch.setattr(galera_drain, "LEAVING", str(tmp_path / "leaving"))
+    monkeypatch.setattr(galera_drain, "configuration", lambda: ("c1", "10.0.0.1", {"c2": "10.0.0.2"}))
+    monkeypatch.setattr(galera_drain, "connected_clients", fake_count)
+    monkeypatch.setattr(galera_drain, "fetch_states", fake_fetch)
+    monkeypatch.setattr(galera_drain, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept)))
+    assert galera_drain.leave() == 0
     assert waited <= sum(slept) < waited + 0.2
 
 
@@ -129,11 +129,11 @@ def test_clients_are_drained_once_the_proxies_use_another_member(monkeypatch: py
     """To a preferred member that is back, or to any member if this one is leaving. The most preferred member drains
     only when it is leaving."""
     leaving, ejected = tmp_path / "leaving", tmp_path / "ejected"
-    monkeypatch.setattr(galera_farewell, "LEAVING", str(leaving))
-    monkeypatch.setattr(galera_farewell, "EJECTED", str(ejected))
+    monkeypatch.setattr(galera_drain, "LEAVING", str(leaving))
+    monkeypatch.setattr(galera_drain, "EJECTED", str(ejected))
     now, back = 100.0, False
     members = {"c1": "10.0.0.1", "c2": "10.0.0.2", "c3": "10.0.0.3"}
-    monkeypatch.setattr(galera_farewell.time, "monotonic", lambda: now)
+    monkeypatch.setattr(galera_drain.time, "monotonic", lambda: now)
 
     def fake_count(lines: object, address: str) -> int:
         return 2
@@ -141,8 +141,8 @@ def test_clients_are_drained_once_the_proxies_use_another_member(monkeypatch: py
     def fake_fetch(peers: dict[str, str], name: str, mine: State) -> dict[str, State]:
         return {each: State(each, "running", serves=back) for each in peers}
 
-    monkeypatch.setattr(galera_farewell, "count_clients", fake_count)
-    monkeypatch.setattr(galera_farewell, "fetch_states", fake_fetch)
+    monkeypatch.setattr(galera_drain, "count_clients", fake_count)
+    monkeypatch.setattr(galera_drain, "fetch_states", fake_fetch)
     drains = {name: Drain(name, members) for name in members}
     servers = {name: FakeConnection() for name in members}
 
@@ -191,13 +191,13 @@ def test_ejected_member_drains_at_every_poll_and_finally_kills_all(monkeypatch: 
     """A pooled connection that survives until the shutdown fails the next request that uses it."""
     for name in ("LEAVING", "EJECTED"):
         (tmp_path / name).touch()
-        monkeypatch.setattr(galera_farewell, name, str(tmp_path / name))
+        monkeypatch.setattr(galera_drain, name, str(tmp_path / name))
 
     def fake_count(address: str) -> int:
         return 2
 
-    monkeypatch.setattr(galera_farewell, "connected_clients", fake_count)
-    monkeypatch.setattr(galera_farewell.time, "monotonic", lambda: 100 + tick / 2)
+    monkeypatch.setattr(galera_drain, "connected_clients", fake_count)
+    monkeypatch.setattr(galera_drain.time, "monotonic", lambda: 100 + tick / 2)
     drain, queries = Drain("c1", {"c1": "10.0.0.1", "c2": "10.0.0.2"}), list[str]()
     for tick in range(int(2 * (PROXY_SWITCH_S + EJECTED_DRAIN_S))):  # noqa: B007 - read by the fake clock
         drain.poll(server := FakeConnection(), State("c1", "running"))
@@ -212,7 +212,7 @@ def test_member_without_clients_does_not_read_the_tcp_table(monkeypatch: pytest.
         reads.append(address)
         return 0
 
-    monkeypatch.setattr(galera_farewell, "connected_clients", fake_count)
+    monkeypatch.setattr(galera_drain, "connected_clients", fake_count)
     for alone in (True, False):
         Drain("c2", {"c1": "10.0.0.1", "c2": "10.0.0.2"}).poll(FakeConnection(), State("c2", "running"), alone)
         assert bool(reads) != alone

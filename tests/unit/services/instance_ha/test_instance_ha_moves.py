@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from little_openstack import GUEST, There
+from fake_openstack import GUEST, There
 
 from fournines.model import Cloud
 from fournines.model.resources import File

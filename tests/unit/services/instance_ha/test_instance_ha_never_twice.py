@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import pytest
-from little_nova import World
+from fake_nova import World
 
-from fournines.services.instance_ha.onhost import instance_ha_moves
+from fournines.services.instance_ha.onhost import instance_ha_evacuation
 
 
 @pytest.mark.parametrize("seed", range(40))
 def test_a_guest_runs_once(seed: int, monkeypatch: pytest.MonkeyPatch):
     world = World(seed)
-    monkeypatch.setattr(instance_ha_moves, "time", world)
+    monkeypatch.setattr(instance_ha_evacuation, "time", world)
     hosts, chance = world.hosts, world.random
-    evacuations = instance_ha_moves.Evacuations(world, {**hosts}, "")
+    evacuations = instance_ha_evacuation.Evacuations(world, {**hosts}, "")
     end = world.now + 3000
     world.after(5, hosts["g1"].die)
     for _ in range(chance.choice([0, 1, 3])):

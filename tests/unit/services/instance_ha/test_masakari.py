@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 
 import pytest
-from little_openstack import G1, GUEST, There
+from fake_openstack import G1, GUEST, There
 
 from fournines.errors import SpecError
 from fournines.model import Cloud, load

@@ -16,7 +16,7 @@ from fournines.model.resources import File, Unit
 from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.pacemaker.corosync import Corosync
-from fournines.services.pacemaker.onhost.corosync_takes import declared, differences, running
+from fournines.services.pacemaker.onhost.corosync_config_check import declared, differences, running
 from fournines.state import Vault
 
 NETWORKS = ("management", "tunnel", "external")

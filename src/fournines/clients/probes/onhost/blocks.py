@@ -27,7 +27,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from fournines.clients.probes.onhost.rhythm import BusyError, Channel, Round, Scheduler
+from fournines.clients.probes.onhost.schedule import BusyError, Channel, Round, Scheduler
 
 BLOCK = 4096
 OBJECT = 4 << 20

@@ -20,7 +20,7 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster, error_text
+from fournines.services.ceph.onhost.ceph_client import Cluster, error_text
 
 OUR_RULES = ("replicated_host", "replicated_rack")
 Command = dict[str, Any]

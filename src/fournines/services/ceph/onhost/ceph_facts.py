@@ -8,7 +8,7 @@ import sys
 from collections import defaultdict
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster, admin_socket
+from fournines.services.ceph.onhost.ceph_client import Cluster, admin_socket
 
 NEARFULL = 0.85
 

@@ -6,7 +6,7 @@ ceph_foreign_users.py ENTITY=SHA256...   SHA256 is the digest of the key that th
 import hashlib
 import sys
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster
+from fournines.services.ceph.onhost.ceph_client import Cluster
 
 
 def main(*words: str) -> int:

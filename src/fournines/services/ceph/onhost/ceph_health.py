@@ -5,7 +5,7 @@ ceph_health.py PREFIX KEY VALUE[,VALUE...] SOCKET...
 
 import sys
 
-from fournines.services.ceph.onhost.ceph_ask import admin_socket
+from fournines.services.ceph.onhost.ceph_client import admin_socket
 
 
 def main() -> int:

@@ -13,7 +13,7 @@ import json
 import sys
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster
+from fournines.services.ceph.onhost.ceph_client import Cluster
 
 
 def osds(nodes: "list[dict[str, Any]]", host: str) -> "list[int]":

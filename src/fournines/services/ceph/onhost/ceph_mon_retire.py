@@ -11,7 +11,7 @@ import os
 import subprocess
 import sys
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster, admin_socket
+from fournines.services.ceph.onhost.ceph_client import Cluster, admin_socket
 
 HOME = "/var/lib/ceph/mon"
 SOCKETS = "/run/ceph"

@@ -11,7 +11,7 @@ import re
 import sys
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import admin_socket
+from fournines.services.ceph.onhost.ceph_client import admin_socket
 
 SOCKETS = "/run/ceph"
 SLOW_S = 5.0

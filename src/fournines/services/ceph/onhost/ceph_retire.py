@@ -9,7 +9,7 @@ import sys
 import time
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import Cluster
+from fournines.services.ceph.onhost.ceph_client import Cluster
 
 NEARFULL = 0.85
 """Ceph's default nearfull ratio."""

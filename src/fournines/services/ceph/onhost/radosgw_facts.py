@@ -7,7 +7,7 @@ import json
 import sys
 from typing import Any
 
-from fournines.services.ceph.onhost.ceph_ask import admin_socket
+from fournines.services.ceph.onhost.ceph_client import admin_socket
 
 
 def facts(counters: dict[str, Any]) -> dict[str, int]:

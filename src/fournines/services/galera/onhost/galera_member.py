@@ -31,7 +31,7 @@ from typing import Any
 from uuid import uuid1 as new_uuid
 
 from fournines.services.galera.onhost.galera_data import GRASTATE, last_view, recover, saved_position, sync_view
-from fournines.services.galera.onhost.galera_farewell import EJECTED, LEAVING, Drain, leave
+from fournines.services.galera.onhost.galera_drain import EJECTED, LEAVING, Drain, leave
 from fournines.services.galera.onhost.galera_peers import LOST, PORT, configuration, fetch_states
 from fournines.services.galera.onhost.galera_rule import (
     NO_HISTORY,
@@ -45,8 +45,8 @@ from fournines.services.galera.onhost.galera_rule import (
     recovery_action,
     stranded,
 )
+from fournines.services.onhost.boot_state import host_starts
 from fournines.services.onhost.fd_store import stored_listener
-from fournines.services.onhost.host_starts import host_starts
 
 POSITION = "/run/mysqld/galera-position.json"
 ENVIRONMENT = "/run/mysqld/galera-start.env"

@@ -27,8 +27,8 @@ from itertools import repeat
 from typing import Any
 
 from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Masakari, Nova, RecoveryState
+from fournines.services.instance_ha.onhost.instance_ha_evacuation import MOVABLE, Evacuations, log
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
-from fournines.services.instance_ha.onhost.instance_ha_moves import MOVABLE, Evacuations, log
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED, Action, Compute, counted, decide
 from fournines.services.instance_ha.onhost.instance_ha_state import STATE, check, confirm, take_confirmation, write_json
 

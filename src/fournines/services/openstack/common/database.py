@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.steps import Command, CachedResult, Obstacle, Step
+from fournines.model.steps import CachedResult, Command, Obstacle, Step
 from fournines.programs import on_host
 from fournines.state import Vault
 
@@ -106,7 +106,7 @@ def obstacles(cloud: Cloud, query: str, remedy: str) -> Iterable[Obstacle]:
 
 def _batched_query(awaits: str, **wanted: str) -> Command:
     return Command(
-        awaits=awaits, argv=("python3", "-ISc", on_host("sql_answers.py")), stdin=json.dumps(wanted), batch=True
+        awaits=awaits, argv=("python3", "-ISc", on_host("sql_checks.py")), stdin=json.dumps(wanted), batch=True
     )
 
 

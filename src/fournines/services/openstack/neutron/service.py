@@ -253,7 +253,7 @@ def _delete_removed_agents(cloud: Cloud, vault: Vault) -> Step:
             "stale Neutron agents to be deleted",
             [f"SELECT 1 FROM neutron.agents WHERE ({elsewhere}) AND {stale}"],
         ),
-        program="neutron_agents_gone.py",
+        program="neutron_remove_agents.py",
         timeout=1800,
         neutron=admin_steps.url(cloud, Neutron.name),
         hosts=hosts,

@@ -295,7 +295,7 @@ def _delete_removed_services(cloud: Cloud, vault: Vault) -> Step:
         vault,
         name="have Nova forget hosts that left",
         done=admin_steps.no_differences("stale Nova services to be deleted", [query]),
-        program="nova_forget.py",
+        program="nova_remove_services.py",
         nova=admin_steps.url(cloud, Nova.name),
         query=query,
     )

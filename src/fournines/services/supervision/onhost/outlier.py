@@ -33,7 +33,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from fournines.services.onhost.host_starts import host_starts
+from fournines.services.onhost.boot_state import host_starts
 from fournines.services.supervision.onhost.outlier_canary import Canary, ForeignProcesses
 from fournines.services.supervision.onhost.outlier_rule import (
     LossWindow,

@@ -62,6 +62,6 @@ def test_single_process_daemons_do_not_fork(tmp_path: Path, program: str) -> Non
     assert run(tmp_path, SINGLE_PROCESS, program) == ["eventlet", "no fork"]
 
 
-@pytest.mark.parametrize("program", ["drain.py", "l3_uplink.py", "l3_yield.py", "openvswitch.py"])
+@pytest.mark.parametrize("program", ["drain.py", "l3_uplink.py", "l3_failover.py", "openvswitch.py"])
 def test_imports_resolve_within_the_bundle(tmp_path: Path, program: str) -> None:
     assert run(tmp_path, {}, program, name="imported") == []

@@ -31,7 +31,7 @@ import sys
 import time
 from collections.abc import Iterable
 
-from fournines.services.onhost.host_starts import host_starts
+from fournines.services.onhost.boot_state import host_starts
 
 DRAIN_TIMEOUT = 30.0
 READY_TIMEOUT = 100.0

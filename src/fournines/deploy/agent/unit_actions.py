@@ -6,8 +6,8 @@ import contextlib
 import time
 
 from fournines.deploy.agent import programs
+from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.diagnose import journal_excerpt
-from fournines.deploy.agent.line import Channel
 from fournines.deploy.agent.machine import Data, Machine
 from fournines.deploy.agent.ports import holders
 from fournines.deploy.agent.programs import Result

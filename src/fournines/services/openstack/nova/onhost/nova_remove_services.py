@@ -1,6 +1,6 @@
 """Deletes the Nova services of hosts that were removed from the cloud file.
 
-    nova_forget.py < {keystone, password, nova, query}
+    nova_remove_services.py < {keystone, password, nova, query}
 
 `query` selects their IDs from the local database. The API also removes a compute host's resources from Placement.
 """

@@ -24,7 +24,7 @@ class Volume:
     """The server that it is attached to."""
 
 
-class LittleVolumes:
+class FakeVolumes:
     """A volume is available 0.1 s after the create request, and visible in the guest as soon as it is attached."""
 
     def __init__(self) -> None:

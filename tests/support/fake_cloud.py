@@ -24,8 +24,8 @@ from pathlib import Path
 from typing import Any, Literal
 
 from aiohttp import web
-from little_guests import LittleGuests
-from little_volumes import LittleVolumes
+from fake_guests import FakeGuests
+from fake_volumes import FakeVolumes
 
 from fournines.clients.probes import GUEST, Api, Session, catalogue
 from fournines.model.names import PROBE_PREFIX
@@ -134,7 +134,7 @@ class Tables:
             return database.execute(statement.format(name), values).fetchall()
 
 
-class LittleCloud:
+class FakeCloud:
     """Modes: `up`; `refuse` has no listener; `dark` drops SYNs; `hang` never responds; `error` returns 503; `drop`
     closes without a response; `wrong` returns the right status with a wrong body."""
 
@@ -159,8 +159,8 @@ class LittleCloud:
         """Path -> the entries that it lists."""
         self.allocations: dict[str, dict[str, Any]] = {}
         """Resource provider id -> consumer -> allocation."""
-        self.guests = LittleGuests()
-        self.volumes = LittleVolumes()
+        self.guests = FakeGuests()
+        self.volumes = FakeVolumes()
         self.leased = FIXED
         """The address that the DHCP server acknowledges."""
         self.guest_lacks: set[str] = set()
@@ -195,7 +195,7 @@ class LittleCloud:
         self._tls.load_cert_chain(folder / "api.pem", folder / "api.key")
 
     @contextlib.contextmanager
-    def running(self) -> Generator[LittleCloud]:
+    def running(self) -> Generator[FakeCloud]:
         self._thread.start()
         assert self._ready.wait(10)
         try:
@@ -425,7 +425,7 @@ class LittleCloud:
         return web.json_response({key: made} if key else made, status=status)
 
 
-def within(keystone: LittleCloud, do: Callable[[Session], Coroutine[Any, Any, Any]], deadline: float = 30) -> Any:
+def within(keystone: FakeCloud, do: Callable[[Session], Coroutine[Any, Any, Any]], deadline: float = 30) -> Any:
     """Run `do` in an authenticated session and return its result."""
 
     async def run() -> Any:
@@ -444,4 +444,4 @@ async def _end_all() -> None:
     await asyncio.gather(*rest, return_exceptions=True)
 
 
-__all__ = ["PASSWORD", "SECRET", "LittleCloud", "Member", "Mode", "Tables"]
+__all__ = ["PASSWORD", "SECRET", "FakeCloud", "Member", "Mode", "Tables"]

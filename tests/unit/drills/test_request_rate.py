@@ -3,7 +3,7 @@ from __future__ import annotations
 from fournines.cli.clouds import load
 from fournines.clients.prober.run import Beat
 from fournines.clients.probes import catalogue
-from fournines.drills.pace import RecentRates, default_rate
+from fournines.drills.request_rate import RecentRates, default_rate
 
 
 def test_probe_rate_scales_with_cores_per_lab_host() -> None:

@@ -1,6 +1,6 @@
 """Fails routers over from this host, and prints those that were active or standby here.
 
-l3_yield.py ROUTER...
+l3_failover.py ROUTER...
 """
 
 import sys

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fournines.programs import on_host
-from fournines.services.openstack.common.onhost.sql_answers import MARK
+from fournines.services.openstack.common.onhost.sql_checks import MARK
 
 MARIADB = f"""#!/bin/sh
 # Like the real client with --force: rows by statement, and an error with its line number.
@@ -38,7 +38,7 @@ def programs(tmp_path: Path) -> Path:
 
 
 def answers(programs: Path, *wanted: object) -> list[list[object]]:
-    argv = [sys.executable, "-ISc", on_host("sql_answers.py")]
+    argv = [sys.executable, "-ISc", on_host("sql_checks.py")]
     environment = {"PATH": f"{programs}:/usr/bin:/bin"}
     ran = subprocess.run(argv, input=json.dumps(wanted), capture_output=True, text=True, check=True, env=environment)
     return json.loads(ran.stdout)

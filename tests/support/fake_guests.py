@@ -37,7 +37,7 @@ class FloatingIp:
     id: str = field(default_factory=lambda: str(uuid.uuid4()))
 
 
-class LittleGuests:
+class FakeGuests:
     """A guest gets its port 0.1 s after the create request, and responds `boots_s` later."""
 
     def __init__(self) -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.clients.prober.samples import Sample
+from fournines.drills.quorum_loss import standstill
 from fournines.drills.report import Marks
-from fournines.drills.standstill import standstill
 
 MARKS = Marks(inject=10.0, injected=11.0, heal=40.0, end=60.0)
 

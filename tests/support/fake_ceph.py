@@ -12,7 +12,7 @@ from fournines.clients.probes._blocks import POOL
 _LIBRARIES = Path(__file__).parent / "ceph_stand_in"
 
 
-class LittleCeph:
+class FakeCeph:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         (folder / POOL).mkdir(parents=True)
@@ -32,7 +32,7 @@ class LittleCeph:
 class ClientHost:
     """`clock` offsets the host's monotonic clock by that many seconds, which needs a time namespace."""
 
-    def __init__(self, name: str, ceph: LittleCeph, clock: int = 0) -> None:
+    def __init__(self, name: str, ceph: FakeCeph, clock: int = 0) -> None:
         self.name = name
         self._ceph = ceph
         self._clock = clock

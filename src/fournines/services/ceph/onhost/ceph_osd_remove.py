@@ -1,6 +1,6 @@
 """Stops and removes this host's OSDs other than the given ones, and wipes their disks' labels for reuse.
 
-ceph_osd_end.py ended|end NUMBER[,NUMBER...]   check, or remove
+ceph_osd_remove.py ended|end NUMBER[,NUMBER...]   check, or remove
 
 Waits while a running OSD still stores a placement group: it may be the source of a backfill.
 """
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 
-from fournines.services.ceph.onhost.ceph_ask import admin_socket
+from fournines.services.ceph.onhost.ceph_client import admin_socket
 
 HOME = "/var/lib/ceph/osd"
 

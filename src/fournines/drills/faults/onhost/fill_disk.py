@@ -1,4 +1,4 @@
-"""`take_disk.py FOLDER` fills the folder's file system, including space freed later, until it is killed.
+"""`fill_disk.py FOLDER` fills the folder's file system, including space freed later, until it is killed.
 
 The file is unnamed, so the space is freed however the program ends, even by a power loss. Notifies systemd when the
 file system is full.

@@ -1,6 +1,6 @@
 """Deletes dead Neutron agents of hosts that were removed or lost the role, and reschedules their routers.
 
-    neutron_agents_gone.py < {keystone, password, neutron, hosts: [...], having: {binary: [...]}}
+    neutron_remove_agents.py < {keystone, password, neutron, hosts: [...], having: {binary: [...]}}
 
 `hosts` are all hosts of the cloud. `having` gives the hosts that should run each agent that we deploy.
 
