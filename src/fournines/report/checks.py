@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from fournines.drills.audits import Outcome, Verdict
-from fournines.report.evidence import Drill
+from fournines.drills.evidence import Drill
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

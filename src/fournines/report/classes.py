@@ -12,9 +12,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
+from fournines.drills.evidence import Drill
 from fournines.drills.report import ProbeReport
 from fournines.model.budgets import CLASSES
-from fournines.report.evidence import Drill
 
 Span = tuple[float, float]
 """Least and most."""
@@ -87,7 +87,7 @@ def percentile(ascending: Sequence[float | None], part: float) -> float | None:
 
 def classes(drills: Iterable[Drill]) -> tuple[FaultClass, ...]:
     """By letter; the null drill last. Only drills that count."""
-    counting = sorted((drill for drill in drills if drill.counts), key=_order)
+    counting = sorted((drill for drill in drills if drill.valid), key=_order)
     return tuple(_class(list(group)) for _, group in groupby(counting, key=_order))
 
 

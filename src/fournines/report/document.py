@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from fournines.drills.evidence import Drill, Evidence
 from fournines.drills.outages import Bounds, Outage
 from fournines.drills.report import ProbeReport
 from fournines.report.checks import Check, checks
 from fournines.report.classes import FaultClass, classes
-from fournines.report.evidence import Drill, Evidence
 from fournines.report.forecast import Calibration, calibration
 from fournines.report.posterior.cuts import Covered
 from fournines.report.posterior.posterior import Posterior
@@ -22,6 +22,7 @@ from fournines.report.weak import Weakness, weaknesses
 FORMAT = 1
 LIKELIEST = 20
 """So many cut sets are told."""
+_CAMPAIGN_KEYS = {"sla", "started", "seed", "nines", "configuration", "asked", "versions"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,16 +54,14 @@ class Document:
             "cloud": campaign.cloud if campaign else None,
             "fidelity": list(evidence.fidelities),
             "connections": list(evidence.connections),
-            "campaign": campaign.model_dump(mode="json", exclude={"predicted", "cloud", "fidelity", "connections"})
-            if campaign
-            else None,
+            "campaign": campaign.model_dump(mode="json", include=_CAMPAIGN_KEYS) if campaign else None,
             "end": evidence.end.model_dump(mode="json") if evidence.end else None,
             "verdict": {
                 "tone": self.headline.tone,
                 "title": self.headline.title,
                 "sentences": list(self.headline.sentences),
             },
-            "standing": dict(sorted(Counter(drill.standing for drill in evidence.drills).items())),
+            "standing": dict(sorted(Counter(drill.status for drill in evidence.drills).items())),
             "services": [_service(each) for each in self.services],
             "classes": [_class(each) for each in self.classes],
             "calibration": {
@@ -190,7 +189,7 @@ def _drill(each: Drill) -> dict[str, Any]:
         "target": each.target,
         "hosts": list(each.hosts),
         "at": each.at,
-        "standing": each.standing,
+        "standing": each.status,
         "why": each.why,
     }
     if found is None:

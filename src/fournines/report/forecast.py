@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from fournines.drills.evidence import Drill
 from fournines.drills.outages import Bounds
 from fournines.report.classes import ascending, percentile
-from fournines.report.evidence import Drill
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +44,7 @@ class Calibration:
 
 def calibration(drills: Iterable[Drill]) -> Calibration:
     """Of all drills that count."""
-    return Calibration(tuple(point for drill in drills if drill.counts for point in _points(drill)))
+    return Calibration(tuple(point for drill in drills if drill.valid for point in _points(drill)))
 
 
 def _points(drill: Drill) -> Iterable[Point]:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from fournines.drills.evidence import Drill, DrillStatus
 from fournines.drills.outages import Bounds
-from fournines.report.evidence import Drill, Standing
 from fournines.report.verdict import ServiceVerdict, count
 
 __all__ = [
@@ -21,7 +21,7 @@ __all__ = [
     "worst",
 ]
 
-STANDING: dict[Standing, str] = {
+STANDING: dict[DrillStatus, str] = {
     "failed": "a check failed",
     "broken": "evidence broken",
     "unfinished": "did not end",
@@ -69,7 +69,7 @@ def when(utc: str) -> str:
 
 
 def standing(drill: Drill) -> str:
-    return STANDING[drill.standing]
+    return STANDING[drill.status]
 
 
 def service(found: ServiceVerdict) -> str:

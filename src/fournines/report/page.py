@@ -15,12 +15,12 @@ from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
 from fournines import __version__
+from fournines.drills.evidence import Drill, DrillStatus, Measured
 from fournines.drills.report import ProbeReport
 from fournines.report import formatting
 from fournines.report.document import Document
 from fournines.report.draw import lanes, scatter, strips
 from fournines.report.draw.keys import key
-from fournines.report.evidence import Drill, Measured, Standing
 
 OPEN = 8
 """Drills that are unfolded at most, those with a failed check apart: all of these are."""
@@ -29,7 +29,7 @@ OPEN = 8
 def page(report: Document) -> str:
     """HTML, the same for the same document."""
     drills = report.evidence.drills
-    standings = Counter(drill.standing for drill in drills)
+    standings = Counter(drill.status for drill in drills)
     campaign = report.evidence.campaign
     return (
         _environment()
@@ -38,11 +38,11 @@ def page(report: Document) -> str:
             report=report,
             version=__version__,
             words=formatting,
-            counted=sum(drill.counts for drill in drills),
+            counted=sum(drill.valid for drill in drills),
             lost=_lost(drills),
             predicted=any(each.predicted for each in report.services),
             legend=[
-                (kind, formatting.STANDING[kind], standings[kind]) for kind in get_args(Standing) if standings[kind]
+                (kind, formatting.STANDING[kind], standings[kind]) for kind in get_args(DrillStatus) if standings[kind]
             ],
             opened=_opened(drills),
             versions=_versions(campaign.versions) if campaign else (),
@@ -89,18 +89,18 @@ def _together(found: Measured) -> Markup:
 def _lost(drills: Sequence[Drill]) -> list[str]:
     """`2 void`, `1 did not end`: why the others do not count."""
     counts = {
-        "void": sum(drill.measured is not None and not drill.counts for drill in drills),
-        "did not end": sum(drill.standing == "unfinished" for drill in drills),
-        "broken": sum(drill.standing == "broken" for drill in drills),
+        "void": sum(drill.measured is not None and not drill.valid for drill in drills),
+        "did not end": sum(drill.status == "unfinished" for drill in drills),
+        "broken": sum(drill.status == "broken" for drill in drills),
     }
     return [f"{number} {name}" for name, number in counts.items() if number]
 
 
 def _opened(drills: Sequence[Drill]) -> frozenset[int]:
     """Places of those that are unfolded: with a failed check, and some more, the worst standing first."""
-    order = get_args(Standing)
-    telling = sorted((order.index(drill.standing), place) for place, drill in enumerate(drills) if drill.measured)
-    failed = {place for _, place in telling if drills[place].standing == "failed"}
+    order = get_args(DrillStatus)
+    telling = sorted((order.index(drill.status), place) for place, drill in enumerate(drills) if drill.measured)
+    failed = {place for _, place in telling if drills[place].status == "failed"}
     return frozenset(failed | {place for _, place in telling[:OPEN]})
 
 

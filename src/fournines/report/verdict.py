@@ -11,10 +11,10 @@ from typing import Literal
 
 from fournines.design.predict.visible import VISIBLE
 from fournines.drills.audits import Verdict
+from fournines.drills.evidence import Drill, Evidence
+from fournines.drills.evidence.files import PredictedFile
 from fournines.drills.outages import NONE, Bounds
 from fournines.drills.report import ProbeReport
-from fournines.report.evidence import Drill, Evidence
-from fournines.report.files import PredictedFile
 
 State = Literal["over", "unknown", "kept", "unlimited", "unmeasured"]
 Tone = Literal["bad", "unsure", "good"]
@@ -57,7 +57,7 @@ class Headline:
 
 def services(evidence: Evidence) -> tuple[ServiceVerdict, ...]:
     """In the order of `nines predict`: those that were probed, and those that were predicted and not probed."""
-    drills = [drill for drill in evidence.drills if drill.counts and not drill.null]
+    drills = [drill for drill in evidence.drills if drill.valid and not drill.null]
     predicted = {each.name: each for each in evidence.campaign.predicted.services} if evidence.campaign else {}
     found: list[ServiceVerdict] = []
     taken: set[str] = set()
@@ -118,10 +118,10 @@ def count(number: int, one: str, many: str = "") -> str:
 
 def headline(evidence: Evidence, found: Sequence[ServiceVerdict]) -> Headline:
     """The verdict in plain words: checks before durations, unknown before good."""
-    drills = [drill for drill in evidence.drills if drill.counts and not drill.null]
-    failed = [drill for drill in evidence.drills if drill.standing == "failed"]
+    drills = [drill for drill in evidence.drills if drill.valid and not drill.null]
+    failed = [drill for drill in evidence.drills if drill.status == "failed"]
     broken = [drill for drill in evidence.drills if drill.broken]
-    unfinished = [drill for drill in evidence.drills if drill.standing == "unfinished"]
+    unfinished = [drill for drill in evidence.drills if drill.status == "unfinished"]
     unsure = [drill for drill in drills if any(each.verdict == "unknown" for each in _audits(drill))]
     measured = [each for each in found if each.probes]
     over = [each for each in measured if each.state == "over"]

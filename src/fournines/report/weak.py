@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from fournines.report.evidence import Evidence
+from fournines.drills.evidence import Evidence
 from fournines.report.forecast import Calibration
 from fournines.report.verdict import ServiceVerdict, count
 
@@ -36,11 +36,11 @@ def _all(evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Ca
             f"{count(len(pauses), 'probe')} asked too seldom to see every outage over budget",
             f"Within budget then says only that none was longer than the pause: {_by_pause(pauses)}.",
         )
-    counting = Counter(drill.fault for drill in evidence.drills if drill.counts)
+    counting = Counter(drill.fault for drill in evidence.drills if drill.valid)
     asked = evidence.campaign.asked.faults if evidence.campaign else ()
     if never := [fault for fault in asked if not counting[fault]]:
         yield Weakness(f"Never drilled: {', '.join(sorted(never))}", "Asked for, without a drill that counts.")
-    injured = Counter(drill.kind for drill in evidence.drills if drill.counts and not drill.null)
+    injured = Counter(drill.kind for drill in evidence.drills if drill.valid and not drill.null)
     if few := [f"{fault} {number}" for fault, number in sorted(injured.items()) if number < FEW]:
         yield Weakness(
             f"Few drills of a kind: {', '.join(few)}",
@@ -65,7 +65,7 @@ def _all(evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Ca
     if len(evidence.fidelities) > 1:
         yield Weakness("Hosts of different kinds", "Results of containers and of metal stand on one page; part them.")
     if len(evidence.connections) > 1:
-        yield Weakness("Clients of different kinds", "Fresh and kept connections stand on one page; part them.")
+        yield Weakness("Mixed connection modes", "Fresh and kept connections stand on one page; part them.")
     yield Weakness(
         "How often parts fail",
         "Faults were injected on purpose. Yearly figures stand on rates from elsewhere: nines predict --rates.",
@@ -78,7 +78,7 @@ def _longer_than_budgets(evidence: Evidence) -> Mapping[str, float]:
     """Probe -> its longest pause, in seconds, of the drills in which that was longer than the budget that it kept."""
     pauses: dict[str, float] = {}
     for drill in evidence.drills:
-        for probe in drill.measured.probes if drill.measured and drill.counts and not drill.null else ():
+        for probe in drill.measured.probes if drill.measured and drill.valid and not drill.null else ():
             if probe.budget_kept and probe.interval_s > (probe.budget_s or 0):
                 pauses[probe.name] = max(probe.interval_s, pauses.get(probe.name, 0))
     return pauses

@@ -1,4 +1,4 @@
-"""`nines prove` where there is no cloud: what it refuses, and how."""
+"""`nines prove` without a running cloud: invalid arguments and their errors."""
 
 from __future__ import annotations
 
@@ -7,33 +7,35 @@ import typer
 from said import Nines
 
 from fournines.cli.verbs.prove import duration
+from fournines.model.budgets import CLASSES
 
 
 @pytest.mark.parametrize(
     ("text", "seconds"), [("90s", 90), ("30m", 1800), ("8h", 28800), ("2d", 172800), ("1.5h", 5400)]
 )
-def test_times(text: str, seconds: float) -> None:
+def test_durations(text: str, seconds: float) -> None:
     assert duration(text) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "8", "h", "-1h", "0s", "8 hours", "1h30m"])
-def test_what_is_no_time(text: str) -> None:
+def test_invalid_durations(text: str) -> None:
     with pytest.raises(typer.BadParameter, match="90s, 30m, 8h, 2d"):
         duration(text)
 
 
-def test_how_long_must_be_said(nines: Nines) -> None:
+def test_a_limit_is_required(nines: Nines) -> None:
     said = nines("prove")
     assert said.code == 2
     assert "--for 8h" in said.err
     assert nines("prove", "--for", "8 hours").code == 2
 
 
-def test_resuming_takes_no_new_wishes(nines: Nines) -> None:
+def test_resume_takes_no_other_options(nines: Nines) -> None:
     assert nines("prove", "--resume", "--seed", "0").code == 2
     said = nines("prove", "--resume", "--connections", "kept")
     assert said.code == 2
-    assert "what was asked at the start holds" in said.err
+    assert "--resume" in said.err
+    assert "original options" in said.err
 
 
 @pytest.mark.parametrize("words", [("drill", "null"), ("prove", "--drills", "3")])
@@ -44,28 +46,30 @@ def test_there_are_two_kinds_of_connections(nines: Nines, words: tuple[str, ...]
         assert word in said.err
 
 
-def test_a_probe_that_nobody_can_request(nines: Nines) -> None:
+def test_only_optional_probes_can_be_requested(nines: Nines) -> None:
     assert nines("prove", "--resume", "--probe", "create-to-answer").code == 2
     said = nines("prove", "--drills", "3", "--probe", "token")
     assert said.code == 7
-    assert "no probe that is made on request: token" in said.err
-    assert "of lab there is attach, create-to-answer" in said.err
+    assert "token" in said.err
+    assert "attach, create-to-answer" in said.err
 
 
 def test_nothing_to_resume(nines: Nines) -> None:
     said = nines("prove", "--resume")
     assert (said.code, said.out) == (7, "")
-    assert "no campaign of lab waits to be resumed" in said.err
+    assert "CAMPAIGN-NOT-RESUMABLE" in said.err
+    assert "lab" in said.err
 
 
-def test_an_unknown_class_is_told_with_those_that_there_are(nines: Nines) -> None:
+def test_an_unknown_class_lists_the_valid_ones(nines: Nines) -> None:
     said = nines("prove", "--drills", "3", "--classes", "o,Z")
     assert said.code == 7
-    assert "no class of faults is called Z" in said.err
-    assert "O one OSD" in " ".join(said.err.split())
+    assert "CAMPAIGN-CLASS-UNKNOWN" in said.err
+    assert ": Z\n" in said.err
+    assert f"O {CLASSES['O'].partition(':')[0]}" in " ".join(said.err.split())
 
 
-def test_an_unknown_fault_is_told_with_the_near_one(nines: Nines) -> None:
+def test_an_unknown_fault_suggests_the_closest_name(nines: Nines) -> None:
     said = nines("prove", "--drills", "3", "--faults", "null,power-los")
     assert said.code == 7
-    assert "did you mean power-loss?" in said.err
+    assert "power-loss?" in said.err

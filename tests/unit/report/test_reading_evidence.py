@@ -1,4 +1,4 @@
-"""A folder of evidence becomes data; what is missing or broken in it is said, with the file's name."""
+"""Reading an evidence folder, including missing and broken files."""
 
 from __future__ import annotations
 
@@ -12,13 +12,12 @@ from evidence_folders import Told, marks, write_campaign, write_drill, write_lin
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from fournines.drills.evidence import Drill, Measured, read
 from fournines.errors import NinesError
 from fournines.report.document import document
-from fournines.report.evidence import Drill, Measured
 from fournines.report.page import page
-from fournines.report.read import read
 
-HURT = Told(down={"token": [(0.0, 4.5)], "read": [(0.0, 3.0), (21.0, 22.0)]})
+WITH_OUTAGES = Told(down={"token": [(0.0, 4.5)], "read": [(0.0, 3.0), (21.0, 22.0)]})
 
 
 def measured(drill: Drill) -> Measured:
@@ -26,39 +25,43 @@ def measured(drill: Drill) -> Measured:
     return drill.measured
 
 
-def test_outages_are_computed_anew_and_agree_with_the_drill(tmp_path: Path) -> None:
-    said = write_drill(tmp_path, HURT)
+def test_recomputed_outages_match_the_drills_report(tmp_path: Path) -> None:
+    report = write_drill(tmp_path, WITH_OUTAGES)
     (drill,) = read(tmp_path).drills
     found = measured(drill)
     assert found.differs == ()
-    for mine, theirs in zip(found.probes, said.probes, strict=True):
-        assert mine.outage.lower_s == pytest.approx(theirs.outage.lower_s)
-        assert mine.outage.upper_s == pytest.approx(theirs.outage.upper_s)
-        assert (mine.requests, mine.errors, mine.slow) == (theirs.requests, theirs.errors, theirs.slow)
-        assert mine.budget_kept == theirs.budget_kept
-        assert {name: phase.outages for name, phase in mine.phases.items()} == {
+    for ours, theirs in zip(found.probes, report.probes, strict=True):
+        assert ours.outage.lower_s == pytest.approx(theirs.outage.lower_s)
+        assert ours.outage.upper_s == pytest.approx(theirs.outage.upper_s)
+        assert (ours.requests, ours.errors, ours.slow) == (
+            theirs.requests,
+            theirs.errors,
+            theirs.slow,
+        )
+        assert ours.budget_kept == theirs.budget_kept
+        assert {name: phase.outages for name, phase in ours.phases.items()} == {
             name: phase.outages for name, phase in theirs.phases.items()
         }
     token = found.probes[0].outages[0]
     assert token.first_bad == pytest.approx(0.0), "counted from the fault"
-    assert found.heal_s == pytest.approx(marks(HURT).heal - marks(HURT).inject)
+    assert found.heal_s == pytest.approx(marks(WITH_OUTAGES).heal - marks(WITH_OUTAGES).inject)
     assert found.healthy_s == pytest.approx(29.0)
 
 
-def test_what_report_json_says_otherwise_is_told(tmp_path: Path) -> None:
-    write_drill(tmp_path, HURT)
+def test_a_mismatch_with_report_json_is_reported(tmp_path: Path) -> None:
+    write_drill(tmp_path, WITH_OUTAGES)
     file = tmp_path / "report.json"
-    said = json.loads(file.read_text())
-    said["probes"][0]["outage"] = {"lower_s": 0.0, "upper_s": 0.0}
-    file.write_text(json.dumps(said))
+    data = json.loads(file.read_text())
+    data["probes"][0]["outage"] = {"lower_s": 0.0, "upper_s": 0.0}
+    file.write_text(json.dumps(data))
     (drill,) = read(tmp_path).drills
     (text,) = measured(drill).differs
     assert text.startswith("token: 4.00")
-    assert measured(drill).probes[0].outage.lower_s == pytest.approx(4.0), "the samples hold"
+    assert measured(drill).probes[0].outage.lower_s == pytest.approx(4.0), "the samples take precedence"
 
 
-def test_a_drill_alone_knows_its_class_and_its_predictions(tmp_path: Path) -> None:
-    write_drill(tmp_path, HURT)
+def test_a_single_drill_has_its_class_and_forecasts(tmp_path: Path) -> None:
+    write_drill(tmp_path, WITH_OUTAGES)
     evidence = read(tmp_path)
     (drill,) = evidence.drills
     assert evidence.campaign is None
@@ -66,7 +69,7 @@ def test_a_drill_alone_knows_its_class_and_its_predictions(tmp_path: Path) -> No
     assert set(drill.forecasts) == {"token", "read", "write"}
 
 
-def test_evidence_from_before_class_n_is_no_noise(tmp_path: Path) -> None:
+def test_evidence_from_before_class_n_is_not_noise(tmp_path: Path) -> None:
     write_drill(tmp_path, Told(fault="standby"))
     file = tmp_path / "report.json"
     file.write_text(json.dumps(json.loads(file.read_text()) | {"letter": "-"}))
@@ -74,56 +77,64 @@ def test_evidence_from_before_class_n_is_no_noise(tmp_path: Path) -> None:
     assert (drill.letter, drill.null) == ("N", False)
 
 
-def test_how_clients_connected(tmp_path: Path) -> None:
+def test_connection_modes(tmp_path: Path) -> None:
     kept = Told(connections="kept")
     write_drill(tmp_path / "one", kept)
     assert read(tmp_path / "one").connections == ("kept",)
     assert read(write_campaign(tmp_path / "begun", [], connections="kept")).connections == ("kept",)
-    older = write_campaign(tmp_path / "older", [HURT])
+    older = write_campaign(tmp_path / "older", [WITH_OUTAGES])
     file = older / "drills/0001-power-loss/report.json"
-    said = json.loads(file.read_text())
-    del said["connections"]
-    file.write_text(json.dumps(said))
-    assert read(older).connections == ("fresh",), "none could be kept when nobody wrote it down"
-    both = read(write_campaign(tmp_path / "both", [HURT, kept]))
+    data = json.loads(file.read_text())
+    del data["connections"]
+    file.write_text(json.dumps(data))
+    assert read(older).connections == ("fresh",), "versions that did not record the mode had only this one"
+    both = read(write_campaign(tmp_path / "both", [WITH_OUTAGES, kept]))
     assert both.connections == ("fresh", "kept")
-    assert any(each.what == "Clients of different kinds" for each in document(both).weak)
-    assert "<dt>Connections of API clients</dt><dd>fresh and kept</dd>" in page(document(both))
+    assert any("connection modes" in each.what for each in document(both).weak)
+    assert "<dd>fresh and kept</dd>" in page(document(both))
 
 
-def test_drills_that_did_not_end_are_listed_with_what_is_known(tmp_path: Path) -> None:
-    write_campaign(tmp_path, [HURT, "not healthy after 180 s", "", HURT])
+def test_unfinished_drills_are_listed_with_their_error_or_last_step(tmp_path: Path) -> None:
+    write_campaign(tmp_path, [WITH_OUTAGES, "not healthy after 180 s", "", WITH_OUTAGES])
     folder = tmp_path / "drills/0003-power-loss"
     write_lines(folder / "faults.jsonl", [{"time": 1.0, "utc": "2026-11-22T04:50:08Z", "what": "inject"}])
     with (folder / "faults.jsonl").open("a") as file:
         file.write('{"time": 2.0, "wh')
     drills = read(tmp_path).drills
-    assert [drill.standing for drill in drills] == ["kept", "unfinished", "unfinished", "kept"]
+    assert [drill.status for drill in drills] == ["kept", "unfinished", "unfinished", "kept"]
     assert drills[1].why == "not healthy after 180 s"
     assert drills[2].why.endswith("inject")
 
 
 @pytest.mark.parametrize(
-    ("name", "text", "said"),
+    ("name", "text", "code", "fragment"),
     [
-        ("report.json", "{", "drills/0001-power-loss/report.json: "),
-        ("report.json", '{"drill": 5}', "report.json: drill: "),
-        ("plan.json", "[]", "plan.json: "),
-        ("samples.jsonl", '{"probe": "token"}\n', "samples.jsonl: "),
-        ("samples.jsonl", '{"probe":"token","seq":0,"intended":NaN,"start":1,"end":1,"ok":true}\n', "no number"),
-        ("samples.jsonl", None, "samples.jsonl is missing"),
-        ("faults.jsonl", "\x00\n", "faults.jsonl, line 1: "),
+        ("report.json", "{", "EVIDENCE-CORRUPT", "drills/0001-power-loss/report.json: "),
+        ("report.json", '{"drill": 5}', "EVIDENCE-INVALID", "report.json: drill: "),
+        ("plan.json", "[]", "EVIDENCE-INVALID", "plan.json: "),
+        ("samples.jsonl", '{"probe": "token"}\n', "EVIDENCE-INVALID", "samples.jsonl: "),
+        (
+            "samples.jsonl",
+            '{"probe":"token","seq":0,"intended":NaN,"start":1,"end":1,"ok":true}\n',
+            "EVIDENCE-INVALID",
+            "not finite",
+        ),
+        ("samples.jsonl", None, "EVIDENCE-INCOMPLETE", "samples.jsonl"),
+        ("faults.jsonl", "\x00\n", "EVIDENCE-CORRUPT", "faults.jsonl, line 1: "),
     ],
 )
-def test_a_broken_drill_is_listed_and_the_others_count(tmp_path: Path, name: str, text: str | None, said: str) -> None:
-    write_campaign(tmp_path, [HURT, HURT])
+def test_a_broken_drill_is_listed_and_the_others_count(
+    tmp_path: Path, name: str, text: str | None, code: str, fragment: str
+) -> None:
+    write_campaign(tmp_path, [WITH_OUTAGES, WITH_OUTAGES])
     file = tmp_path / "drills/0001-power-loss" / name
     file.unlink()
     if text is not None:
         file.write_text(text)
     broken, good = read(tmp_path).drills
-    assert (broken.standing, good.standing) == ("broken", "kept")
-    assert said in broken.why
+    assert (broken.status, good.status) == ("broken", "kept")
+    assert (broken.error_code, good.error_code) == (code, "")
+    assert fragment in broken.why
     assert str(tmp_path) not in broken.why
     assert broken.fault == "power-loss"
 
@@ -141,30 +152,32 @@ def wrong_campaign(root: Path) -> object:
 
 
 @pytest.mark.parametrize(
-    ("make", "said"),
+    ("make", "code", "fragment"),
     [
-        (nothing, "there is no folder"),
-        (Path.mkdir, "holds no evidence"),
-        (Path.touch, "is no folder"),
-        (drills_alone, "no campaign.json"),
-        (wrong_campaign, "campaign.json: sla: "),
+        (nothing, "EVIDENCE-NOT-FOUND", "no such folder"),
+        (Path.mkdir, "EVIDENCE-NOT-FOUND", "no evidence"),
+        (Path.touch, "EVIDENCE-NOT-FOUND", "not a folder"),
+        (drills_alone, "EVIDENCE-INCOMPLETE", "campaign.json"),
+        (wrong_campaign, "EVIDENCE-INVALID", "campaign.json: sla: "),
     ],
 )
-def test_folders_that_are_none(tmp_path: Path, make: Callable[[Path], object], said: str) -> None:
+def test_unusable_folders(tmp_path: Path, make: Callable[[Path], object], code: str, fragment: str) -> None:
     root = tmp_path / "evidence"
     make(root)
     with pytest.raises(NinesError) as error:
         read(root)
-    assert said in error.value.message
+    assert error.value.code == code
+    assert fragment in error.value.message
+    assert str(root) in error.value.message
     assert error.value.remedy
 
 
-def test_a_campaign_that_has_just_begun_has_no_drills(tmp_path: Path) -> None:
+def test_a_new_campaign_has_no_drills(tmp_path: Path) -> None:
     assert read(write_campaign(tmp_path, [])).drills == ()
 
 
-def test_the_digest_is_of_what_the_files_hold_not_of_where_they_lie(tmp_path: Path) -> None:
-    first = write_campaign(tmp_path / "first", [HURT])
+def test_the_digest_depends_on_contents_not_on_location(tmp_path: Path) -> None:
+    first = write_campaign(tmp_path / "first", [WITH_OUTAGES])
     shutil.copytree(first, tmp_path / "second")
     assert read(first).digest == read(tmp_path / "second").digest
     (tmp_path / "second/drills/0001-power-loss/samples.jsonl").write_text("")
@@ -173,7 +186,7 @@ def test_the_digest_is_of_what_the_files_hold_not_of_where_they_lie(tmp_path: Pa
 
 @settings(max_examples=15, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(st.lists(st.tuples(st.floats(0, 30), st.floats(0.25, 8)), max_size=4), st.sampled_from(["token", "write"]))
-def test_whatever_was_out_is_read_as_the_drill_judged_it(
+def test_any_outage_is_recomputed_as_the_drill_reported_it(
     tmp_path: Path, spans: list[tuple[float, float]], name: str
 ) -> None:
     shutil.rmtree(tmp_path)

@@ -12,9 +12,9 @@ from playwright.sync_api import Page, sync_playwright
 
 from fournines.clients.probes import catalogue
 from fournines.drills.audits import Verdict
+from fournines.drills.evidence import read
 from fournines.report.document import document
 from fournines.report.page import page
-from fournines.report.read import read
 
 CHROMIUM = Path("/usr/bin/chromium")
 pytestmark = [

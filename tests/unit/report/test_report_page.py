@@ -18,12 +18,12 @@ from fournines.clients.probes import catalogue
 from fournines.design.faulttree.streams import Stream
 from fournines.design.predict.rates import defaults
 from fournines.drills.audits import Verdict
+from fournines.drills.evidence import read
 from fournines.report.document import document
 from fournines.report.draw.svg import element, number
 from fournines.report.page import OPEN, page
 from fournines.report.posterior.model import Cut, Design, Model
 from fournines.report.posterior.posterior import posterior
-from fournines.report.read import read
 
 HOSTILE = "<script>alert(1)</script>\"'&amp;{{ 7*7 }}</style>"
 SPREAD = (
@@ -71,7 +71,7 @@ def test_the_same_folder_gives_the_same_bytes_wherever_it_lies(tmp_path: Path) -
     second = tmp_path / "elsewhere/second"
     shutil.copytree(first, second)
     program = (
-        "import sys; from pathlib import Path; from fournines.report.read import read;"
+        "import sys; from pathlib import Path; from fournines.drills.evidence import read;"
         "from fournines.report.document import document; from fournines.report.page import page;"
         "sys.stdout.write(page(document(read(Path(sys.argv[1])))))"
     )

@@ -13,11 +13,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fournines.drills.audits import Verdict
+from fournines.drills.evidence import read
 from fournines.report.classes import ascending, percentile
 from fournines.report.document import Document, document
 from fournines.report.forecast import Point
 from fournines.report.page import page
-from fournines.report.read import read
 
 Of = Callable[..., Document]
 
@@ -80,7 +80,7 @@ def test_an_outage_without_an_end_is_over_budget_once_it_lasted_longer(of: Of) -
 def test_a_later_outage_without_an_end_hides_none_over_budget(of: Of) -> None:
     found = of(Told(down={"token": [(0.0, 18.0), (39.5, 100.0)]}))
     token = next(each for each in found.services if each.name == "token")
-    assert (token.state, found.evidence.drills[0].standing) == ("over", "over")
+    assert (token.state, found.evidence.drills[0].status) == ("over", "over")
 
 
 def test_who_was_not_asked_while_it_failed_over_is_not_measured(of: Of) -> None:
@@ -101,7 +101,7 @@ def test_listing_stacks_is_not_creating_a_guest(of: Of) -> None:
 
 def test_void_drills_are_shown_and_not_counted(of: Of) -> None:
     found = of(QUICK, VOID)
-    assert [drill.standing for drill in found.evidence.drills] == ["kept", "void"]
+    assert [drill.status for drill in found.evidence.drills] == ["kept", "void"]
     assert (found.headline.tone, found.classes[0].drills) == ("good", 1)
     assert {point.drill for point in found.calibration.points} == {1}
     assert of(VOID).headline.title == "Nothing was measured that counts"
@@ -119,7 +119,7 @@ def test_a_failed_check_outweighs_all_even_in_a_void_drill(of: Of) -> None:
 def test_a_check_that_could_not_look_is_unknown(of: Of) -> None:
     found = of(QUICK, BLIND)
     assert (found.headline.tone, found.violated) == ("unsure", False)
-    assert found.evidence.drills[1].standing == "unknown"
+    assert found.evidence.drills[1].status == "unknown"
 
 
 def test_drills_that_did_not_end_show_nothing_good(of: Of) -> None:

@@ -1,12 +1,13 @@
-"""Break a cloud again and again, unattended, and keep what was seen.
+"""Runs random drills unattended and stores their evidence: `nines prove`.
 
-kinds     which faults this cloud can suffer, and where (pure but for the question whether its hosts can)
-choice    seed -> an endless sequence of drills (pure)
-folder    one campaign's evidence on disk; what makes it go on after `kill -9`
-outcome   what one drill came to
-tally     what drills of one kind came to
-run       one drill after the other, until asked, time, a violation, or three in a row that say nothing
-prepare   a real cloud under it: what is written down first, and what drills work with
-evidence  of what the cloud was made: digest of its configuration, versions, predictions
-text      a line a drill, and the closing table
+kinds       which faults this cloud supports, and on which targets
+choice      seed -> an endless sequence of drills (pure)
+double      combines two faults into one drill (pure)
+folder      writes the evidence, so that a campaign can resume after `kill -9`
+outcome     the result of one drill (pure)
+tally       results by kind of fault (pure)
+run         the main loop, until a limit, a violation, or three consecutive inconclusive drills
+prepare     connects the loop to a real cloud: starts and resumes campaigns
+provenance  configuration digest, package versions and predictions for campaign.json
+text        terminal output: a line for each drill, and the summary
 """

@@ -1,12 +1,10 @@
-"""Which drill comes next. Pure: the drill of a number follows from seed, kinds and timers alone, whenever one asks.
+"""Chooses the drills of a campaign. Pure: drill N depends only on the seed, the kinds and the timers.
 
-Kinds come in rounds, each of them once a round and in an order of its own, so that each is drilled about equally often
-wherever a campaign ends. Where classes take turns, they come in such rounds, and the kinds of each in rounds of their
-own: else a class of three kinds in fifty has its twentieth drill after 330. Targets, rates, delays and holds are drawn
-for each number anew.
+Kinds run in shuffled rounds, each kind once a round, so they are about equally frequent wherever a campaign ends. With
+`by_class`, classes run in such rounds and each class has its own rounds of kinds; otherwise a class with 3 of 50 kinds
+would need 330 drills to reach 20. Target, probe rate, delay and hold time are drawn for each drill.
 
-Only `random()` of Python's generator is used, and only seeds of text: these alone give the same numbers in every
-version of Python.
+Only `Random.random()` and string seeds are used: nothing else gives the same numbers in every Python version.
 """
 
 from __future__ import annotations
@@ -23,41 +21,41 @@ from fournines.drills.windows import LONGEST_S, Windows
 from fournines.model.timers import Timers
 
 SPEEDS = (0.25, 0.5, 0.75)
-"""Factors of the probes' rates. Below the usual one, which two cores just carry with six hosts: a lab that has more to
-do than it can answers late without any fault. Where even that is too much for a lab, its drills ask less."""
+"""Factors for the probes' request rates. All are below 1, which two cores barely sustain with six hosts: an overloaded
+lab responds late even without a fault. A lab that is too slow even for these lowers its rates further."""
 
-SECOND = 1 / 3
-"""Of drills that have a second fault, where any have."""
+DOUBLE_SHARE = 1 / 3
+"""With `double`, the share of drills that draw a second fault."""
 
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
 class Planned:
-    """One drill to be made."""
+    """The parameters of one drill."""
 
     number: int
     """From 1."""
     fault: str
-    """Or two that strike together, as `faults.named` takes them."""
+    """One fault or two simultaneous ones, in the syntax of `faults.named`."""
     target: str
-    """As `targets.resolve` reads it, or `none`."""
+    """In the syntax of `targets.resolve`, or `none`."""
     speed: float
-    """At most: see `pace.usual`."""
+    """An upper limit: see `pace.usual`."""
     delay_s: float
-    """Of probing before the fault, besides the usual baseline: at which moment of the cloud's own timers it strikes."""
+    """Extra baseline before the fault, which randomizes its phase relative to the cloud's timers."""
     hold_s: float
-    """For which the fault is held once its outage is over."""
+    """How long the fault stays after its outage has ended."""
 
     @property
     def windows(self) -> Windows:
-        """The drill's, with this delay and hold."""
-        usual = Windows()
+        """The default windows, adjusted for this delay and hold time."""
+        default = Windows()
         return Windows(
-            baseline=usual.baseline + self.delay_s,
+            baseline=default.baseline + self.delay_s,
             steady=self.hold_s,
             blocked=self.hold_s,
-            served=usual.served + self.hold_s - usual.steady,
+            served=default.served + self.hold_s - default.steady,
         )
 
 
@@ -70,48 +68,48 @@ class Choice:
     """At least one."""
     timers: Timers
     double: bool = False
-    """Whether some drills are of two faults at a time."""
+    """Whether some drills have two simultaneous faults."""
     by_class: bool = False
     """Whether each class is drilled equally often, rather than each kind."""
 
     def planned(self, number: int) -> Planned:
-        """The drill of that number, from 1."""
+        """The drill with this number, from 1."""
         kind = self._kind(number - 1)
-        chance = Random(f"{self.seed} drill {number}")  # noqa: S311 - to be repeated
-        fault, target = self._doubled((kind.fault, _target(kind, chance)), number)
+        rng = Random(f"{self.seed} drill {number}")  # noqa: S311 - must be reproducible
+        fault, target = self._doubled((kind.fault, _target(kind, rng)), number)
         return Planned(
             number=number,
             fault=fault,
             target=target,
-            speed=_one_of(SPEEDS, chance),
-            delay_s=round(chance.random() * longest_delay(self.timers), 1),
-            hold_s=round(_between(*holds(self.timers), chance), 1),
+            speed=_one_of(SPEEDS, rng),
+            delay_s=round(rng.random() * longest_delay(self.timers), 1),
+            hold_s=round(_between(*holds(self.timers), rng), 1),
         )
 
     def _kind(self, before: int) -> Kind:
-        """Of the drill that comes after so many."""
+        """The kind that follows `before` earlier drills."""
         if not self.by_class:
-            return _in_turn(self.kinds, before, f"{self.seed}")
+            return _from_rounds(self.kinds, before, f"{self.seed}")
         letters = sorted({kind.letter for kind in self.kinds})
-        letter = _in_turn(letters, before, f"{self.seed} classes")
+        letter = _from_rounds(letters, before, f"{self.seed} classes")
         own = [kind for kind in self.kinds if kind.letter == letter]
-        return _in_turn(own, before // len(letters), f"{self.seed} class {letter}")
+        return _from_rounds(own, before // len(letters), f"{self.seed} class {letter}")
 
     def _doubled(self, one: Aimed, number: int) -> Aimed:
-        """With a second fault, in some drills, where that can be."""
-        chance = Random(f"{self.seed} second {number}")  # noqa: S311 - what else is drawn stays as it was
-        if not self.double or chance.random() >= SECOND:
+        """Adds a second fault to some drills, if the two are compatible."""
+        rng = Random(f"{self.seed} second {number}")  # noqa: S311 - a separate stream leaves other draws unchanged
+        if not self.double or rng.random() >= DOUBLE_SHARE:
             return one
-        kind = _one_of(self.kinds, chance)
-        return doubled(one, (kind.fault, _target(kind, chance))) or one
+        kind = _one_of(self.kinds, rng)
+        return doubled(one, (kind.fault, _target(kind, rng))) or one
 
     def after(self, number: int) -> Iterator[Planned]:
-        """All drills after that number; 0: all."""
+        """All drills after this number; 0 for all."""
         return map(self.planned, count(number + 1))
 
 
 def longest_delay(timers: Timers) -> float:
-    """One period of the slowest of what looks, checks and reports by itself: so every phase of each is as likely."""
+    """The period of the slowest monitor, health check or heartbeat, so that every phase of each is equally likely."""
     return max(
         timers.monitor_interval,
         timers.agent_report,
@@ -124,32 +122,32 @@ def longest_delay(timers: Timers) -> float:
 
 
 def holds(timers: Timers) -> tuple[float, float]:
-    """(shortest, longest): at least what a drill needs to see that it is over, at most until the slowest of the cloud's
-    reactions to a lost member has come too."""
+    """(shortest, longest) hold time: from what a drill needs to confirm that an outage has ended, to the cloud's
+    slowest reaction to a lost member."""
     shortest = Windows().steady
     return shortest, min(max(shortest, timers.network_reassigned()), LONGEST_S)
 
 
-def _target(kind: Kind, chance: Random) -> str:
+def _target(kind: Kind, rng: Random) -> str:
     if kind.count == 1:
-        return _one_of((*kind.words, *kind.pool), chance)
-    chosen = _shuffled(kind.pool, chance)[: kind.count]
+        return _one_of((*kind.words, *kind.pool), rng)
+    chosen = _shuffled(kind.pool, rng)[: kind.count]
     return ",".join(name for name in kind.pool if name in chosen)
 
 
-def _in_turn(what: Sequence[T], before: int, seed: str) -> T:
-    lap, place = divmod(before, len(what))
-    return _shuffled(what, Random(f"{seed} round {lap}"))[place]  # noqa: S311
+def _from_rounds(items: Sequence[T], before: int, seed: str) -> T:
+    lap, place = divmod(before, len(items))
+    return _shuffled(items, Random(f"{seed} round {lap}"))[place]  # noqa: S311
 
 
-def _one_of(what: Sequence[T], chance: Random) -> T:
-    return what[int(chance.random() * len(what))]
+def _one_of(items: Sequence[T], rng: Random) -> T:
+    return items[int(rng.random() * len(items))]
 
 
-def _between(least: float, most: float, chance: Random) -> float:
-    return least + (most - least) * chance.random()
+def _between(least: float, most: float, rng: Random) -> float:
+    return least + (most - least) * rng.random()
 
 
-def _shuffled(what: Sequence[T], chance: Random) -> list[T]:
-    keys = [chance.random() for _ in what]
-    return [one for _, one in sorted(zip(keys, what, strict=True), key=lambda each: each[0])]
+def _shuffled(items: Sequence[T], rng: Random) -> list[T]:
+    keys = [rng.random() for _ in items]
+    return [one for _, one in sorted(zip(keys, items, strict=True), key=lambda each: each[0])]

@@ -1,16 +1,10 @@
-"""One campaign on disk: `results/TIME-prove/`, with `results/latest` pointing to it.
+"""Writes a campaign's folder: `results/TIME-prove/`, with `results/latest` pointing to it.
 
-    campaign.json              what was asked, of which cloud, and all that its drills follow from; written once
-    end.json                   that it has ended, and why; missing: it goes on, or waits to be resumed
-    drills/NNNN-FAULT/         one drill: as `prove.results` says, and
-        plan.json              before anything else; again with hosts and predictions just before the fault
-        error.json             how it ended without a report
-        defect.txt             a traceback, where that was a defect of nines
-        events.jsonl           what it told while it ran
-        logs/                  what daemons said meanwhile (`prove.logs`)
+`fournines.drills.evidence` reads the folder and documents its layout. A drill's folder also has two files that nines
+never reads back: `events.jsonl` (progress events) and `defect.txt` (the traceback of a bug in nines).
 
-Every file comes into being whole, and a drill's folder with its plan: so after `kill -9` at any moment what is there
-says how to go on. A drill with neither report nor error is one that was killed.
+Every JSON file is written atomically, and a drill's folder appears together with its plan, so a campaign can resume
+after `kill -9` at any moment. A drill with neither report nor error was killed.
 """
 
 from __future__ import annotations
@@ -26,9 +20,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
 
-from fournines.clients.probes import Connections
 from fournines.drills.campaign.choice import Planned
 from fournines.drills.campaign.outcome import KILLED, Outcome, of_error, of_report
+from fournines.drills.evidence import read_campaign, read_plan, read_result
+from fournines.drills.evidence.files import CampaignFile, PlanFile, ReportFile
 from fournines.drills.faults import Letter
 from fournines.drills.forecast import Forecast
 from fournines.drills.results import Results
@@ -39,13 +34,13 @@ FORMAT = 1
 
 
 def utc() -> str:
-    """Now, as files say it: to a millisecond."""
+    """The current time as ISO 8601, in milliseconds."""
     return dt.datetime.now(dt.UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 @dataclass(frozen=True, slots=True)
 class DrillFolder:
-    """One drill's evidence, its plan there already."""
+    """One drill's folder. Its plan.json always exists."""
 
     path: Path
 
@@ -54,83 +49,72 @@ class DrillFolder:
         return int(self.path.name.partition("-")[0])
 
     @property
-    def plan(self) -> dict[str, Any]:
-        return _read(self.path / "plan.json")
+    def plan(self) -> PlanFile:
+        return read_plan(self.path)
 
     @property
     def results(self) -> Results:
         return Results(self.path)
 
-    def foretell(self, forecast: Forecast) -> None:
-        """Complete the plan."""
-        _write(self.path / "plan.json", self.plan | forecast.as_json())
+    def record_forecast(self, forecast: Forecast) -> None:
+        """Add the hosts and predictions to the plan."""
+        _write(self.path / "plan.json", self.plan.model_dump(mode="json") | forecast.as_json())
 
-    def failed(self, kind: str, message: str) -> None:
-        """It ended without a report."""
+    def record_error(self, kind: str, message: str) -> None:
+        """Record why the drill has no report."""
         _write(self.path / "error.json", {"message": message, "kind": kind, "at": utc()})
 
     @property
     def outcome(self) -> Outcome | None:
-        """None: it was killed, or goes on."""
-        plan = self.plan
-        report, error = self.results.report, self.path / "error.json"
-        if report.exists():
-            return of_report(plan, _read(report), self._seconds([report]))
-        if not error.exists():
+        """None if the drill is running or was killed. Reads no samples."""
+        plan, result = self.plan, read_result(self.path)
+        if result is None:
             return None
-        said = _read(error)
-        # That it was killed is written down when the campaign goes on, which may be days later.
-        last = [each for each in self.path.rglob("*") if each != error] if said["kind"] == KILLED else [error]
-        return of_error(plan, said, self._seconds(last))
-
-    def _seconds(self, last: Iterable[Path]) -> float:
-        """From its plan until the last of these was written."""
-        begun = dt.datetime.fromisoformat(self.plan["at"]).timestamp()
-        return max(0.0, max(each.stat().st_mtime for each in last) - begun)
+        if isinstance(result, ReportFile):
+            return of_report(plan, result, _duration(plan, [self.results.report]))
+        error = self.path / "error.json"
+        # A kill is recorded only when the campaign resumes, which may be days later.
+        last = [each for each in self.path.rglob("*") if each != error] if result.kind == KILLED else [error]
+        return of_error(plan, result, _duration(plan, last))
 
 
 @dataclass(frozen=True, slots=True)
 class Folder:
-    """One campaign's evidence."""
+    """One campaign's folder."""
 
     path: Path
 
     @classmethod
-    def new(cls, results: Path, about: Mapping[str, Any]) -> Self:
-        """Make it, and point `latest` at it. `about`: the whole of campaign.json, format and start aside."""
+    def new(cls, results: Path, header: Mapping[str, Any]) -> Self:
+        """Create the folder and point `latest` at it. `header` is campaign.json without `format` and `started`."""
         folder = cls(Results.new(results, "prove").folder)
-        _write(folder.path / "campaign.json", {"format": FORMAT, "started": utc(), **about})
+        _write(folder.path / "campaign.json", {"format": FORMAT, "started": utc(), **header})
         return folder
 
     @classmethod
-    def unended(cls, results: Path) -> Self | None:
-        """The newest one that has not ended."""
-        begun = [cls(file.parent) for file in results.glob("*/campaign.json") if not file.parent.is_symlink()]
-        waiting = [folder for folder in begun if not (folder.path / "end.json").exists()]
-        return max(waiting, key=lambda folder: (folder.about["started"], folder.path.name), default=None)
+    def resumable(cls, results: Path) -> Self | None:
+        """The newest campaign that has not ended."""
+        started = [cls(file.parent) for file in results.glob("*/campaign.json") if not file.parent.is_symlink()]
+        unfinished = [folder for folder in started if not (folder.path / "end.json").exists()]
+        return max(unfinished, key=lambda folder: (folder.header.started, folder.path.name), default=None)
 
     @property
-    def about(self) -> dict[str, Any]:
-        return _read(self.path / "campaign.json")
-
-    @property
-    def connections(self) -> Connections:
-        """How the clients of all its drills connect."""
-        return self.about.get("connections", "fresh")
+    def header(self) -> CampaignFile:
+        return read_campaign(self.path)
 
     @property
     def drills(self) -> list[DrillFolder]:
-        """In the order of their numbers."""
+        """Sorted by number."""
         found = [DrillFolder(plan.parent) for plan in self.path.glob("drills/[0-9]*/plan.json")]
         return sorted(found, key=lambda each: each.number)
 
     @property
     def outcomes(self) -> Iterator[Outcome]:
-        """Of all drills that are over, in the order of their numbers."""
+        """The outcomes of all finished drills, sorted by number."""
         return (outcome for drill in self.drills if (outcome := drill.outcome))
 
     def begin(self, planned: Planned, letter: Letter) -> DrillFolder:
-        """Write down what is about to be done."""
+        """Create a drill's folder with its plan, atomically."""
         plan: dict[str, Any] = {
             "number": planned.number,
             "fault": planned.fault,
@@ -153,25 +137,31 @@ class Folder:
         return DrillFolder(folder)
 
     def end(self, why: str) -> None:
-        """It has ended: nothing resumes it."""
+        """Mark the campaign as ended, so that it cannot be resumed."""
         _write(self.path / "end.json", {"why": why, "at": utc()})
 
     @contextlib.contextmanager
-    def held(self) -> Generator[None]:
-        """For one process at a time; the kernel frees it when that dies. Raises LockedError."""
+    def locked(self) -> Generator[None]:
+        """An exclusive lock, which the kernel releases when the process dies. Raises LockedError."""
         file = os.open(self.path / "campaign.json", os.O_RDONLY)
         try:
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                raise LockedError(f"another run goes on with {self.path.name}", "wait for it, or end it") from None
+                raise LockedError(
+                    f"another process is running campaign {self.path.name}",
+                    "wait for that process, or stop it",
+                    code="CAMPAIGN-LOCKED",
+                ) from None
             yield
         finally:
             os.close(file)
 
 
-def _read(path: Path) -> dict[str, Any]:
-    return json.loads(path.read_text(encoding="utf-8"))
+def _duration(plan: PlanFile, files: Iterable[Path]) -> float:
+    """Seconds from the plan to the last modification of these files."""
+    started = dt.datetime.fromisoformat(plan.at).timestamp()
+    return max(0.0, max(each.stat().st_mtime for each in files) - started)
 
 
 def _write(path: Path, data: Mapping[str, Any]) -> None:

@@ -1,10 +1,10 @@
-"""What one drill came to, from what lies in its folder. Pure.
+"""Derives a drill's outcome from its plan and its report or error. Pure.
 
-ok         every audit is ok, and the measurement counts
-fail       an audit saw what must never be: a violation, whatever else
-void       nothing measured in it counts
-unknown    an audit could not look everywhere
-error      it did not end in a report
+ok         every audit passed, and the measurement is valid
+fail       an audit found a violation; overrides all other results
+void       the measurement is invalid
+unknown    an audit was inconclusive
+error      the drill ended without a report
 """
 
 from __future__ import annotations
@@ -15,20 +15,22 @@ from dataclasses import dataclass
 from math import inf
 from typing import Any, Literal
 
+from fournines.drills.evidence.files import ErrorFile, PlanFile, ReportFile
+
 Result = Literal["ok", "fail", "void", "unknown", "error"]
 KILLED = "Killed"
-"""Kind of the error of a drill that could not say how it ended."""
+"""The `kind` in error.json of a drill whose process was killed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Worst:
-    """The longest outage that any probe saw."""
+    """The longest outage of any probe."""
 
     probe: str
     upper_s: float | None
-    """None: nobody saw its end."""
+    """None if the end of the outage was not observed."""
     budget_s: float | None
-    """None: its class has no number."""
+    """None if the fault class has no budget."""
 
     @property
     def length(self) -> float:
@@ -40,7 +42,7 @@ class Worst:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outcome:
-    """One drill that is over."""
+    """The outcome of a finished drill."""
 
     number: int
     fault: str
@@ -48,22 +50,21 @@ class Outcome:
     hosts: tuple[str, ...]
     result: Result
     why: str = ""
-    """What was violated or not known, why the measurement is void, or the error."""
+    """The failed or inconclusive audits, the reasons for a void measurement, or the error."""
     worst: Worst | None = None
     over: tuple[str, ...] = ()
-    """Probes whose outage was longer than their budget."""
+    """Probes whose outage exceeded their budget."""
     audits: Mapping[str, int]
-    """Verdict -> how many audits."""
+    """Verdict -> number of audits."""
     measured: bool
-    """Its outages count, whatever audits say."""
+    """Whether the outage durations are valid, regardless of the audits."""
     seconds: float
-    """From its plan to its end."""
+    """Duration from the plan to the end of the drill."""
     interrupted: bool = False
-    """It was ended from outside."""
+    """Ended by a signal."""
 
     @property
-    def counts(self) -> bool:
-        """Whether it says anything of the cloud."""
+    def conclusive(self) -> bool:
         return self.result in ("ok", "fail")
 
     def as_json(self) -> dict[str, Any]:
@@ -81,41 +82,36 @@ class Outcome:
         }
 
 
-def of_report(plan: Mapping[str, Any], report: Mapping[str, Any], seconds: float) -> Outcome:
-    """Of a drill with a report."""
-    audits: list[Mapping[str, Any]] = report["audits"]
-    void: list[str] = report["void"]
-    failed = [f"{each['name']}: {each['detail']}" for each in audits if each["verdict"] == "fail"]
-    unknown = [f"{each['name']}: {each['detail']}" for each in audits if each["verdict"] != "ok"]
-    result: Result = "fail" if failed else "void" if void else "unknown" if unknown else "ok"
-    probes: list[Mapping[str, Any]] = report["probes"]
-    worst = [Worst(each["name"], each["outage"]["upper_s"], each["budget_s"]) for each in probes]
+def of_report(plan: PlanFile, report: ReportFile, seconds: float) -> Outcome:
+    failed = [f"{each.name}: {each.detail}" for each in report.audits if each.verdict == "fail"]
+    unknown = [f"{each.name}: {each.detail}" for each in report.audits if each.verdict != "ok"]
+    result: Result = "fail" if failed else "void" if report.void else "unknown" if unknown else "ok"
+    worst = [Worst(each.name, each.outage.upper_s, each.budget_s) for each in report.probes]
     return Outcome(
-        number=plan["number"],
-        fault=plan["fault"],
-        target=plan["target"],
-        hosts=tuple(report["hosts"]),
+        number=plan.number,
+        fault=plan.fault,
+        target=plan.target,
+        hosts=report.hosts,
         result=result,
-        why="; ".join(failed or void or unknown),
+        why="; ".join(failed or report.void or unknown),
         worst=max(worst, key=lambda each: each.length, default=None),
-        over=tuple(each["name"] for each in probes if each["budget_kept"] is False),
-        audits=Counter(str(each["verdict"]) for each in audits),
-        measured=not void,
+        over=tuple(each.name for each in report.probes if each.budget_kept is False),
+        audits=Counter(str(each.verdict) for each in report.audits),
+        measured=not report.void,
         seconds=seconds,
     )
 
 
-def of_error(plan: Mapping[str, Any], error: Mapping[str, Any], seconds: float) -> Outcome:
-    """Of a drill that ended without a report."""
+def of_error(plan: PlanFile, error: ErrorFile, seconds: float) -> Outcome:
     return Outcome(
-        number=plan["number"],
-        fault=plan["fault"],
-        target=plan["target"],
-        hosts=tuple(plan["hosts"]),
+        number=plan.number,
+        fault=plan.fault,
+        target=plan.target,
+        hosts=plan.hosts,
         result="error",
-        why=f"{error['kind']}: {error['message']}",
+        why=f"{error.kind}: {error.message}",
         audits={},
         measured=False,
         seconds=seconds,
-        interrupted=error["kind"] in (KILLED, KeyboardInterrupt.__name__),
+        interrupted=error.kind in (KILLED, KeyboardInterrupt.__name__),
     )

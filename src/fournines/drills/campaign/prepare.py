@@ -1,4 +1,4 @@
-"""A real cloud under a campaign: what is written down before the first drill, and what the drills work with."""
+"""Starts and resumes campaigns on a real cloud, and connects their drills to its hosts."""
 
 from __future__ import annotations
 
@@ -20,8 +20,9 @@ from fournines.drills.campaign.folder import DrillFolder, Folder
 from fournines.drills.campaign.kinds import Kind, kinds, letters
 from fournines.drills.campaign.outcome import Outcome
 from fournines.drills.campaign.provenance import configuration, predicted, versions
-from fournines.drills.campaign.run import Asked, Campaign, tidy
+from fournines.drills.campaign.run import Campaign, Limits, heal_killed
 from fournines.drills.drill import drill
+from fournines.drills.evidence import BrokenError
 from fournines.drills.faults import Fault, catalogue, named
 from fournines.drills.healthy import await_healthy
 from fournines.drills.pace import Lately, now, usual
@@ -35,13 +36,13 @@ from fournines.ops.facts import Views
 from fournines.ops.maintain import in_maintenance
 from fournines.state import State
 
-_HELD_S, _ASK_S = 3600.0, 5.0
-"""Somebody who applies a change between two drills takes minutes, and shall not end the campaign."""
+_LOCK_WAIT_S, _LOCK_POLL_S = 3600.0, 5.0
+"""A `nines apply` between two drills can take minutes, and must not end the campaign."""
 
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """The cloud, as campaigns reach it."""
+    """The cloud that a campaign runs on."""
 
     cloud: Cloud
     fleet: Fleet
@@ -52,7 +53,7 @@ class Site:
     def begin(
         self,
         spec: str,
-        asked: Asked,
+        limits: Limits,
         seed: int,
         faults: Sequence[str],
         double: bool,
@@ -60,35 +61,38 @@ class Site:
         requested: Sequence[str] = (),
         classes: Sequence[str] = (),
     ) -> Folder:
-        """Look at the whole cloud and write down what a new campaign stands on. `spec`: the cloud file's text.
-        `faults`: none is all. `double`: some drills are of two faults. `connections`: of the clients of all drills.
-        `requested`: names of probes that are made on request alone. `classes`: letters of the only classes, which then
-        take turns.
+        """Inspect the cloud and create the folder of a new campaign.
 
-        Raises DrillError (no such fault, class or probe, none is possible, the cloud is not healthy), HostError,
-        LockedError.
+        `spec` is the text of the cloud file. Empty `faults` means all. `double` adds a second fault to some drills.
+        `requested` names optional probes. `classes` restricts the faults to these classes, which then alternate.
+
+        Raises DrillError (unknown fault, class or probe; no possible fault; unhealthy cloud), HostError, LockedError.
         """
         probes_of(self.cloud, requested)
         chosen = [named(name) for name in dict.fromkeys(faults)] if faults else list(catalogue().values())
         wanted = letters(classes)
         with self.state.lock("prove"):
-            if left := Folder.unended(self.state.results):
-                with left.held():
-                    tidy(left, self.heal)
+            if previous := Folder.resumable(self.state.results):
+                with previous.locked():
+                    heal_killed(previous, self.heal)
             views = self._await_healthy()
-            self._tell("start", "look", "what the cloud is made of, and which faults its hosts can suffer")
+            self._emit("start", "look", "package versions, and the faults that each host supports")
             stages = deploy.stages(self.cloud, self.state.vault())
-            looked = look(stages, self.fleet)
-            found, left_out = kinds(self.cloud, chosen, partial(self._able, views), wanted)
-            why = "; ".join(dict.fromkeys(f"{each.fault}: {each.why}" for each in left_out))
+            gathered = look(stages, self.fleet)
+            found, skipped = kinds(self.cloud, chosen, partial(self._check_target, views), wanted)
+            why = "; ".join(dict.fromkeys(f"{each.fault}: {each.why}" for each in skipped))
             if lacking := [letter for letter in wanted if letter not in {kind.letter for kind in found}]:
-                what = f"nothing of class {', '.join(lacking)} can be drilled here"
-                raise DrillError(f"{what}: {why}" if why else what, "leave it out of --classes, or name other --faults")
+                what = f"no fault of class {', '.join(lacking)} is possible on this cloud"
+                raise DrillError(
+                    f"{what}: {why}" if why else what,
+                    "remove the class from --classes, or choose other --faults",
+                    code="CAMPAIGN-NO-FAULTS",
+                )
             if not found:
-                raise DrillError(f"nothing can be drilled here: {why}")
-            self._tell("done", "look")
-        self._tell("start", "predict")
-        about = {
+                raise DrillError(f"no fault is possible on this cloud: {why}", code="CAMPAIGN-NO-FAULTS")
+            self._emit("done", "look")
+        self._emit("start", "predict")
+        header = {
             "cloud": self.cloud.name,
             "fidelity": self.cloud.fidelity,
             "connections": connections,
@@ -97,56 +101,64 @@ class Site:
             "double": double,
             "classes": wanted,
             "probes": [*requested],
-            "asked": {"drills": asked.drills, "seconds": asked.seconds, "faults": [each.name for each in chosen]},
+            "asked": {"drills": limits.drills, "seconds": limits.seconds, "faults": [each.name for each in chosen]},
             "kinds": [each.as_json() for each in found],
-            "not_possible": [each.as_json() for each in left_out],
+            "not_possible": [each.as_json() for each in skipped],
             "configuration": configuration(stages),
             "nines": __version__,
-            "versions": versions(looked),
+            "versions": versions(gathered),
             "spec": spec,
             "predicted": predicted(self.cloud),
         }
-        self._tell("done", "predict")
-        return Folder.new(self.state.results, about)
+        self._emit("done", "predict")
+        return Folder.new(self.state.results, header)
 
     def resume(self) -> Folder:
-        """The newest campaign that has not ended. Raises DrillError when there is none, or when it is of another
-        configuration than the cloud has now; LockedError."""
-        folder = Folder.unended(self.state.results)
+        """The newest campaign that has not ended.
+
+        Raises DrillError if there is none or the configuration has changed since it started, and LockedError.
+        """
+        folder = Folder.resumable(self.state.results)
         if folder is None:
-            raise DrillError(f"no campaign of {self.cloud.name} waits to be resumed", "begin one without --resume")
+            raise DrillError(
+                f"{self.cloud.name} has no campaign to resume",
+                "start one without --resume",
+                code="CAMPAIGN-NOT-RESUMABLE",
+            )
         with self.state.lock("prove"):
             now = configuration(deploy.stages(self.cloud, self.state.vault()))
-        if now != folder.about["configuration"]:
+        if now != folder.header.configuration:
             raise DrillError(
-                f"{folder.path.name} was begun with another configuration than the cloud has now",
-                "begin another one: results of two configurations do not add up",
+                f"the configuration has changed since campaign {folder.path.name} started",
+                "start a new campaign: results of two configurations cannot be pooled",
+                code="CAMPAIGN-CONFIG-CHANGED",
             )
         return folder
 
     def campaign(
-        self, folder: Folder, tell: Callable[[Outcome], None], changed: Callable[[], bool] = lambda: False
+        self, folder: Folder, on_outcome: Callable[[Outcome], None], changed: Callable[[], bool] = lambda: False
     ) -> Campaign:
-        """What goes on in that folder."""
-        about = folder.about
-        found = [Kind.parse(each) for each in about["kinds"]]
-        by_class = bool(about.get("classes"))
+        """The campaign that runs in this folder, with the options from its campaign.json. Raises BrokenError."""
+        header = folder.header
+        if header.seed is None or not header.kinds:
+            raise BrokenError(f"{folder.path}: campaign.json lacks seed or kinds", code="EVIDENCE-INVALID")
+        found = [Kind.parse(each) for each in header.kinds]
         return Campaign(
             folder=folder,
-            choice=Choice(about["seed"], found, self.cloud.timers, about.get("double", False), by_class),
-            asked=Asked(about["asked"]["drills"], about["asked"]["seconds"]),
-            drill=partial(self._drill, folder.connections, about.get("probes", ()), changed),
+            choice=Choice(header.seed, found, self.cloud.timers, header.double, bool(header.classes)),
+            limits=Limits(header.asked.drills, header.asked.seconds),
+            drill=partial(self._drill, header.connections, header.probes, changed),
             heal=self._heal_locked,
-            tell=tell,
-            rest=self._rest,
+            on_outcome=on_outcome,
+            pause=self._pause,
             changed=changed,
         )
 
     def heal(self, fault: str, target: str) -> None:
-        """On every host. The caller holds the cloud's lock. Raises HostError."""
-        self._tell("start", "heal", fault)
+        """Undo the fault on every host. The caller holds the cloud's lock. Raises HostError."""
+        self._emit("start", "heal", fault)
         named(fault).aimed(target).heal([self.fleet[host.name] for host in self.cloud.hosts])
-        self._tell("done", "heal", fault)
+        self._emit("done", "heal", fault)
 
     def _heal_locked(self, fault: str, target: str) -> None:
         with self.state.lock("prove"):
@@ -162,7 +174,7 @@ class Site:
     ) -> None:
         fault = named(planned.fault)
 
-        def make() -> None:
+        def run_drill() -> None:
             drill(
                 self.cloud,
                 self.fleet,
@@ -173,61 +185,67 @@ class Site:
                 planned.windows,
                 min(planned.speed, self.lately.share(usual(self.cloud))),
                 folder.results,
-                folder.foretell,
+                folder.record_forecast,
                 lambda views: in_maintenance(self.cloud, views),
                 connections,
                 requested,
             )
 
         with journaled(self.observer, folder.path / "events.jsonl") as observer:
-            self._when_free(make, changed)
+            self._when_unlocked(run_drill, changed)
 
-    def _when_free(self, do: Callable[[], None], changed: Callable[[], bool]) -> None:
-        """Once no other run of nines holds the cloud. Raises LockedError when that takes longer than `_HELD_S`, and
-        DrillError when the cloud file was changed meanwhile: it may have been applied."""
-        until = time.monotonic() + _HELD_S
+    def _when_unlocked(self, do: Callable[[], None], changed: Callable[[], bool]) -> None:
+        """Call `do` once the cloud's lock is free.
+
+        Raises LockedError after `_LOCK_WAIT_S`, and DrillError if the cloud file changes meanwhile, since the lock's
+        holder may have applied it.
+        """
+        until = time.monotonic() + _LOCK_WAIT_S
         while True:
             try:
                 return do()
             except LockedError as error:
                 if time.monotonic() >= until:
                     raise
-                self._tell("wait", "cloud", error.message)
-                time.sleep(_ASK_S)
+                self._emit("wait", "cloud", error.message)
+                time.sleep(_LOCK_POLL_S)
                 if changed():
-                    raise DrillError("the cloud file was changed meanwhile") from None
+                    raise DrillError(
+                        "the cloud file changed during the campaign", code="CAMPAIGN-CONFIG-CHANGED"
+                    ) from None
 
-    def _rest(self, seconds: float) -> None:
-        self._tell("start", "rest", f"{seconds:.0f} s: the last drill said nothing of the cloud")
+    def _pause(self, seconds: float) -> None:
+        self._emit("start", "rest", f"{seconds:.0f} s: the last drill was inconclusive")
         time.sleep(seconds)
-        self._tell("done", "rest")
+        self._emit("done", "rest")
 
-    def _able(self, views: Views, fault: Fault, target: str) -> None:
+    def _check_target(self, views: Views, fault: Fault, target: str) -> None:
         if target == NOWHERE:
             return
         names: Sequence[str] = resolve(target, views, self.cloud)
         if target in LEADERS:
-            # Whoever leads by then.
+            # Any member may be the leader by the time of the drill.
             names = [host.name for host in self.cloud.services[LEADERS[target].service].hosts]
         equipped = fault.aimed(target).equipped(means(self.cloud, self.fleet, self.state.vault(), views), names)
         equipped.possible([self.fleet[name] for name in names])
 
     def _await_healthy(self) -> Views:
-        """What is seen when all is well. Raises DrillError when that takes longer than a drill waits."""
+        """The host views of a healthy cloud. Raises DrillError after the same timeout as a drill."""
         began = time.monotonic()
         views, problems = await_healthy(
             self.cloud,
             lambda: inspect(self.cloud, self.fleet, observer=self.observer),
-            self._tell,
+            self._emit,
             limit=Windows().healthy,
             pace=lambda: now(self.cloud),
         )
         if problems:
             raise DrillError(
-                f"not healthy after {time.monotonic() - began:.0f} s, so no campaign is begun: {'; '.join(problems)}",
-                "see nines status; nines up repairs",
+                f"cannot start a campaign, unhealthy after {time.monotonic() - began:.0f} s: {'; '.join(problems)}",
+                "see nines status; repair with nines up",
+                code="CAMPAIGN-CLOUD-UNHEALTHY",
             )
         return views
 
-    def _tell(self, kind: Any, stage: str, text: str = "", seconds: float | None = None) -> None:
+    def _emit(self, kind: Any, stage: str, text: str = "", seconds: float | None = None) -> None:
         self.observer(Event(kind, stage, text, seconds=seconds))

@@ -1,4 +1,4 @@
-"""Of what the cloud was made when a campaign broke it."""
+"""Records what the cloud consisted of when a campaign started."""
 
 from __future__ import annotations
 
@@ -14,9 +14,11 @@ from fournines.model.steps import Stage
 
 
 def configuration(stages: Iterable[Stage]) -> str:
-    """SHA-256, in hexadecimal, of all that hosts are configured from. Of secret files only that they are there, where
-    and whose: nothing can be guessed from it. A cloud that is built anew has other ids and another authority, and so
-    another digest."""
+    """The SHA-256, in hexadecimal, of all hosts' desired state.
+
+    A secret file contributes only its metadata, so the digest reveals no secret. A rebuilt cloud has new ids and a new
+    CA, and therefore a new digest.
+    """
     digest = hashlib.sha256()
     for stage in stages:
         for part in stage.parts:
@@ -29,13 +31,13 @@ def configuration(stages: Iterable[Stage]) -> str:
     return digest.hexdigest()
 
 
-def versions(looked: Mapping[str, HostLook]) -> dict[str, dict[str, str]]:
+def versions(gathered: Mapping[str, HostLook]) -> dict[str, dict[str, str]]:
     """Host -> package -> version."""
-    return {name: dict(sorted(look.versions.items())) for name, look in sorted(looked.items())}
+    return {name: dict(sorted(look.versions.items())) for name, look in sorted(gathered.items())}
 
 
 def predicted(cloud: Cloud) -> dict[str, Any]:
-    """What `nines predict --json` says of the cloud."""
+    """The output of `nines predict --json`."""
     from fournines.design.predict.prediction import as_json, predict
 
     return as_json(cloud, predict(cloud))

@@ -1,7 +1,7 @@
-"""One drill after the other. What they touch is handed in.
+"""The main loop of a campaign. All access to the cloud is injected.
 
-A campaign ends when what was asked is done, or on a violation: then nothing more is touched, for what is there is the
-evidence. It stops, to be resumed, when several drills on end said nothing of the cloud, and on a signal.
+A campaign ends at its limit or on a violation. After a violation the cloud is left untouched for inspection. A campaign
+stops, and can be resumed, after several consecutive inconclusive drills or on a signal.
 """
 
 from __future__ import annotations
@@ -22,36 +22,36 @@ from fournines.drills.healed import always_healed
 from fournines.errors import NinesError
 from fournines.state import write_private
 
-SILENT = 3
-"""So many drills on end that say nothing of the cloud stop a campaign."""
-RESTS_S = (60.0, 300.0)
-"""After the first of them, and after the second: a neighbour may hold the cores for minutes, or a host boot, and
-without a rest three drills would have failed in as many seconds."""
+MAX_INCONCLUSIVE = 3
+"""This many consecutive inconclusive drills stop a campaign."""
+BACKOFF_S = (60.0, 300.0)
+"""Pauses after the first and the second inconclusive drill. CPU contention or a reboot can last minutes; without a
+pause, three drills would fail within seconds."""
 
-ROOM_BYTES = 1_000_000_000
-"""Must be free for evidence: a drill leaves up to ten megabytes, and a lab's hosts have their disks beside it."""
+MIN_FREE_BYTES = 1_000_000_000
+"""Free disk space required for a drill. One drill writes up to 10 MB, and a lab's disks share the file system."""
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
-    """How long a campaign is to go on: until the first of them; None: no matter."""
+class Limits:
+    """A campaign ends at whichever limit it reaches first. None is no limit."""
 
     drills: int | None
-    """Without those that were interrupted."""
+    """Interrupted drills do not count."""
     seconds: float | None
-    """Of drilling: what lies between an interruption and its resumption is not counted."""
+    """Time between an interruption and the resume does not count."""
 
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """Why a campaign goes on no more."""
+    """Why the loop returned."""
 
     how: Literal["done", "violation", "stopped"]
-    """`stopped`: it can be resumed."""
+    """A `stopped` campaign can be resumed."""
     why: str
 
     def exit_code(self, outcomes: Sequence[Outcome]) -> int:
-        """0 all that counts is ok; 1 a violation, an unknown audit, or stopped early; 7 nothing counts."""
+        """0: success. 1: a violation, an inconclusive audit, or stopped early. 7: no drill was conclusive."""
         results = {outcome.result for outcome in outcomes}
         if self.how == "violation":
             return 1
@@ -62,76 +62,75 @@ class Ending:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Campaign:
-    """One campaign, from its start or from where it was interrupted."""
+    """A new or resumed campaign."""
 
     folder: Folder
     choice: Choice
-    asked: Asked
+    limits: Limits
     drill: Callable[[Planned, DrillFolder], None]
-    """Make it, and leave its report and logs in the folder. Raises without one. Heals on every way out."""
+    """Runs a drill and writes its report and logs to the folder, or raises. Heals on every exit path."""
     heal: Callable[[str, str], None]
-    """Undo the fault of that name and target wherever it struck; safe to repeat. Raises NinesError."""
-    tell: Callable[[Outcome], None]
+    """Undoes a fault, given its name and target, on all hosts. Idempotent. Raises NinesError."""
+    on_outcome: Callable[[Outcome], None]
     clock: Callable[[], float] = time.monotonic
-    rest: Callable[[float], None] = time.sleep
-    """For so many seconds."""
+    pause: Callable[[float], None] = time.sleep
     changed: Callable[[], bool] = lambda: False
-    """Whether the cloud is to be another one than when this process began: results of two do not add up."""
+    """Whether the cloud file changed since this process started. Results of two configurations cannot be pooled."""
 
     def __call__(self) -> Ending:
         """Blocks. SIGINT, SIGTERM and SIGHUP raise KeyboardInterrupt once the drill has healed.
 
-        Raises LockedError when another process works on this campaign, NinesError when what a killed drill left could
-        not be healed.
+        Raises LockedError if another process runs this campaign, and NinesError if the fault of a killed drill cannot
+        be healed or an evidence file is broken.
         """
-        with self.folder.held(), always_healed(lambda: None):
-            tidy(self.folder, self.heal)
+        with self.folder.locked(), always_healed(lambda: None):
+            heal_killed(self.folder, self.heal)
             before = list(self.folder.outcomes)
-            if broken := [outcome for outcome in before if outcome.result == "fail"]:
-                return self._end("violation", _violation(broken[0]))
+            if violations := [outcome for outcome in before if outcome.result == "fail"]:
+                return self._end("violation", _violation(violations[0]))
             last = max((drill.number for drill in self.folder.drills), default=0)
             interrupted = sum(outcome.interrupted for outcome in before)
             since = self.clock() - sum(outcome.seconds for outcome in before)
-            silent: list[Outcome] = []
+            inconclusive: list[Outcome] = []
             for planned in self.choice.after(last):
-                if self.asked.drills is not None and planned.number > self.asked.drills + interrupted:
+                if self.limits.drills is not None and planned.number > self.limits.drills + interrupted:
                     break
-                if self.asked.seconds is not None and self.clock() - since >= self.asked.seconds:
-                    return self._end("done", "time is over")
-                if silent:
-                    self.rest(RESTS_S[len(silent) - 1])
+                if self.limits.seconds is not None and self.clock() - since >= self.limits.seconds:
+                    return self._end("done", "time limit reached")
+                if inconclusive:
+                    self.pause(BACKOFF_S[len(inconclusive) - 1])
                 if self.changed():
-                    return Ending("stopped", "the cloud file was changed meanwhile")
-                if (free := shutil.disk_usage(self.folder.path).free) < ROOM_BYTES:
-                    return Ending("stopped", f"only {free / 1e9:.1f} GB are free for evidence at {self.folder.path}")
-                outcome = self._one(planned)
-                self.tell(outcome)
+                    return Ending("stopped", "the cloud file changed during the campaign")
+                if (free := shutil.disk_usage(self.folder.path).free) < MIN_FREE_BYTES:
+                    return Ending("stopped", f"only {free / 1e9:.1f} GB free for evidence at {self.folder.path}")
+                outcome = self._run_drill(planned)
+                self.on_outcome(outcome)
                 if outcome.result == "fail":
                     return self._end("violation", _violation(outcome))
-                silent = [] if outcome.counts else [*silent, outcome]
-                if len(silent) == SILENT:
-                    said = "; ".join(f"{each.number} {each.result}: {each.why}" for each in silent)
-                    return Ending("stopped", f"{SILENT} drills on end said nothing of the cloud: {said}")
-            return self._end("done", "asked number done")
+                inconclusive = [] if outcome.conclusive else [*inconclusive, outcome]
+                if len(inconclusive) == MAX_INCONCLUSIVE:
+                    reasons = "; ".join(f"{each.number} {each.result}: {each.why}" for each in inconclusive)
+                    return Ending("stopped", f"{MAX_INCONCLUSIVE} consecutive drills were inconclusive: {reasons}")
+            return self._end("done", "drill count reached")
 
-    def _one(self, planned: Planned) -> Outcome:
+    def _run_drill(self, planned: Planned) -> Outcome:
         drill = self.folder.begin(planned, named(planned.fault).aimed(planned.target).letter)
         try:
             self.drill(planned, drill)
         except Exception as error:
             message = str(error)
             if not isinstance(error, NinesError):
-                # A defect of nines is no reason to end a night either. Three on end are.
+                # One bug in nines does not stop an unattended campaign; it counts as an inconclusive drill.
                 write_private(drill.path / "defect.txt", traceback.format_exc())
-                message = f"{message or 'nothing was said'} (a defect of nines: defect.txt)"
-            drill.failed(type(error).__name__, message)
-            # Whether it worked the next drill finds out, which waits for a healthy cloud.
+                message = f"{message or 'no message'} (a bug in nines, see defect.txt)"
+            drill.record_error(type(error).__name__, message)
+            # The next drill waits for a healthy cloud, and so detects a failed heal.
             with contextlib.suppress(NinesError):
                 self.heal(planned.fault, planned.target)
         except BaseException as error:
-            # What could not be healed is left as a kill would leave it: who resumes begins with it.
+            # If the heal failed, record no error: a resume then treats the drill as killed and heals it first.
             if error.__cause__ is None:
-                drill.failed(type(error).__name__, str(error) or "nines was interrupted")
+                drill.record_error(type(error).__name__, str(error) or "nines was interrupted")
             raise
         outcome = drill.outcome
         if outcome is None:
@@ -143,13 +142,13 @@ class Campaign:
         return Ending(how, why)
 
 
-def tidy(folder: Folder, heal: Callable[[str, str], None]) -> None:
-    """Heal what drills left that were killed, and write down that they were. Safe to repeat. Raises NinesError."""
+def heal_killed(folder: Folder, heal: Callable[[str, str], None]) -> None:
+    """Heal the faults of killed drills and record the kills. Idempotent. Raises NinesError."""
     for drill in folder.drills:
         if drill.outcome is None:
-            heal(drill.plan["fault"], drill.plan["target"])
-            drill.failed(KILLED, "nines was killed in this drill")
+            heal(drill.plan.fault, drill.plan.target)
+            drill.record_error(KILLED, "nines was killed during this drill")
 
 
 def _violation(outcome: Outcome) -> str:
-    return f"violation: drill {outcome.number}, {outcome.fault} of {outcome.target}: {outcome.why}"
+    return f"violation: drill {outcome.number}, {outcome.fault} on {outcome.target}: {outcome.why}"

@@ -1,4 +1,4 @@
-"""What drills of one kind came to, all together. Pure."""
+"""Aggregates outcomes by kind of fault. Pure."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ from fournines.drills.faults import recorded
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """Of one kind of fault."""
+    """The outcomes of one kind of fault."""
 
     fault: str
     results: Mapping[str, int]
-    """Result -> drills."""
+    """Result -> number of drills."""
     worst: Worst | None
-    """The longest outage in any drill that was measured right; None: there is none."""
+    """The longest outage in any drill with a valid measurement; None without such a drill."""
     p95_s: float | None
-    """95 of 100 of those drills had no longer one (nearest rank of upper bounds); None: unknown, or there is none."""
+    """The nearest-rank p95 of those drills' worst upper bounds; None if unknown or without such a drill."""
     over: int
-    """Drills in which a probe was out for longer than its budget."""
+    """Number of drills with an outage over budget."""
 
     @property
     def runs(self) -> int:
@@ -42,7 +42,7 @@ class Tally:
 
 
 def tallies(outcomes: Iterable[Outcome]) -> list[Tally]:
-    """One for each fault that was drilled, by name."""
+    """One tally for each kind of fault, sorted by name."""
     found: dict[str, list[Outcome]] = {}
     for outcome in outcomes:
         known = recorded(outcome.fault, outcome.target)

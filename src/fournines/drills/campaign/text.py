@@ -1,11 +1,11 @@
-"""What a campaign tells people: a line a drill, and a table at its end. Pure."""
+"""A campaign's terminal output: a line for each drill, and the summary. Pure."""
 
 from __future__ import annotations
 
 import io
 import textwrap
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, get_args
+from collections.abc import Iterable, Iterator, Sequence
+from typing import get_args
 
 from rich.console import Console
 from rich.table import Table
@@ -13,19 +13,20 @@ from rich.table import Table
 from fournines.drills.campaign.outcome import Outcome, Result, Worst
 from fournines.drills.campaign.run import Ending
 from fournines.drills.campaign.tally import tallies
+from fournines.drills.evidence.files import ImpossibleFile
 
 WIDTH = 80
 _RESULTS: tuple[Result, ...] = get_args(Result)
 
 
 def heading() -> str:
-    """Above the lines of drills."""
+    """The column headings for `line`."""
     return _aligned(f"{'no.':>4} {'result':<7} {'time':>5} fault and target", "worst outage/budget s  audits ok")
 
 
 def line(outcome: Outcome) -> str:
-    """One drill; below it why it says nothing, or what it saw that must not be, and who was over budget: the longest
-    outage may be within its own."""
+    """One drill. Further lines give the reason for a result other than ok, and the probes over budget: the longest
+    outage may be within its budget while a shorter one is not."""
     left = f"{outcome.number:>4} {outcome.result:<7} {outcome.seconds:>4.0f}s {outcome.fault} {outcome.target}"
     right = ""
     if outcome.worst:
@@ -42,16 +43,16 @@ def table(outcomes: Sequence[Outcome]) -> str:
     """One row for each kind of fault."""
     out = io.StringIO()
     console = Console(file=out, width=WIDTH, no_color=True, highlight=False, emoji=False)
-    drawn = Table(box=None, pad_edge=False, padding=(0, 1, 0, 0))
+    grid = Table(box=None, pad_edge=False, padding=(0, 1, 0, 0))
     found = tallies(outcomes)
     results = [result for result in _RESULTS if result == "ok" or any(each.results.get(result) for each in found)]
-    # Where there is not room for all, names of faults take a second line.
-    drawn.add_column("fault")
-    for title in ("runs", *results, "worst s", "95 %", "budget"):
-        drawn.add_column(title, justify="right", no_wrap=True)
+    # Long fault names wrap when the table is too wide.
+    grid.add_column("fault")
+    for title in ("runs", *results, "worst s", "p95 s", "budget"):
+        grid.add_column(title, justify="right", no_wrap=True)
     for each in found:
         worst = each.worst
-        drawn.add_row(
+        grid.add_row(
             each.fault,
             str(each.runs),
             *(str(each.results.get(result) or "-") for result in results),
@@ -59,37 +60,37 @@ def table(outcomes: Sequence[Outcome]) -> str:
             _seconds(each.p95_s) if worst else "-",
             _budget(worst) if worst else "-",
         )
-    console.print(drawn)
+    console.print(grid)
     return "\n".join(row.rstrip() for row in out.getvalue().splitlines())
 
 
-def summary(outcomes: Sequence[Outcome], about: Mapping[str, Any], ending: Ending, folder: str) -> str:
-    """Table and all that belongs below it."""
-    lines = [table(outcomes), "worst, 95 %: the upper bound of the longest outage of any probe, and its budget"]
+def summary(outcomes: Sequence[Outcome], skipped: Iterable[ImpossibleFile], ending: Ending, folder: str) -> str:
+    """The table, followed by budget overruns, skipped faults and how the campaign ended."""
+    lines = [table(outcomes), "worst, p95: upper bound of each drill's longest outage; budget: of the worst"]
     for each in outcomes:
         if each.over and each.measured:
             lines += textwrap.wrap(f"over budget in drill {each.number}: {', '.join(each.over)}", WIDTH)
-    lines += _not_possible(about["not_possible"])
+    lines += _not_possible(skipped)
     lines += textwrap.wrap(f"{len(outcomes)} drills; {ending.why}", WIDTH)
     match ending.how:
         case "violation":
-            lines.append("nothing was touched after that drill: look at the cloud before you repair it")
+            lines.append("the cloud is as that drill left it: inspect it before you repair it")
         case "stopped":
-            lines.append("see nines status; nines prove --resume goes on")
+            lines.append("see nines status; continue with nines prove --resume")
         case "done":
             pass
     return "\n".join([*lines, f"evidence: {folder}"])
 
 
-def _not_possible(found: Iterable[Mapping[str, Any]]) -> Iterator[str]:
-    """A paragraph for each fault; where it has many reasons, the first."""
-    by_fault: dict[str, list[Mapping[str, Any]]] = {}
-    for each in found:
-        by_fault.setdefault(each["fault"], []).append(each)
+def _not_possible(skipped: Iterable[ImpossibleFile]) -> Iterator[str]:
+    """A paragraph for each fault, with only its first reason."""
+    by_fault: dict[str, list[ImpossibleFile]] = {}
+    for each in skipped:
+        by_fault.setdefault(each.fault, []).append(each)
     for fault, parts in by_fault.items():
-        where = f" of {', '.join(parts[0]['targets'])}" if parts[0]["targets"] else ""
-        more = f"; and of {len(parts) - 1} more, see campaign.json" if len(parts) > 1 else ""
-        yield from textwrap.wrap(f"not possible here: {fault}{where}: {parts[0]['why']}{more}", WIDTH)
+        where = f" on {', '.join(parts[0].targets)}" if parts[0].targets else ""
+        more = f"; {len(parts) - 1} more in campaign.json" if len(parts) > 1 else ""
+        yield from textwrap.wrap(f"skipped: {fault}{where}: {parts[0].why}{more}", WIDTH)
 
 
 def _aligned(left: str, right: str) -> str:

@@ -14,9 +14,9 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
+from fournines.drills.evidence import Measured
 from fournines.drills.outages import Outage
 from fournines.report.draw.svg import element, number, picture
-from fournines.report.evidence import Measured
 
 _WIDE, _HIGH = 1000, 20
 _LEAST = 3.0

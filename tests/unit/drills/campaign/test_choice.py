@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from fournines.drills.campaign.choice import SPEEDS, Choice, holds, longest_delay
 from fournines.drills.campaign.kinds import Kind
+from fournines.drills.evidence.files import KindFile
 from fournines.drills.faults.host_isolate import HEALED_AFTER_S
 from fournines.model.timers import LAB, METAL
 
@@ -29,12 +30,12 @@ choices = st.builds(Choice, st.integers(0, 2**40), some_kinds(), st.sampled_from
 
 @settings(max_examples=40)
 @given(choices, st.integers(0, 80))
-def test_a_number_is_the_same_drill_wherever_one_goes_on(choice: Choice, done: int) -> None:
+def test_a_number_gives_the_same_drill_after_any_resume(choice: Choice, done: int) -> None:
     whole = list(islice(choice.after(0), done + 5))
     assert [planned.number for planned in whole] == list(range(1, done + 6))
     assert list(islice(choice.after(done), 5)) == whole[done:]
-    again = Choice(choice.seed, [Kind.parse(kind.as_json()) for kind in choice.kinds], choice.timers)
-    assert list(islice(again.after(0), done + 5)) == whole, "also from what campaign.json says"
+    again = Choice(choice.seed, [Kind.parse(KindFile(**kind.as_json())) for kind in choice.kinds], choice.timers)
+    assert list(islice(again.after(0), done + 5)) == whole, "also with the kinds stored in campaign.json"
 
 
 @settings(max_examples=50)
@@ -47,7 +48,7 @@ def test_every_round_has_each_kind_once(choice: Choice, lap: int) -> None:
 
 @settings(max_examples=50)
 @given(choices, st.integers(1, 10_000))
-def test_what_is_drawn_is_possible(choice: Choice, number: int) -> None:
+def test_drawn_parameters_are_valid(choice: Choice, number: int) -> None:
     planned = choice.planned(number)
     (kind,) = [kind for kind in choice.kinds if kind.fault == planned.fault]
     if kind.count == 1:
@@ -61,13 +62,13 @@ def test_what_is_drawn_is_possible(choice: Choice, number: int) -> None:
     least, most = holds(choice.timers)
     assert least <= planned.hold_s <= most
     windows = planned.windows
-    assert windows.served + windows.steady < HEALED_AFTER_S, "no drill holds a fault longer than the host itself"
-    assert round(windows.served - windows.steady, 6) >= 80, "a longer hold leaves as long to be served again"
+    assert windows.served + windows.steady < HEALED_AFTER_S, "the drill heals before the host's own timer does"
+    assert round(windows.served - windows.steady, 6) >= 80, "a longer hold does not shorten the time to recover"
 
 
 @settings(max_examples=20)
 @given(st.integers(0, 2**40))
-def test_classes_take_turns_and_within_each_its_kinds(seed: int) -> None:
+def test_classes_alternate_and_so_do_the_kinds_of_each(seed: int) -> None:
     many = [Kind(fault, ("vip",)) for fault in ("power-loss", "host-isolate", "deaf")]
     choice = Choice(seed, [*many, Kind("osd-kill", (), ("s1", "s2"))], LAB, by_class=True)
     faults = [planned.fault for planned in islice(choice.after(0), 18)]
@@ -76,7 +77,7 @@ def test_classes_take_turns_and_within_each_its_kinds(seed: int) -> None:
     assert all({*others[start : start + 3]} == {kind.fault for kind in many} for start in range(0, 9, 3))
 
 
-def test_seeds_and_what_they_draw_differ() -> None:
+def test_draws_depend_on_the_seed_and_cover_all_options() -> None:
     def first(seed: int) -> list[object]:
         return list(islice(Choice(seed, KINDS, LAB).after(0), 400))
 
@@ -98,28 +99,28 @@ def test_seeds_and_what_they_draw_differ() -> None:
     assert max(planned.delay_s for planned in drills) > longest_delay(LAB) - 0.5
 
 
-def test_it_is_the_same_on_every_machine() -> None:
-    """Evidence names a seed: what it drew must never change."""
+def test_draws_are_the_same_on_every_machine() -> None:
+    """Evidence records only the seed, so the draws for a seed must never change."""
     drills = islice(Choice(7, KINDS, LAB).after(0), 3)
-    said = [(each.fault, each.target, each.speed, each.delay_s, each.hold_s) for each in drills]
-    assert said == [
+    drawn = [(each.fault, each.target, each.speed, each.delay_s, each.hold_s) for each in drills]
+    assert drawn == [
         ("power-loss", "c2", 0.75, 1.5, 32.9),
         ("null", "none", 0.25, 1.6, 32.2),
         ("two-storage-hosts", "s2,s3", 0.25, 2.9, 23.0),
     ]
 
 
-def test_some_drills_have_a_second_fault_and_the_others_stay_as_they_were() -> None:
+def test_double_adds_a_second_fault_to_some_drills_and_leaves_the_rest_unchanged() -> None:
     kinds = [Kind("osd-kill", (), ("s1", "s2", "s3")), Kind("power-loss", ("vip",), ("c1",)), Kind("null", ("none",))]
     single = list(islice(Choice(7, kinds, LAB).after(0), 300))
     double = list(islice(Choice(7, kinds, LAB, double=True).after(0), 300))
     pairs = [planned for planned in double if "+" in planned.fault]
-    assert 20 < len(pairs) < 100, "not every two can be done together"
+    assert 20 < len(pairs) < 100, "some pairs are incompatible"
     assert {planned.fault for planned in pairs} >= {"osd-kill+osd-kill", "osd-kill+power-loss"}
     assert all(two == one for one, two in zip(single, double, strict=True) if "+" not in two.fault)
     assert all(planned.target.count("+") == 1 for planned in pairs)
 
 
-def test_no_fault_is_held_for_longer_than_its_host_does() -> None:
-    """Where agents are given up late; who was cut off would accept what it must not, and that ends a campaign."""
+def test_the_hold_time_is_shorter_than_the_hosts_self_heal_timer() -> None:
+    """Even with a long `agent_down`: a host that healed itself would accept writes, which counts as a violation."""
     assert holds(METAL.but({"agent_down": 150}))[1] < HEALED_AFTER_S

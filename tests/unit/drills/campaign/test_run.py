@@ -1,4 +1,4 @@
-"""Campaigns on real folders; only the drill is a stand-in, which leaves a report and breaks nothing."""
+"""Campaigns on real folders, with a fake drill that writes a report and injects nothing."""
 
 from __future__ import annotations
 
@@ -17,49 +17,51 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from campaigns import begun, choice, drilled, leave, report
+from campaigns import choice, passing_drill, report, started, write_report
 
 from fournines.drills.campaign.choice import Planned
 from fournines.drills.campaign.folder import DrillFolder, Folder
 from fournines.drills.campaign.outcome import Outcome
-from fournines.drills.campaign.run import RESTS_S, ROOM_BYTES, SILENT, Asked, Campaign, Ending
+from fournines.drills.campaign.run import BACKOFF_S, MAX_INCONCLUSIVE, MIN_FREE_BYTES, Campaign, Ending, Limits
+from fournines.drills.evidence import BrokenError
+from fournines.drills.forecast import Forecast
 from fournines.drills.healed import always_healed
 from fournines.errors import DrillError, HostError, LockedError
 
 Drill = Callable[[Planned, DrillFolder], None]
 
 
-class Watch:
-    """What a campaign did with what it was handed."""
+class Recorder:
+    """Records a campaign's calls to its injected functions."""
 
     def __init__(self) -> None:
         self.healed: list[tuple[str, str]] = []
-        self.told: list[Outcome] = []
-        self.rested: list[float] = []
+        self.outcomes: list[Outcome] = []
+        self.pauses: list[float] = []
         self.now = 0.0
 
     def of(self, folder: Folder, drill: Drill, drills: int | None = None, seconds: float | None = None) -> Campaign:
         return Campaign(
             folder=folder,
-            choice=choice(folder.about["seed"]),
-            asked=Asked(drills, seconds),
+            choice=choice(folder.header.seed),
+            limits=Limits(drills, seconds),
             drill=drill,
             heal=lambda fault, target: self.healed.append((fault, target)),
-            tell=self.told.append,
+            on_outcome=self.outcomes.append,
             clock=lambda: self.now,
-            rest=self.rested.append,
+            pause=self.pauses.append,
         )
 
 
-def turns(*what: dict[str, Any] | BaseException) -> Drill:
-    """The k-th drill ends so."""
+def scripted(*what: dict[str, Any] | BaseException) -> Drill:
+    """A drill that writes, or raises, the next of these on each call."""
     left = list(what)
 
     def drill(planned: Planned, folder: DrillFolder) -> None:
         turn = left.pop(0)
         if isinstance(turn, BaseException):
             raise turn
-        leave(folder, turn)
+        write_report(folder, turn)
 
     return drill
 
@@ -69,18 +71,18 @@ def ended(folder: Folder) -> str | None:
     return json.loads(file.read_text())["why"] if file.exists() else None
 
 
-def test_it_makes_as_many_as_asked(tmp_path: Path) -> None:
-    folder, watch = begun(tmp_path), Watch()
-    ending = watch.of(folder, drilled, drills=6)()
-    assert (ending.how, ended(folder)) == ("done", "asked number done")
-    assert [outcome.number for outcome in watch.told] == [1, 2, 3, 4, 5, 6]
-    assert ending.exit_code(watch.told) == 0
+def test_runs_the_requested_number_of_drills(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
+    ending = recorder.of(folder, passing_drill, drills=6)()
+    assert (ending.how, ended(folder)) == ("done", "drill count reached")
+    assert [outcome.number for outcome in recorder.outcomes] == [1, 2, 3, 4, 5, 6]
+    assert ending.exit_code(recorder.outcomes) == 0
     assert (tmp_path / "latest").resolve() == folder.path
     planned = [choice().planned(number) for number in range(1, 7)]
     drills = sorted(path.name for path in (folder.path / "drills").iterdir())
     assert drills == [f"{each.number:04}-{each.fault}" for each in planned]
     for drill, each in zip(folder.drills, planned, strict=True):
-        plan = drill.plan
+        plan = json.loads((drill.path / "plan.json").read_text())
         assert {key: plan[key] for key in ("number", "fault", "target", "speed", "delay_s", "hold_s")} == {
             "number": each.number,
             "fault": each.fault,
@@ -90,128 +92,137 @@ def test_it_makes_as_many_as_asked(tmp_path: Path) -> None:
             "hold_s": each.hold_s,
         }
         assert plan["letter"] in ("-", "O", "D", "Q")
-    assert Folder.unended(tmp_path) is None, "nothing resumes what has ended"
+    assert Folder.resumable(tmp_path) is None, "an ended campaign cannot be resumed"
 
 
-def test_time_counts_where_it_goes_on(tmp_path: Path) -> None:
-    folder, watch = begun(tmp_path), Watch()
+def test_the_forecast_is_added_to_the_plan_and_no_key_is_lost(tmp_path: Path) -> None:
+    drill = started(tmp_path).begin(choice().planned(1), "D")
+    before = json.loads((drill.path / "plan.json").read_text())
+    forecast = Forecast(("c2",), ("control",), (), "X")
+    drill.record_forecast(forecast)
+    assert (drill.path / "plan.json").read_text() == json.dumps(before | forecast.as_json(), indent=1) + "\n"
+
+
+def test_ends_at_the_time_limit(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
 
     def slow(planned: Planned, drill: DrillFolder) -> None:
-        drilled(planned, drill)
-        watch.now += 100
+        passing_drill(planned, drill)
+        recorder.now += 100
 
-    assert watch.of(folder, slow, seconds=250)().why == "time is over"
-    assert len(watch.told) == 3, "one that has begun is finished"
+    assert "time limit" in recorder.of(folder, slow, seconds=250)().why
+    assert len(recorder.outcomes) == 3, "a running drill is completed"
 
 
-def test_a_violation_ends_it_and_nothing_is_touched_after(tmp_path: Path) -> None:
-    folder, watch = begun(tmp_path), Watch()
-    ending = watch.of(folder, turns(report(), report("fail", void="the prober stood still")), drills=9)()
-    assert (ending.how, ending.exit_code(watch.told)) == ("violation", 1)
+def test_a_violation_ends_the_campaign_and_leaves_the_cloud_untouched(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
+    ending = recorder.of(folder, scripted(report(), report("fail", void="the prober stalled")), drills=9)()
+    assert (ending.how, ending.exit_code(recorder.outcomes)) == ("violation", 1)
     assert ended(folder) == ending.why
     assert ending.why.startswith("violation: drill 2, ")
     assert "one-vip-holder: c1 and c2" in ending.why
-    assert watch.healed == []
+    assert recorder.healed == []
 
 
-def test_a_violation_is_seen_also_when_nines_was_killed_before_it_could_say_so(tmp_path: Path) -> None:
-    folder, watch = begun(tmp_path), Watch()
-    leave(folder.begin(choice().planned(1), "D"), report("fail"))
-    ending = watch.of(folder, drilled, drills=9)()
-    assert (ending.how, watch.told) == ("violation", [])
+def test_a_resume_finds_a_violation_recorded_just_before_a_kill(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
+    write_report(folder.begin(choice().planned(1), "D"), report("fail"))
+    ending = recorder.of(folder, passing_drill, drills=9)()
+    assert (ending.how, recorder.outcomes) == ("violation", [])
     assert ended(folder) == ending.why
 
 
 @pytest.mark.parametrize(
-    ("silent", "result"),
+    ("inconclusive", "result"),
     [
         (report("unknown"), "unknown"),
         (report(void="the prober was late"), "void"),
         (DrillError("the baseline is not clean"), "error"),
-        (HostError("c1", "no end after 60 s"), "error"),
+        (HostError("c1", "timed out after 60 s"), "error"),
     ],
 )
-def test_what_says_nothing_is_counted_and_stops_it_three_in_a_row(
-    tmp_path: Path, silent: dict[str, Any] | BaseException, result: str
+def test_three_consecutive_inconclusive_drills_stop_the_campaign(
+    tmp_path: Path, inconclusive: dict[str, Any] | BaseException, result: str
 ) -> None:
-    folder, watch = begun(tmp_path), Watch()
-    ending = watch.of(folder, turns(silent, silent, report(), silent, silent, silent), drills=9)()
-    assert [outcome.result for outcome in watch.told] == [result, result, "ok", result, result, result]
+    folder, recorder = started(tmp_path), Recorder()
+    script = scripted(inconclusive, inconclusive, report(), inconclusive, inconclusive, inconclusive)
+    ending = recorder.of(folder, script, drills=9)()
+    assert [outcome.result for outcome in recorder.outcomes] == [result, result, "ok", result, result, result]
     assert ending.how == "stopped"
-    assert ending.why.startswith(f"{SILENT} drills on end said nothing of the cloud: 4 {result}")
-    assert ending.exit_code(watch.told) == 1
-    assert watch.rested == [*RESTS_S, *RESTS_S], "what kept a drill may pass before the third"
+    assert ending.why.startswith(f"{MAX_INCONCLUSIVE} consecutive")
+    assert all(f"{number} {result}: " in ending.why for number in (4, 5, 6))
+    assert ending.exit_code(recorder.outcomes) == 1
+    assert recorder.pauses == [*BACKOFF_S, *BACKOFF_S], "a transient cause may clear before the third drill"
     assert ended(folder) is None, "it can be resumed"
-    errors = sum(outcome.result == "error" for outcome in watch.told)
-    assert len(watch.healed) == errors, "whatever a drill left that could not say how it ended"
-    again = Watch()
-    resumed = Folder.unended(tmp_path)
+    errors = sum(outcome.result == "error" for outcome in recorder.outcomes)
+    assert len(recorder.healed) == errors, "every drill without a report is healed"
+    again = Recorder()
+    resumed = Folder.resumable(tmp_path)
     assert resumed == folder
-    assert again.of(folder, drilled, drills=9)().how == "done"
-    assert [outcome.number for outcome in again.told] == [7, 8, 9]
+    assert again.of(folder, passing_drill, drills=9)().how == "done"
+    assert [outcome.number for outcome in again.outcomes] == [7, 8, 9]
 
 
-def test_it_leaves_room_on_the_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    folder, watch = begun(tmp_path), Watch()
-    left = [ROOM_BYTES + 1, ROOM_BYTES - 1]
+def test_stops_when_disk_space_is_low(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder, recorder = started(tmp_path), Recorder()
+    left = [MIN_FREE_BYTES + 1, MIN_FREE_BYTES - 1]
 
     def disk_usage(path: Path) -> SimpleNamespace:
         return SimpleNamespace(free=left.pop(0))
 
     monkeypatch.setattr(shutil, "disk_usage", disk_usage)
-    ending = watch.of(folder, drilled, drills=9)()
-    assert (ending.how, len(watch.told)) == ("stopped", 1)
-    assert "only 1.0 GB are free" in ending.why
+    ending = recorder.of(folder, passing_drill, drills=9)()
+    assert (ending.how, len(recorder.outcomes)) == ("stopped", 1)
+    assert "1.0 GB" in ending.why
     assert ended(folder) is None, "it can be resumed"
 
 
-def test_it_does_not_go_on_with_another_cloud(tmp_path: Path) -> None:
-    """Somebody applied a change between two drills."""
-    folder, watch = begun(tmp_path), Watch()
-    campaign = replace(watch.of(folder, drilled, drills=9), changed=lambda: len(watch.told) == 2)
-    assert campaign() == Ending("stopped", "the cloud file was changed meanwhile")
-    assert ended(folder) is None, "it can be resumed, if it is the same after all"
+def test_stops_when_the_cloud_file_changes_between_drills(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
+    campaign = replace(recorder.of(folder, passing_drill, drills=9), changed=lambda: len(recorder.outcomes) == 2)
+    ending = campaign()
+    assert (ending.how, "cloud file" in ending.why) == ("stopped", True)
+    assert ended(folder) is None, "it can be resumed if the configuration is in fact the same"
 
 
-def test_nor_where_the_change_came_while_it_rested(tmp_path: Path) -> None:
-    """Then nobody holds the cloud, for up to five minutes."""
-    folder, watch = begun(tmp_path), Watch()
-    campaign = watch.of(folder, turns(DrillError("not healthy"), report()), drills=9)
-    assert replace(campaign, changed=lambda: bool(watch.rested))().how == "stopped"
-    assert len(watch.told) == 1
+def test_stops_when_the_cloud_file_changes_during_a_pause(tmp_path: Path) -> None:
+    """The cloud is unlocked during a pause, for up to five minutes."""
+    folder, recorder = started(tmp_path), Recorder()
+    campaign = recorder.of(folder, scripted(DrillError("not healthy"), report()), drills=9)
+    assert replace(campaign, changed=lambda: bool(recorder.pauses))().how == "stopped"
+    assert len(recorder.outcomes) == 1
 
 
-def test_nothing_that_counts_is_7(tmp_path: Path) -> None:
-    watch = Watch()
-    ending = watch.of(begun(tmp_path), turns(report(void="late"), report("unknown")), drills=2)()
-    assert ending.exit_code(watch.told) == 7
+def test_exit_code_is_7_without_a_conclusive_drill(tmp_path: Path) -> None:
+    recorder = Recorder()
+    ending = recorder.of(started(tmp_path), scripted(report(void="late"), report("unknown")), drills=2)()
+    assert ending.exit_code(recorder.outcomes) == 7
     assert Ending("stopped", "").exit_code([]) == 7
 
 
-def test_an_unknown_audit_is_not_all_ok(tmp_path: Path) -> None:
-    watch = Watch()
-    ending = watch.of(begun(tmp_path), turns(report(), report("unknown")), drills=2)()
-    assert (ending.how, ending.exit_code(watch.told)) == ("done", 1)
+def test_exit_code_is_1_with_an_inconclusive_audit(tmp_path: Path) -> None:
+    recorder = Recorder()
+    ending = recorder.of(started(tmp_path), scripted(report(), report("unknown")), drills=2)()
+    assert (ending.how, ending.exit_code(recorder.outcomes)) == ("done", 1)
 
 
-def test_an_interrupt_is_written_down_and_another_drill_is_made_instead(tmp_path: Path) -> None:
-    folder, watch = begun(tmp_path), Watch()
+def test_an_interrupted_drill_is_recorded_and_replaced(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
     with pytest.raises(KeyboardInterrupt):
-        watch.of(folder, turns(report(), KeyboardInterrupt("SIGTERM")), drills=4)()
+        recorder.of(folder, scripted(report(), KeyboardInterrupt("SIGTERM")), drills=4)()
     assert folder.drills[1].outcome
     assert json.loads((folder.drills[1].path / "error.json").read_text())["kind"] == "KeyboardInterrupt"
     assert ended(folder) is None
-    watch.of(folder, drilled, drills=4)()
-    assert [outcome.number for outcome in watch.told] == [1, 3, 4, 5]
-    assert watch.healed == [], "the drill has healed by itself"
+    recorder.of(folder, passing_drill, drills=4)()
+    assert [outcome.number for outcome in recorder.outcomes] == [1, 3, 4, 5]
+    assert recorder.healed == [], "the drill healed itself"
 
 
-def test_who_is_told_to_end_does_so_also_where_he_cannot_heal(tmp_path: Path) -> None:
-    """The failure had hidden the interrupt, and the next drill began."""
-    folder, watch = begun(tmp_path), Watch()
+def test_a_failed_heal_does_not_mask_an_interrupt(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
 
     def heal() -> None:
-        raise HostError("c1", "no end after 60 s")
+        raise HostError("c1", "timed out after 60 s")
 
     def drill(planned: Planned, drill: DrillFolder) -> None:
         with always_healed(heal):
@@ -219,62 +230,64 @@ def test_who_is_told_to_end_does_so_also_where_he_cannot_heal(tmp_path: Path) ->
             time.sleep(10)
 
     with pytest.raises(KeyboardInterrupt) as interrupt:
-        watch.of(folder, drill, drills=4)()
-    assert "c1: no end after 60 s" in str(interrupt.value.__cause__)
-    watch.of(folder, drilled, drills=2)()
-    assert watch.healed == [(choice().planned(1).fault, choice().planned(1).target)], "before anything else"
+        recorder.of(folder, drill, drills=4)()
+    assert "c1: timed out after 60 s" in str(interrupt.value.__cause__)
+    recorder.of(folder, passing_drill, drills=2)()
+    assert recorder.healed == [(choice().planned(1).fault, choice().planned(1).target)], "the resume heals first"
 
 
-def test_a_bug_in_a_drill_leaves_its_trace_and_does_not_end_the_night(tmp_path: Path) -> None:
-    folder, watch = begun(tmp_path), Watch()
-    assert watch.of(folder, turns(ZeroDivisionError("by zero"), report()), drills=2)().how == "done"
-    first, second = watch.told
+def test_a_bug_in_a_drill_saves_a_traceback_and_the_campaign_continues(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
+    assert recorder.of(folder, scripted(ZeroDivisionError("by zero"), report()), drills=2)().how == "done"
+    first, second = recorder.outcomes
     assert (first.result, second.result) == ("error", "ok")
-    assert first.why == "ZeroDivisionError: by zero (a defect of nines: defect.txt)"
+    assert first.why.startswith("ZeroDivisionError: by zero")
+    assert "defect.txt" in first.why
     assert "in drill" in (folder.drills[0].path / "defect.txt").read_text()
-    assert len(watch.healed) == 1
+    assert len(recorder.healed) == 1
 
 
 def test_one_process_at_a_time(tmp_path: Path) -> None:
-    folder = begun(tmp_path)
+    folder = started(tmp_path)
 
     def nested(planned: Planned, drill: DrillFolder) -> None:
-        with pytest.raises(LockedError, match="another run goes on"):
-            Watch().of(folder, drilled, drills=1)()
-        drilled(planned, drill)
+        with pytest.raises(LockedError) as caught:
+            Recorder().of(folder, passing_drill, drills=1)()
+        assert (caught.value.code, folder.path.name in caught.value.message) == ("CAMPAIGN-LOCKED", True)
+        passing_drill(planned, drill)
 
-    assert Watch().of(folder, nested, drills=1)().how == "done"
+    assert Recorder().of(folder, nested, drills=1)().how == "done"
 
 
-def test_the_newest_that_waits_is_resumed(tmp_path: Path) -> None:
-    assert Folder.unended(tmp_path) is None
-    old, newer, newest = begun(tmp_path, 1), begun(tmp_path, 2), begun(tmp_path, 3)
-    newest.end("asked number done")
+def test_the_newest_unfinished_campaign_is_resumed(tmp_path: Path) -> None:
+    assert Folder.resumable(tmp_path) is None
+    old, newer, newest = started(tmp_path, 1), started(tmp_path, 2), started(tmp_path, 3)
+    newest.end("drill count reached")
     (tmp_path / "20991231T000000Z-power-loss").mkdir()
-    (tmp_path / "20991231T000001Z-prove").mkdir()  # killed before it could say what it is
-    assert Folder.unended(tmp_path) == newer != old
+    (tmp_path / "20991231T000001Z-prove").mkdir()  # killed before it wrote campaign.json
+    assert Folder.resumable(tmp_path) == newer != old
 
 
 SLOW = """
 import sys, time
 from pathlib import Path
 sys.path.insert(0, {here!r})
-from campaigns import drilled
-from test_run import Watch
+from campaigns import passing_drill
+from test_run import Recorder
 from fournines.drills.campaign.folder import Folder
 
 def drill(planned, folder):
     print(planned.number, flush=True)
     if planned.number == 3:
         time.sleep(60)
-    drilled(planned, folder)
+    passing_drill(planned, folder)
 
-Watch().of(Folder(Path({folder!r})), drill, drills=5)()
+Recorder().of(Folder(Path({folder!r})), drill, drills=5)()
 """
 
 
-def in_its_third(folder: Folder) -> subprocess.Popen[str]:
-    """A process of its own, in the middle of the third drill of a campaign."""
+def in_third_drill(folder: Folder) -> subprocess.Popen[str]:
+    """A separate process that is in the middle of a campaign's third drill."""
     program = SLOW.format(here=str(Path(__file__).parent), folder=str(folder.path))
     process = subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE, text=True)
     assert process.stdout
@@ -283,69 +296,92 @@ def in_its_third(folder: Folder) -> subprocess.Popen[str]:
 
 
 def test_kill_9_and_resume(tmp_path: Path) -> None:
-    folder = begun(tmp_path)
-    with in_its_third(folder) as process:
+    folder = started(tmp_path)
+    with in_third_drill(folder) as process:
         with pytest.raises(LockedError):
-            Watch().of(folder, drilled, drills=5)()
+            Recorder().of(folder, passing_drill, drills=5)()
         process.kill()
     assert folder.drills[2].outcome is None
-    resumed = Folder.unended(tmp_path)
+    resumed = Folder.resumable(tmp_path)
     assert resumed
-    watch = Watch()
-    assert watch.of(resumed, drilled, drills=5)().how == "done"
-    assert watch.healed == [(choice().planned(3).fault, choice().planned(3).target)], "before anything else"
-    assert [outcome.number for outcome in watch.told] == [4, 5, 6]
+    recorder = Recorder()
+    assert recorder.of(resumed, passing_drill, drills=5)().how == "done"
+    assert recorder.healed == [(choice().planned(3).fault, choice().planned(3).target)], "the resume heals first"
+    assert [outcome.number for outcome in recorder.outcomes] == [4, 5, 6]
     results = [(outcome.number, outcome.result) for outcome in resumed.outcomes]
     assert results == [(1, "ok"), (2, "ok"), (3, "error"), (4, "ok"), (5, "ok"), (6, "ok")]
     uninterrupted = [choice().planned(number).fault for number in range(1, 7)]
     assert [outcome.fault for outcome in resumed.outcomes] == uninterrupted
 
 
-def test_what_lies_between_a_kill_and_its_resumption_is_no_drilling(tmp_path: Path) -> None:
+def test_a_resume_reads_no_samples(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
+    finished, killed = (folder.begin(choice().planned(number), "D") for number in (1, 2))
+    write_report(finished, report())
+    for drill in (finished, killed):
+        for name in ("samples.jsonl", "faults.jsonl"):
+            (drill.path / name).mkdir()  # reading it would fail, also as root
+    assert recorder.of(folder, passing_drill, drills=2)().how == "done"
+    assert [outcome.result for outcome in folder.outcomes] == ["ok", "error", "ok"]
+
+
+@pytest.mark.parametrize(("text", "code"), [("{", "EVIDENCE-CORRUPT"), ("{}", "EVIDENCE-INVALID")])
+def test_a_broken_report_stops_a_resume(tmp_path: Path, text: str, code: str) -> None:
+    """The report may have recorded a violation."""
+    folder, recorder = started(tmp_path), Recorder()
+    drill = folder.begin(choice().planned(1), "D")
+    drill.results.report.write_text(text)
+    with pytest.raises(BrokenError) as caught:
+        recorder.of(folder, passing_drill, drills=2)()
+    assert (caught.value.code, recorder.outcomes) == (code, [])
+    assert f"{drill.path}: report.json" in caught.value.message
+
+
+def test_time_between_a_kill_and_the_resume_does_not_count(tmp_path: Path) -> None:
     """Killed after an hour, ten hours ago."""
-    folder, watch = begun(tmp_path), Watch()
+    folder, recorder = started(tmp_path), Recorder()
     drill = folder.begin(choice().planned(1), "D")
     begin, killed = time.time() - 11 * 3600, time.time() - 10 * 3600 + 1
     (drill.path / "samples.jsonl").write_text("{}\n")
     at = dt.datetime.fromtimestamp(begin, dt.UTC).isoformat()
-    (drill.path / "plan.json").write_text(json.dumps({**drill.plan, "at": at}))
+    (drill.path / "plan.json").write_text(json.dumps({**drill.plan.model_dump(), "at": at}))
     os.utime(drill.path / "plan.json", (begin, begin))
     os.utime(drill.path / "samples.jsonl", (killed, killed))
 
     def slow(planned: Planned, drill: DrillFolder) -> None:
-        drilled(planned, drill)
-        watch.now += 3600
+        passing_drill(planned, drill)
+        recorder.now += 3600
 
-    assert watch.of(folder, slow, seconds=8 * 3600)().why == "time is over"
+    assert "time limit" in recorder.of(folder, slow, seconds=8 * 3600)().why
     assert next(folder.outcomes).seconds == pytest.approx(3601, abs=0.1)
-    assert len(watch.told) == 7
+    assert len(recorder.outcomes) == 7
 
 
-def test_a_report_is_on_the_disk_before_it_has_its_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """After a loss of power it was there and empty, and nothing could resume the campaign."""
-    drill = begun(tmp_path).begin(choice().planned(1), "D")
+def test_a_report_is_synced_before_it_is_renamed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise a power loss could leave an empty report, and the campaign could not resume."""
+    drill = started(tmp_path).begin(choice().planned(1), "D")
     synced: list[bool] = []
 
     def fsync(file: int) -> None:
         synced.append((drill.path / "report.json").exists())
 
     monkeypatch.setattr(os, "fsync", fsync)
-    leave(drill, report())
+    write_report(drill, report())
     assert synced == [False]
 
 
-def test_a_half_made_drill_folder_is_no_drill(tmp_path: Path) -> None:
-    folder, watch = begun(tmp_path), Watch()
+def test_a_half_created_drill_folder_is_ignored(tmp_path: Path) -> None:
+    folder, recorder = started(tmp_path), Recorder()
     (folder.path / "drills/.new").mkdir(parents=True)
     (folder.path / "drills/.new/plan.json").write_text("{")
-    watch.of(folder, drilled, drills=1)()
-    assert [outcome.number for outcome in watch.told] == [1]
+    recorder.of(folder, passing_drill, drills=1)()
+    assert [outcome.number for outcome in recorder.outcomes] == [1]
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_a_signal_ends_it_and_leaves_it_to_be_resumed(tmp_path: Path, number: signal.Signals) -> None:
-    folder = begun(tmp_path)
-    with in_its_third(folder) as process:
+def test_a_signal_stops_the_campaign_resumably(tmp_path: Path, number: signal.Signals) -> None:
+    folder = started(tmp_path)
+    with in_third_drill(folder) as process:
         os.kill(process.pid, number)
         assert process.wait(30) != 0
     assert [outcome.result for outcome in folder.outcomes] == ["ok", "ok", "error"]

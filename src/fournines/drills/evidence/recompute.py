@@ -1,4 +1,4 @@
-"""Outages anew from a drill's samples, with the functions that the drill itself used. Pure."""
+"""Recomputes a drill's outages from its samples, with the functions that the drill itself used. Pure."""
 
 from __future__ import annotations
 
@@ -7,24 +7,24 @@ from dataclasses import replace
 
 from fournines.clients.prober.samples import Sample
 from fournines.clients.probes import catalogue
+from fournines.drills.evidence.files import BoundsFile, ReportFile
 from fournines.drills.outages import Bounds, Outage
 from fournines.drills.report import Marks, ProbeReport, judged
-from fournines.report.files import BoundsFile, ReportFile
 
-_SAME_S = 0.002
-"""Files hold milliseconds."""
+_TOLERANCE_S = 0.002
+"""report.json rounds to milliseconds."""
 
 
-def probes(said: ReportFile, samples: Sequence[Sample]) -> tuple[tuple[ProbeReport, ...], tuple[str, ...]]:
-    """(what the samples say, outages in seconds from the fault; where the drill's own report says otherwise)."""
+def probes(report: ReportFile, samples: Sequence[Sample]) -> tuple[tuple[ProbeReport, ...], tuple[str, ...]]:
+    """Returns (probes, with outage times relative to the fault; mismatches with the recorded report)."""
     t0 = min((sample.intended for sample in samples), default=0.0)
-    times = said.times
+    times = report.times
     at = (times.inject_s, times.injected_s, times.heal_s, times.end_s, times.since_s)
     marks = Marks(*(t0 + seconds for seconds in at))
     known = catalogue()
     found: list[ProbeReport] = []
     differs: list[str] = []
-    for probe in said.probes:
+    for probe in report.probes:
         one = judged(
             name=probe.name,
             service=probe.service,
@@ -32,19 +32,18 @@ def probes(said: ReportFile, samples: Sequence[Sample]) -> tuple[tuple[ProbeRepo
             samples=[sample for sample in samples if sample.probe == probe.name],
             marks=marks,
             interval_s=probe.interval_s,
-            budget_s=probe.budget_s,
+            budget_s=None if probe.budget_s is None else float(probe.budget_s),
             bound_s=probe.bound_s,
         )
         if not _same(one.outage, probe.outage):
-            differs.append(f"{probe.name}: {_told(one.outage)} by its samples, {_told(probe.outage)} by report.json")
-        found.append(replace(one, outages=tuple(_since(each, marks.inject) for each in one.outages)))
-    if strangers := sorted({sample.probe for sample in samples} - {probe.name for probe in said.probes}):
-        differs.append(f"samples of {', '.join(strangers)}, of which report.json says nothing")
+            differs.append(f"{probe.name}: {_text(one.outage)} from samples, {_text(probe.outage)} in report.json")
+        found.append(replace(one, outages=tuple(_relative_to(each, marks.inject) for each in one.outages)))
+    if unlisted := sorted({sample.probe for sample in samples} - {probe.name for probe in report.probes}):
+        differs.append(f"{', '.join(unlisted)}: in the samples but not in report.json")
     return tuple(found), tuple(differs)
 
 
-def _since(outage: Outage, instant: float) -> Outage:
-    """The same, counted from there."""
+def _relative_to(outage: Outage, instant: float) -> Outage:
     return replace(
         outage,
         first_bad=outage.first_bad - instant,
@@ -55,14 +54,14 @@ def _since(outage: Outage, instant: float) -> Outage:
     )
 
 
-def _same(mine: Bounds, said: BoundsFile) -> bool:
-    if abs(mine.lower_s - said.lower_s) > _SAME_S:
+def _same(computed: Bounds, recorded: BoundsFile) -> bool:
+    if abs(computed.lower_s - recorded.lower_s) > _TOLERANCE_S:
         return False
-    if mine.upper_s is None or said.upper_s is None:
-        return mine.upper_s is said.upper_s
-    return abs(mine.upper_s - said.upper_s) <= _SAME_S
+    if computed.upper_s is None or recorded.upper_s is None:
+        return computed.upper_s is recorded.upper_s
+    return abs(computed.upper_s - recorded.upper_s) <= _TOLERANCE_S
 
 
-def _told(bounds: Bounds | BoundsFile) -> str:
+def _text(bounds: Bounds | BoundsFile) -> str:
     upper = "?" if bounds.upper_s is None else f"{bounds.upper_s:.3f}"
     return f"{bounds.lower_s:.3f} to {upper} s"

@@ -1,4 +1,4 @@
-"""What the JSON files of a folder of evidence must look like. Keys that are not named here are left alone."""
+"""The schemas of the JSON files in an evidence folder. Unknown keys are ignored; defaults cover older versions."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from pydantic import BaseModel, ConfigDict
 
+from fournines.clients.probes import Connections
 from fournines.drills.audits import Outcome
 
 
@@ -14,10 +15,10 @@ class _File(BaseModel):
 
 
 class TimesFile(_File):
-    """Seconds from the first intended start."""
+    """Seconds from the first scheduled request."""
 
     since_s: float = 0
-    """Reports of older versions lack it: their baselines never began anew."""
+    """When the baseline was last restarted."""
     inject_s: float
     injected_s: float
     heal_s: float
@@ -29,14 +30,30 @@ class BoundsFile(_File):
     upper_s: float | None
 
 
+class OutageFile(BoundsFile):
+    first_bad: float
+    last_bad: float
+
+
+class PhaseFile(_File):
+    union: BoundsFile
+
+
 class ProbeFile(_File):
+    """See `fournines.drills.report.ProbeReport`."""
+
     name: str
     service: str
-    budget_s: float | None
+    budget_s: int | float | None
+    """An integer stays one, because `nines prove --json` prints the value as recorded."""
+    budget_kept: bool | None
     bound_s: float | None
     interval_s: float
+    met: bool = True
     outage: BoundsFile
-    """What the drill itself said: compared with what its samples say."""
+    """The worst outage as the drill recorded it. `recompute` compares it with the samples."""
+    outages: tuple[OutageFile, ...]
+    phases: Mapping[str, PhaseFile]
 
 
 class AuditFile(_File):
@@ -60,7 +77,6 @@ class ReportFile(_File):
     hosts: tuple[str, ...]
     fidelity: str
     connections: str = "fresh"
-    """None could be kept before this was written down."""
     probes: tuple[ProbeFile, ...]
     audits: tuple[AuditFile, ...]
     void: tuple[str, ...]
@@ -73,20 +89,22 @@ class ForecastFile(_File):
     bound_s: float | None = None
     budget_s: float | None = None
     column: str | None = None
+    service: str = ""
 
 
 class PlanFile(_File):
-    """`plan.json`: written before the fault."""
+    """`plan.json` of a drill, written before the fault."""
 
     number: int
     fault: str
     letter: str
     target: str
+    speed: float = 1.0
+    delay_s: float | None = None
+    hold_s: float | None = None
     at: str
     hosts: tuple[str, ...] = ()
     roles: tuple[str, ...] = ()
-    speed: float = 1.0
-    hold_s: float | None = None
     predicted: Mapping[str, ForecastFile] = {}
 
 
@@ -99,11 +117,30 @@ class ErrorFile(_File):
 
 
 class EndFile(_File):
+    """`end.json` of a campaign."""
+
     why: str
     at: str = ""
 
 
-class AskedFile(_File):
+class KindFile(_File):
+    """See `fournines.drills.campaign.kinds.Kind`."""
+
+    fault: str
+    words: tuple[str, ...]
+    pool: tuple[str, ...]
+    count: int
+
+
+class ImpossibleFile(_File):
+    """See `fournines.drills.campaign.kinds.Impossible`."""
+
+    fault: str
+    targets: tuple[str, ...]
+    why: str
+
+
+class RequestedFile(_File):
     drills: int | None = None
     seconds: float | None = None
     faults: tuple[str, ...] = ()
@@ -116,7 +153,7 @@ class CauseFile(_File):
 
 
 class PredictedFile(_File):
-    """One user-visible service, as `nines predict --json` tells it."""
+    """One user-visible service from `nines predict --json`."""
 
     name: str
     availability: float
@@ -130,23 +167,31 @@ class PredictionsFile(_File):
 
 
 class CampaignFile(_File):
-    """`campaign.json`: written once, when a campaign begins."""
+    """`campaign.json`, written once when a campaign starts."""
 
     cloud: str
     fidelity: str
-    connections: str = "fresh"
+    connections: Connections = "fresh"
     sla: float
     started: str
     seed: int | None = None
     nines: str = ""
     configuration: str = ""
-    asked: AskedFile = AskedFile()
+    asked: RequestedFile = RequestedFile()
     versions: Mapping[str, Mapping[str, str]] = {}
     predicted: PredictionsFile = PredictionsFile()
+    spec: str | None = None
+    """The text of the cloud file."""
+    double: bool = False
+    classes: tuple[str, ...] = ()
+    probes: tuple[str, ...] = ()
+    """Optional probes that were enabled."""
+    kinds: tuple[KindFile, ...] = ()
+    not_possible: tuple[ImpossibleFile, ...] = ()
 
 
-class DoneFile(_File):
-    """A line of `faults.jsonl`: what was done to the cloud, and when."""
+class TimelineEntry(_File):
+    """A line of `faults.jsonl`."""
 
     time: float
     utc: str
