@@ -1,17 +1,13 @@
-"""From a folder of evidence to one HTML page and its data. Pure: the same folder gives the same bytes.
+"""Turns evidence (`fournines.drills.evidence`) into an HTML page and JSON. The same evidence gives the same bytes.
 
-files       what the JSON files of a folder must look like
-read        folder -> Evidence
-recompute   outages anew from the samples
-evidence    the data types
-verdict     what was seen, per user-visible service, and in one sentence
-classes     percentiles per class of fault, against budget and bound
-forecast    what was predicted before each drill against what was measured
-checks      the audits of all drills
-weak        what the verdict stands on that nobody measured
-statistics  what drills and rates say of a year (`posterior`), and which weak points were drilled
-document    all of it; also the `--json` contract
-words       numbers as people read them
+verdict     results by user-visible service, and the headline
+classes     outage percentiles by fault class, against budget and timer bound
+forecast    predicted against measured outages
+checks      audit results over all drills
+weak        limitations of the evidence
+statistics  P(SLO met) from drills and failure rates (`posterior`), and which cut sets were drilled
+document    all of the above; defines the `--json` format
+formatting  numbers and labels for display
 draw/       inline SVG
 page        the HTML
 """

@@ -1,7 +1,7 @@
-"""Percentiles per class of fault, against budget and bound. Pure.
+"""Outage percentiles by fault class, against budget and timer bound. Pure.
 
-A percentile is the nearest rank: a value that was measured, never one between two. An outage whose end was not seen is
-longer than any number, so a percentile can be unknown.
+Percentiles use the nearest rank, so each is a measured value. An outage whose end was not observed sorts above every
+number, so a percentile can be unknown.
 """
 
 from __future__ import annotations
@@ -17,28 +17,28 @@ from fournines.drills.report import ProbeReport
 from fournines.model.budgets import CLASSES
 
 Span = tuple[float, float]
-"""Least and most."""
+"""(minimum, maximum)"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProbeClass:
-    """One probe in all drills of a class that count and that it met."""
+    """One probe over the valid drills of a class in which it observed the failover."""
 
     name: str
     values: tuple[float | None, ...]
-    """Upper bounds of the worst outage of each drill, ascending, unknown ones (None) last. 0: none was seen."""
+    """The upper bound of each drill's worst outage, ascending, with unknown ones (None) last. 0 is no outage."""
     budgets: Span | None
-    """None: no number is set."""
+    """None if the class has no budget."""
     bounds: Span | None
-    """What the timers allow; None: they allow nothing, or do not bound it."""
+    """The timer bounds; None if they are 0 or no timer bounds the outage."""
     over: int
-    """Drills in which the budget was exceeded."""
+    """Number of drills over budget."""
     ratio: float | None
-    """Median of measured (after the fault) to bound; None: no bound, or unknown."""
+    """Median ratio of the outage after the fault to its bound; None without a bound, or if unknown."""
 
     @property
     def seen(self) -> int:
-        """Drills with any outage."""
+        """Number of drills with an outage."""
         return sum(value is None or value > 0 for value in self.values)
 
     @property
@@ -59,36 +59,36 @@ class FaultClass:
     letter: str
     title: str
     faults: tuple[tuple[str, int], ...]
-    """Fault, and in how many drills that count."""
+    """(fault, number of valid drills)"""
     drills: int
     probes: tuple[ProbeClass, ...]
 
     @property
-    def touched(self) -> tuple[ProbeClass, ...]:
-        """Those with something to tell: an outage, or a bound that says that there may be one."""
+    def affected(self) -> tuple[ProbeClass, ...]:
+        """The probes with an outage, or with a bound that allows one."""
         return tuple(probe for probe in self.probes if probe.seen or probe.bounds)
 
     @property
-    def quiet(self) -> tuple[str, ...]:
+    def unaffected(self) -> tuple[str, ...]:
         return tuple(probe.name for probe in self.probes if not probe.seen and not probe.bounds)
 
     @property
-    def most(self) -> float:
-        """Of all that is drawn, seconds."""
-        shown = [value for probe in self.touched for value in probe.values if value is not None]
-        shown += [span[1] for probe in self.touched for span in (probe.budgets, probe.bounds) if span]
+    def scale_s(self) -> float:
+        """The largest plotted value, in seconds."""
+        shown = [value for probe in self.affected for value in probe.values if value is not None]
+        shown += [span[1] for probe in self.affected for span in (probe.budgets, probe.bounds) if span]
         return max(shown, default=0.0) or 1.0
 
 
-def percentile(ascending: Sequence[float | None], part: float) -> float | None:
-    """Nearest rank. Of at least one value."""
-    return ascending[max(0, math.ceil(part * len(ascending)) - 1)]
+def percentile(ascending: Sequence[float | None], fraction: float) -> float | None:
+    """Nearest rank. Needs at least one value."""
+    return ascending[max(0, math.ceil(fraction * len(ascending)) - 1)]
 
 
 def classes(drills: Iterable[Drill]) -> tuple[FaultClass, ...]:
-    """By letter; the null drill last. Only drills that count."""
-    counting = sorted((drill for drill in drills if drill.valid), key=_order)
-    return tuple(_class(list(group)) for _, group in groupby(counting, key=_order))
+    """Valid drills only, sorted by letter with the null drill last."""
+    valid = sorted((drill for drill in drills if drill.valid), key=_order)
+    return tuple(_class(list(group)) for _, group in groupby(valid, key=_order))
 
 
 def _order(drill: Drill) -> tuple[bool, str]:
@@ -98,17 +98,17 @@ def _order(drill: Drill) -> tuple[bool, str]:
 def _class(drills: Sequence[Drill]) -> FaultClass:
     letter = drills[0].letter
     titles = {str(key): title for key, title in CLASSES.items()}
-    names: dict[str, list[ProbeReport]] = {}
+    by_probe: dict[str, list[ProbeReport]] = {}
     for drill in drills:
         for probe in drill.measured.probes if drill.measured else ():
             if probe.met:
-                names.setdefault(probe.name, []).append(probe)
+                by_probe.setdefault(probe.name, []).append(probe)
     return FaultClass(
         letter=letter,
         title=titles.get(letter, "no class"),
         faults=tuple(sorted(Counter(drill.kind for drill in drills).items())),
         drills=len(drills),
-        probes=tuple(_probe(name, reports) for name, reports in names.items()),
+        probes=tuple(_probe(name, reports) for name, reports in by_probe.items()),
     )
 
 
@@ -129,7 +129,7 @@ def _probe(name: str, reports: Sequence[ProbeReport]) -> ProbeClass:
 
 
 def ascending(values: Iterable[float | None]) -> list[float | None]:
-    """None, which is unknown, last."""
+    """Unknown values (None) sort last."""
     return sorted(values, key=lambda value: math.inf if value is None else value)
 
 

@@ -1,4 +1,4 @@
-"""All that a report says, before it is drawn; its `as_json` is what `nines report --json` prints (docs/report.md)."""
+"""The content of a report. `as_json` is the output of `nines report --json` (docs/reference/json.md)."""
 
 from __future__ import annotations
 
@@ -20,8 +20,7 @@ from fournines.report.verdict import Headline, ServiceVerdict, headline, service
 from fournines.report.weak import Weakness, weaknesses
 
 FORMAT = 1
-LIKELIEST = 20
-"""So many cut sets are told."""
+MAX_CUT_SETS = 20
 _CAMPAIGN_KEYS = {"sla", "started", "seed", "nines", "configuration", "asked", "versions"}
 
 
@@ -35,17 +34,17 @@ class Document:
     checks: tuple[Check, ...]
     weak: tuple[Weakness, ...]
     year: Posterior | None
-    """None: nobody computed it."""
+    """None if no yearly statistics were computed."""
 
     @property
     def violated(self) -> bool:
-        """A check failed: whatever the uptime, the report is not good."""
+        """An audit failed, which fails the report regardless of outages."""
         return any(check.fail for check in self.checks)
 
     @property
     def cuts(self) -> Sequence[Covered]:
-        """What takes a service down together, the likeliest."""
-        return self.year.cuts[:LIKELIEST] if self.year else ()
+        """The most likely minimal cut sets."""
+        return self.year.cuts[:MAX_CUT_SETS] if self.year else ()
 
     def as_json(self) -> dict[str, Any]:
         evidence, campaign = self.evidence, self.evidence.campaign
@@ -85,13 +84,13 @@ class Document:
                     "ok": check.ok,
                     "fail": check.fail,
                     "unknown": check.unknown,
-                    "told": [{"drill": n, "verdict": outcome, "detail": text} for n, outcome, text in check.told],
+                    "told": [{"drill": n, "verdict": outcome, "detail": text} for n, outcome, text in check.details],
                 }
                 for check in self.checks
             ],
             "weak": [{"what": each.what, "why": each.why} for each in self.weak],
             "year": {
-                "services": [_odds(each) for each in self.year.services],
+                "services": [_slo(each) for each in self.year.services],
                 "cuts": [_cut(each) for each in self.cuts],
             }
             if self.year
@@ -136,7 +135,7 @@ def _service(each: ServiceVerdict) -> dict[str, Any]:
     }
 
 
-def _odds(service: Service) -> dict[str, Any]:
+def _slo(service: Service) -> dict[str, Any]:
     return {
         "name": service.title,
         "p_sla_met": service.met.mean,
@@ -182,7 +181,7 @@ def _class(each: FaultClass) -> dict[str, Any]:
 
 def _drill(each: Drill) -> dict[str, Any]:
     found = each.measured
-    told: dict[str, Any] = {
+    data: dict[str, Any] = {
         "number": each.number,
         "fault": each.fault,
         "class": each.letter,
@@ -193,8 +192,8 @@ def _drill(each: Drill) -> dict[str, Any]:
         "why": each.why,
     }
     if found is None:
-        return told
-    return told | {
+        return data
+    return data | {
         "begin_s": _round(found.begin_s),
         "heal_s": _round(found.heal_s),
         "healthy_s": _round(found.healthy_s),

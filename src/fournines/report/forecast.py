@@ -1,4 +1,4 @@
-"""What was written down before each fault against what was measured after it. Pure."""
+"""Compares the outages predicted before each fault with those measured. Pure."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from fournines.report.classes import ascending, percentile
 
 @dataclass(frozen=True, slots=True)
 class Point:
-    """One probe in one drill whose fault touches it."""
+    """One affected probe in one drill."""
 
     drill: int
     probe: str
     predicted_s: float
-    """What the configured timers allow at most."""
+    """The longest outage that the configured timers allow."""
     lower_s: float
     upper_s: float | None
-    """Of the worst outage after the fault, before the heal; None: its end was not seen."""
+    """Bounds of the worst outage between fault and heal. None if its end was not observed."""
 
     @property
     def held(self) -> bool | None:
-        """None: the measurement cannot tell."""
+        """None if the measurement is inconclusive."""
         return Bounds(self.lower_s, self.upper_s).within(self.predicted_s)
 
 
@@ -37,13 +37,13 @@ class Calibration:
 
     @property
     def ratio(self) -> float | None:
-        """Median of measured to predicted, of the outages that there were; None: unknown, or none was seen."""
-        seen = [one for one in self.points if one.upper_s != 0]
-        return _median([None if one.upper_s is None else one.upper_s / one.predicted_s for one in seen])
+        """Median ratio of measured to predicted over actual outages; None if unknown or there were none."""
+        outages = [one for one in self.points if one.upper_s != 0]
+        return _median([None if one.upper_s is None else one.upper_s / one.predicted_s for one in outages])
 
 
 def calibration(drills: Iterable[Drill]) -> Calibration:
-    """Of all drills that count."""
+    """Over all valid drills."""
     return Calibration(tuple(point for drill in drills if drill.valid for point in _points(drill)))
 
 
@@ -51,8 +51,8 @@ def _points(drill: Drill) -> Iterable[Point]:
     for probe in drill.measured.probes if drill.measured else ():
         predicted = drill.forecasts.get(probe.name)
         if predicted is not None and probe.met:
-            seen = probe.phases["fault"].outage
-            yield Point(drill.number, probe.name, predicted, seen.lower_s, seen.upper_s)
+            outage = probe.phases["fault"].outage
+            yield Point(drill.number, probe.name, predicted, outage.lower_s, outage.upper_s)
 
 
 def _median(values: Sequence[float | None]) -> float | None:

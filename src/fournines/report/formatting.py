@@ -1,4 +1,4 @@
-"""Numbers as people read them. Unknown is `?`, never zero."""
+"""Formats numbers and labels for display. An unknown value is never shown as zero."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from fournines.drills.outages import Bounds
 from fournines.report.verdict import ServiceVerdict, count
 
 __all__ = [
-    "STANDING",
+    "STATUS_LABELS",
     "bounds",
     "count",
     "minutes",
@@ -16,15 +16,15 @@ __all__ = [
     "seconds",
     "service",
     "span",
-    "standing",
+    "status",
     "when",
     "worst",
 ]
 
-STANDING: dict[DrillStatus, str] = {
-    "failed": "a check failed",
-    "broken": "evidence broken",
-    "unfinished": "did not end",
+STATUS_LABELS: dict[DrillStatus, str] = {
+    "failed": "audit failed",
+    "broken": "broken evidence",
+    "unfinished": "unfinished",
     "void": "void, not counted",
     "over": "over budget",
     "unknown": "unknown",
@@ -33,7 +33,7 @@ STANDING: dict[DrillStatus, str] = {
 
 
 def plain(value: float) -> str:
-    """Three figures are enough."""
+    """About three significant digits."""
     return f"{value:.2f}" if abs(value) < 9.995 else f"{value:.1f}" if abs(value) < 99.95 else f"{value:.0f}"
 
 
@@ -42,7 +42,7 @@ def seconds(value: float | None) -> str:
 
 
 def bounds(found: Bounds) -> str:
-    """`3.45 to 5.00`; `3.45 to ?`; nothing where there was no outage."""
+    """`3.45 to 5.00`, `3.45 to ?`, or `none` without an outage."""
     if found.upper_s is None:
         return f"{plain(found.lower_s)} to ?"
     return f"{plain(found.lower_s)} to {plain(found.upper_s)}" if found.upper_s else "none"
@@ -50,7 +50,7 @@ def bounds(found: Bounds) -> str:
 
 def span(found: tuple[float, float] | None) -> str:
     if found is None:
-        return "no number"
+        return "none"
     low, high = (f"{value:.4g}" for value in found)
     return f"{low} s" if low == high else f"{low} to {high} s"
 
@@ -64,22 +64,21 @@ def nines(availability: float) -> str:
 
 
 def when(utc: str) -> str:
-    """`2026-11-22 04:50 UTC` of an ISO time; anything else as it is."""
+    """Formats an ISO time as `2026-11-22 04:50 UTC`. Returns any other text unchanged."""
     return f"{utc[:10]} {utc[11:16]} UTC" if len(utc) >= 16 and utc[10] == "T" else utc
 
 
-def standing(drill: Drill) -> str:
-    return STANDING[drill.status]
+def status(drill: Drill) -> str:
+    return STATUS_LABELS[drill.status]
 
 
 def service(found: ServiceVerdict) -> str:
-    """The verdict in a few words."""
-    told = f"{found.kept} of {found.drills}"
+    """The service's verdict as a short label."""
     return {
         "over": f"over budget in {found.over} of {found.drills}",
         "unknown": f"unknown in {found.unknown} of {found.drills}",
-        "kept": f"within budget in {told}",
-        "unlimited": "no budget is set",
+        "kept": f"within budget in {found.kept} of {found.drills}",
+        "unlimited": "no budget",
         "unmeasured": "not measured",
     }[found.state]
 
@@ -88,7 +87,7 @@ def worst(drill: Drill) -> str:
     """The longest outage of any probe: `token 3.45 to 5.00 s`."""
     probes = [probe for probe in drill.measured.probes if probe.outages] if drill.measured else []
     if not probes:
-        return "no outage seen"
+        return "no outage"
     longest = max(
         probes, key=lambda probe: (probe.outage.upper_s is None, probe.outage.upper_s or probe.outage.lower_s)
     )

@@ -1,6 +1,6 @@
-"""The document as one HTML page that needs nothing else: style and pictures inside, no script, no address.
+"""Renders a document as one self-contained HTML page: inline CSS and SVG, no scripts, no external URLs.
 
-Everything that comes from evidence is escaped: details are what daemons said.
+Everything from the evidence is escaped, since audit details contain daemon output.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from fournines.report.document import Document
 from fournines.report.draw import lanes, scatter, strips
 from fournines.report.draw.keys import key
 
-OPEN = 8
-"""Drills that are unfolded at most, those with a failed check apart: all of these are."""
+MAX_EXPANDED = 8
+"""At most this many drills are expanded, except that every drill with a failed audit is."""
 
 
 def page(report: Document) -> str:
-    """HTML, the same for the same document."""
+    """Deterministic: the same document gives the same HTML."""
     drills = report.evidence.drills
-    standings = Counter(drill.status for drill in drills)
+    statuses = Counter(drill.status for drill in drills)
     campaign = report.evidence.campaign
     return (
         _environment()
@@ -37,18 +37,20 @@ def page(report: Document) -> str:
         .render(
             report=report,
             version=__version__,
-            words=formatting,
+            fmt=formatting,
             counted=sum(drill.valid for drill in drills),
-            lost=_lost(drills),
+            excluded=_excluded(drills),
             predicted=any(each.predicted for each in report.services),
             legend=[
-                (kind, formatting.STANDING[kind], standings[kind]) for kind in get_args(DrillStatus) if standings[kind]
+                (kind, formatting.STATUS_LABELS[kind], statuses[kind])
+                for kind in get_args(DrillStatus)
+                if statuses[kind]
             ],
-            opened=_opened(drills),
+            expanded=_expanded(drills),
             versions=_versions(campaign.versions) if campaign else (),
             key=key,
             lane=_lane,
-            together=_together,
+            combined_lane=_combined_lane,
             axis=lanes.axis,
             strip=strips.strip,
             ruler=strips.ruler,
@@ -76,36 +78,37 @@ def _environment() -> Environment:
 def _lane(found: Measured, probe: ProbeReport, out: str) -> Markup:
     times = f", {formatting.count(len(probe.outages), 'outage')}" if len(probe.outages) > 1 else ""
     since = f", first {formatting.plain(probe.outages[0].first_bad)} s after the fault" if probe.outages else ""
-    return lanes.lane(found, probe.outages, f"{probe.name}: out {out}{' s' if probe.outages else ''}{times}{since}")
+    label = f"{probe.name}: outage {out}{' s' if probe.outages else ''}{times}{since}"
+    return lanes.lane(found, probe.outages, label)
 
 
-def _together(found: Measured) -> Markup:
+def _combined_lane(found: Measured) -> Markup:
     """All probes in one lane."""
     every = [outage for probe in found.probes for outage in probe.outages]
     out = sum(bool(probe.outages) for probe in found.probes)
     return lanes.lane(found, every, f"{out} of {formatting.count(len(found.probes), 'probe')} had an outage")
 
 
-def _lost(drills: Sequence[Drill]) -> list[str]:
-    """`2 void`, `1 did not end`: why the others do not count."""
+def _excluded(drills: Sequence[Drill]) -> list[str]:
+    """The drills that are not counted, by reason: `2 void`, `1 unfinished`."""
     counts = {
         "void": sum(drill.measured is not None and not drill.valid for drill in drills),
-        "did not end": sum(drill.status == "unfinished" for drill in drills),
+        "unfinished": sum(drill.status == "unfinished" for drill in drills),
         "broken": sum(drill.status == "broken" for drill in drills),
     }
     return [f"{number} {name}" for name, number in counts.items() if number]
 
 
-def _opened(drills: Sequence[Drill]) -> frozenset[int]:
-    """Places of those that are unfolded: with a failed check, and some more, the worst standing first."""
+def _expanded(drills: Sequence[Drill]) -> frozenset[int]:
+    """The indexes of the expanded drills: all with a failed audit, then others, worst status first."""
     order = get_args(DrillStatus)
-    telling = sorted((order.index(drill.status), place) for place, drill in enumerate(drills) if drill.measured)
-    failed = {place for _, place in telling if drills[place].status == "failed"}
-    return frozenset(failed | {place for _, place in telling[:OPEN]})
+    ranked = sorted((order.index(drill.status), index) for index, drill in enumerate(drills) if drill.measured)
+    failed = {index for _, index in ranked if drills[index].status == "failed"}
+    return frozenset(failed | {index for _, index in ranked[:MAX_EXPANDED]})
 
 
 def _versions(hosts: Mapping[str, Mapping[str, str]]) -> list[tuple[str, str, str]]:
-    """(package, version, hosts that have it)."""
+    """(package, version, hosts with that version)"""
     found: dict[tuple[str, str], list[str]] = {}
     for host, packages in sorted(hosts.items()):
         for package, version in packages.items():

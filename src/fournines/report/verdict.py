@@ -1,6 +1,6 @@
-"""What was seen, per user-visible service and in one sentence. Pure.
+"""The verdict for each user-visible service, and the report's headline. Pure.
 
-Drills show how a cloud recovers, not how often it fails: no sentence here says more than what was seen.
+Drills measure how a cloud recovers, not how often it fails, so no text here claims more than was observed.
 """
 
 from __future__ import annotations
@@ -22,18 +22,18 @@ Tone = Literal["bad", "unsure", "good"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ServiceVerdict:
-    """One user-visible service over all drills that count and injure something."""
+    """One user-visible service over all valid drills, except null drills."""
 
     name: str
     title: str
     probes: tuple[str, ...]
     drills: int
-    """Of them, those that set it a budget; they are `kept`, `over` or `unknown`."""
+    """Number of drills with a budget for this service: the sum of `kept`, `over` and `unknown`."""
     kept: int
     over: int
     unknown: int
     worst: Bounds
-    """The longest outage of any probe, of those that have a budget."""
+    """The longest outage of any probe that has a budget."""
     worst_drill: int | None
     predicted: PredictedFile | None
 
@@ -56,20 +56,20 @@ class Headline:
 
 
 def services(evidence: Evidence) -> tuple[ServiceVerdict, ...]:
-    """In the order of `nines predict`: those that were probed, and those that were predicted and not probed."""
+    """The services that were probed or predicted, in the order of `nines predict`."""
     drills = [drill for drill in evidence.drills if drill.valid and not drill.null]
     predicted = {each.name: each for each in evidence.campaign.predicted.services} if evidence.campaign else {}
     found: list[ServiceVerdict] = []
     taken: set[str] = set()
     for visible in VISIBLE:
-        # Of two that share a column the first is what probes ask for; the other one has none of its own.
+        # If two services share a column, the probes measure the first, and the second has none.
         column = "" if visible.column in taken else visible.column
         taken.add(visible.column)
         one = _service(visible.name, visible.title, column, drills, predicted.get(visible.name))
         if one.probes or one.predicted:
             found.append(one)
-    rest = sorted({column for drill in drills for column in drill.columns.values()} - taken)
-    return (*found, *(_service(column, column, column, drills, None) for column in rest))
+    sentences = sorted({column for drill in drills for column in drill.columns.values()} - taken)
+    return (*found, *(_service(column, column, column, drills, None) for column in sentences))
 
 
 def _service(
@@ -84,9 +84,9 @@ def _service(
         for each in probes:
             if each.budget_s is not None and each.outages and _longer(each.outage, worst):
                 worst, where = each.outage, drill.number
-        limited = [each.budget_kept for each in probes if each.budget_s is not None]
-        if limited:
-            counts["over" if False in limited else "unknown" if None in limited else "kept"] += 1
+        budgeted = [each.budget_kept for each in probes if each.budget_s is not None]
+        if budgeted:
+            counts["over" if False in budgeted else "unknown" if None in budgeted else "kept"] += 1
     return ServiceVerdict(
         name=name,
         title=title,
@@ -104,7 +104,7 @@ def _probes(drill: Drill) -> tuple[ProbeReport, ...]:
 
 
 def _longer(one: Bounds, other: Bounds) -> bool:
-    """Unknown is longer than any number."""
+    """An unknown upper bound is longer than any number."""
 
     def size(bounds: Bounds) -> tuple[bool, float]:
         return (bounds.upper_s is None, bounds.lower_s if bounds.upper_s is None else bounds.upper_s)
@@ -117,62 +117,62 @@ def count(number: int, one: str, many: str = "") -> str:
 
 
 def headline(evidence: Evidence, found: Sequence[ServiceVerdict]) -> Headline:
-    """The verdict in plain words: checks before durations, unknown before good."""
+    """Failed audits take precedence over outage durations, and unknown results over good ones."""
     drills = [drill for drill in evidence.drills if drill.valid and not drill.null]
     failed = [drill for drill in evidence.drills if drill.status == "failed"]
     broken = [drill for drill in evidence.drills if drill.broken]
     unfinished = [drill for drill in evidence.drills if drill.status == "unfinished"]
-    unsure = [drill for drill in drills if any(each.verdict == "unknown" for each in _audits(drill))]
+    inconclusive = [drill for drill in drills if any(each.verdict == "unknown" for each in _audits(drill))]
     measured = [each for each in found if each.probes]
     over = [each for each in measured if each.state == "over"]
     unknown = [each for each in measured if each.unknown]
-    rest: list[str] = []
+    sentences: list[str] = []
     if failed:
         checks = sorted({each.name for drill in failed for each in _audits(drill) if each.verdict == "fail"})
-        rest.append(
-            f"In {_drills(failed)} a check failed: {', '.join(checks)}. That outweighs everything else on this page."
-        )
+        sentences.append(f"Failed audits in {_drills(failed)}: {', '.join(checks)}. This overrides all other results.")
     elif checked := [drill for drill in evidence.drills if _audits(drill)]:
-        looks = sum(len(_audits(drill)) for drill in checked)
-        rest.append(f"No check failed ({count(looks, 'look')} after {count(len(checked), 'drill')}).")
+        total = sum(len(_audits(drill)) for drill in checked)
+        sentences.append(f"No audit failed ({count(total, 'audit')} in {count(len(checked), 'drill')}).")
     if drills:
-        rest.append(_durations(len(drills), len(measured), over))
-    if pauses := [probe.interval_s for drill in drills for probe in _probes(drill)]:
-        rest.append(f"Probes paused for up to {max(pauses):.3g} s between requests: a shorter outage may be unseen.")
+        sentences.append(_durations(len(drills), len(measured), over))
+    if intervals := [probe.interval_s for drill in drills for probe in _probes(drill)]:
+        sentences.append(
+            f"Probe intervals were up to {max(intervals):.3g} s: a shorter outage may have gone undetected."
+        )
     if unknown:
         titles = ", ".join(each.title for each in unknown)
-        rest.append(f"Unknown: the end of an outage was not seen for {titles}. Unknown is not counted as kept.")
-    if unsure:
-        rest.append(f"Unknown: in {_drills(unsure)} a check could not look everywhere.")
+        sentences.append(f"Unknown: the end of an outage was not observed for {titles}. This does not count as a pass.")
+    if inconclusive:
+        sentences.append(f"Unknown: an audit was inconclusive in {_drills(inconclusive)}.")
     if unfinished:
-        rest.append(f"Unknown: {_drills(unfinished)} did not end.")
+        sentences.append(f"Unknown: {_drills(unfinished)} did not finish.")
     if broken:
-        rest.append(f"The evidence of {_drills(broken)} cannot be read.")
-    rest.append("Drills show how this cloud recovers. How often things break in a year they cannot show.")
+        sentences.append(f"The evidence of {_drills(broken)} cannot be read.")
+    sentences.append("Drills measure how this cloud recovers, not how often it fails.")
     if failed:
-        return Headline("bad", "Not safe: a check failed", tuple(rest))
+        return Headline("bad", "Not safe: an audit failed", tuple(sentences))
     if not drills:
-        return Headline("unsure", "Nothing was measured that counts", tuple(rest))
+        return Headline("unsure", "No valid measurements", tuple(sentences))
     if over:
         short = f"{len(over)} of {count(len(measured), 'service')}"
-        return Headline("bad", f"Too slow to recover: {short} over budget", tuple(rest))
-    limited = [each for each in measured if each.drills]
-    if not limited:
-        return Headline("unsure", "No budget is set for these faults", tuple(rest))
-    if unknown or unsure or unfinished or broken:
-        return Headline("unsure", "Within budget where it could be seen; not all could", tuple(rest))
-    if limited != measured:
-        return Headline("good", "Every service that has a budget was back within it", tuple(rest))
-    return Headline("good", "Every service was back within its budget", tuple(rest))
+        return Headline("bad", f"Too slow to recover: {short} over budget", tuple(sentences))
+    budgeted = [each for each in measured if each.drills]
+    if not budgeted:
+        return Headline("unsure", "These faults have no budget", tuple(sentences))
+    if unknown or inconclusive or unfinished or broken:
+        return Headline("unsure", "Within budget where measured, but some results are unknown", tuple(sentences))
+    if budgeted != measured:
+        return Headline("good", "Every service with a budget recovered within it", tuple(sentences))
+    return Headline("good", "Every service recovered within its budget", tuple(sentences))
 
 
 def _durations(drills: int, measured: int, over: Sequence[ServiceVerdict]) -> str:
-    said = f"{count(drills, 'fault')} {'was' if drills == 1 else 'were'} injected while {count(measured, 'service')}"
-    said += f" {'was' if measured == 1 else 'were'} asked."
+    text = f"{count(drills, 'fault')} {'was' if drills == 1 else 'were'} injected while {count(measured, 'service')}"
+    text += f" {'was' if measured == 1 else 'were'} probed."
     if not over:
-        return said
+        return text
     worst = ", ".join(f"{each.title} ({each.over} of {each.drills})" for each in over)
-    return f"{said} Out for longer than the budget allows: {worst}."
+    return f"{text} Over budget: {worst}."
 
 
 def _audits(drill: Drill) -> tuple[Verdict, ...]:

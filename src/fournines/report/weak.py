@@ -1,4 +1,4 @@
-"""What the verdict stands on that nobody measured here, the weakest first. Pure."""
+"""The limitations of a report's evidence, most serious first. Pure."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from fournines.drills.evidence import Evidence
 from fournines.report.forecast import Calibration
 from fournines.report.verdict import ServiceVerdict, count
 
-FEW = 30
-"""With so many drills of a kind and no failure, P(a year keeps 99.99 %) was 0.70 in a simulated year of 41 events
-(field notes, "Predicting"); with fewer they say little."""
+MIN_DRILLS = 30
+"""Fewer drills of a kind are weak evidence. With 30 and no failure, P(99.99 % SLO met) is only 0.70 in a simulated year
+of 41 events."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,71 +24,70 @@ class Weakness:
 def weaknesses(
     evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Calibration
 ) -> tuple[Weakness, ...]:
-    """Every one that the evidence itself gives away."""
     return tuple(_all(evidence, services, calibration))
 
 
 def _all(evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Calibration) -> Iterator[Weakness]:
     if missing := [each.title for each in services if each.state == "unmeasured"]:
-        yield Weakness(f"Not measured: {', '.join(missing)}", "No probe asked for it while something failed over.")
-    if pauses := _longer_than_budgets(evidence):
+        yield Weakness(f"Not measured: {', '.join(missing)}", "No probe sent a request during a failover.")
+    if intervals := _longer_than_budgets(evidence):
         yield Weakness(
-            f"{count(len(pauses), 'probe')} asked too seldom to see every outage over budget",
-            f"Within budget then says only that none was longer than the pause: {_by_pause(pauses)}.",
+            f"{count(len(intervals), 'probe')} with an interval longer than the budget",
+            f"Within budget then only rules out outages longer than the interval: {_by_interval(intervals)}.",
         )
-    counting = Counter(drill.fault for drill in evidence.drills if drill.valid)
-    asked = evidence.campaign.asked.faults if evidence.campaign else ()
-    if never := [fault for fault in asked if not counting[fault]]:
-        yield Weakness(f"Never drilled: {', '.join(sorted(never))}", "Asked for, without a drill that counts.")
-    injured = Counter(drill.kind for drill in evidence.drills if drill.valid and not drill.null)
-    if few := [f"{fault} {number}" for fault, number in sorted(injured.items()) if number < FEW]:
+    valid = Counter(drill.fault for drill in evidence.drills if drill.valid)
+    selected = evidence.campaign.asked.faults if evidence.campaign else ()
+    if never := [fault for fault in selected if not valid[fault]]:
+        yield Weakness(f"Never drilled: {', '.join(sorted(never))}", "Selected, but without a valid drill.")
+    by_kind = Counter(drill.kind for drill in evidence.drills if drill.valid and not drill.null)
+    if few := [f"{fault} {number}" for fault, number in sorted(by_kind.items()) if number < MIN_DRILLS]:
         yield Weakness(
             f"Few drills of a kind: {', '.join(few)}",
-            f"A failover that fails once in {FEW} times may well not have been seen yet.",
+            f"A failover that fails once in {MIN_DRILLS} times could easily have been missed.",
         )
     if longer := calibration.count(False):
         yield Weakness(
-            f"{count(longer, 'outage')} longer than the timers allow",
-            "Something takes time that no timer accounts for; predictions made of the timers are too short there.",
+            f"{count(longer, 'outage')} longer than the timer bound",
+            "The timers do not account for some delay, so predictions based on them are too optimistic.",
         )
-    if odd := [drill.number for drill in evidence.drills if drill.measured and drill.measured.differs]:
+    if mismatched := [drill.number for drill in evidence.drills if drill.measured and drill.measured.differs]:
         yield Weakness(
-            f"Samples and report.json disagree in {count(len(odd), 'drill')} (first {odd[0]})",
-            "This page follows the samples. Another version of nines judged them then, or a file was changed since.",
+            f"Samples and report.json disagree in {count(len(mismatched), 'drill')} (first {mismatched[0]})",
+            "This page uses the samples. Either another version of nines wrote report.json, or a file was modified.",
         )
     if "container" in evidence.fidelities:
         yield Weakness(
             "Hosts are containers on one machine",
-            "One kernel, one clock, one page cache, shared cores: a disk that lies about fsync, a clock that jumps or "
-            "a failing network card cannot show here.",
+            "They share the kernel, clock, page cache and cores. Disks that ignore fsync, clock jumps and failing "
+            "network cards cannot occur.",
         )
     if len(evidence.fidelities) > 1:
-        yield Weakness("Hosts of different kinds", "Results of containers and of metal stand on one page; part them.")
+        yield Weakness("Mixed host types", "This page pools containers and bare metal. Report them separately.")
     if len(evidence.connections) > 1:
-        yield Weakness("Mixed connection modes", "Fresh and kept connections stand on one page; part them.")
+        yield Weakness("Mixed connection modes", "This page pools fresh and kept connections. Report them separately.")
     yield Weakness(
-        "How often parts fail",
-        "Faults were injected on purpose. Yearly figures stand on rates from elsewhere: nines predict --rates.",
+        "Failure rates",
+        "Faults were injected. Yearly figures use published or assumed rates: see nines predict --rates.",
     )
-    if undrilled := [told for each in services if each.state == "unmeasured" and (told := _costliest(each))]:
-        yield Weakness("Predicted only, the costliest cause of each", "; ".join(undrilled) + ".")
+    if undrilled := [cause for each in services if each.state == "unmeasured" and (cause := _costliest(each))]:
+        yield Weakness("Predicted only: the largest cause of downtime", "; ".join(undrilled) + ".")
 
 
 def _longer_than_budgets(evidence: Evidence) -> Mapping[str, float]:
-    """Probe -> its longest pause, in seconds, of the drills in which that was longer than the budget that it kept."""
-    pauses: dict[str, float] = {}
+    """Probe -> its longest request interval in seconds, over drills where it met a budget shorter than the interval."""
+    intervals: dict[str, float] = {}
     for drill in evidence.drills:
         for probe in drill.measured.probes if drill.measured and drill.valid and not drill.null else ():
             if probe.budget_kept and probe.interval_s > (probe.budget_s or 0):
-                pauses[probe.name] = max(probe.interval_s, pauses.get(probe.name, 0))
-    return pauses
+                intervals[probe.name] = max(probe.interval_s, intervals.get(probe.name, 0))
+    return intervals
 
 
-def _by_pause(pauses: Mapping[str, float]) -> str:
+def _by_interval(intervals: Mapping[str, float]) -> str:
     """`20 s for dashboard, dhcp-renew; 5 s for token`."""
     return "; ".join(
-        f"{pause:.3g} s for {', '.join(name for name in pauses if pauses[name] == pause)}"
-        for pause in sorted({*pauses.values()}, reverse=True)
+        f"{interval:.3g} s for {', '.join(name for name in intervals if intervals[name] == interval)}"
+        for interval in sorted({*intervals.values()}, reverse=True)
     )
 
 

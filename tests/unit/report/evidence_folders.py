@@ -1,4 +1,4 @@
-"""Makes folders of evidence as drills and campaigns do: with the real probes, timers, judgements and files."""
+"""Writes evidence folders like those of drills and campaigns, with the real probes, timers and report code."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from typing import Any
 from fournines.clients.prober.samples import Noise, Sample
 from fournines.clients.probes import Connections
 from fournines.clients.probes import catalogue as probes
+from fournines.design.predict.visible import VISIBLE
 from fournines.drills.audits import Verdict
 from fournines.drills.bounds import Part
 from fournines.drills.faults import catalogue as faults
@@ -19,8 +20,9 @@ from fournines.drills.results import Results
 from fournines.model.timers import LAB
 
 SPEC = Path(__file__).parents[3] / "clouds/lab.yaml"
+TITLES = {each.name: each.title for each in VISIBLE}
 Down = Mapping[str, Sequence[tuple[float, float]]]
-"""Probe -> when it is out, in seconds from the fault."""
+"""Probe -> its outages, in seconds from the fault."""
 
 LOST: frozenset[Part] = frozenset({"vip", "writer", "member"})
 BEFORE_S, AFTER_S, HEAL_S = 8.0, 40.0, 20.0
@@ -28,8 +30,8 @@ GOOD = (Verdict("one-vip-holder", "ok", "c2 carries it"), Verdict("acknowledged-
 
 
 @dataclass(frozen=True, kw_only=True)
-class Told:
-    """A drill to be written down."""
+class FakeDrill:
+    """The parameters of a simulated drill."""
 
     fault: str = "power-loss"
     target: str = "vip"
@@ -42,18 +44,18 @@ class Told:
     error: str = "deadline"
     connections: Connections = "fresh"
     clock: float = 1000.0
-    """Of the machine, at the first start."""
+    """The monotonic time of the first request."""
 
 
-def samples(told: Told) -> list[Sample]:
+def samples(drill: FakeDrill) -> list[Sample]:
     """Open loop, as the prober writes them."""
     found: list[Sample] = []
-    for name in told.probes:
+    for name in drill.probes:
         probe = probes()[name]
         for seq in range(int((BEFORE_S + AFTER_S) / probe.interval_s)):
             at = seq * probe.interval_s - BEFORE_S
-            out = any(low <= at < high for low, high in told.down.get(name, ()))
-            start = told.clock + BEFORE_S + at
+            out = any(low <= at < high for low, high in drill.down.get(name, ()))
+            start = drill.clock + BEFORE_S + at
             took = probe.deadline_s if out else 0.03
             found.append(
                 Sample(
@@ -63,23 +65,23 @@ def samples(told: Told) -> list[Sample]:
                     start=start + 0.001,
                     end=start + took,
                     ok=not out,
-                    error=told.error if out else None,
+                    error=drill.error if out else None,
                 )
             )
     return sorted(found, key=lambda one: (one.end, one.probe))
 
 
-def marks(told: Told) -> Marks:
-    inject = told.clock + BEFORE_S
+def marks(drill: FakeDrill) -> Marks:
+    inject = drill.clock + BEFORE_S
     return Marks(inject, inject + 0.4, inject + HEAL_S, inject + AFTER_S)
 
 
-def write_drill(folder: Path, told: Told) -> Report:
+def write_drill(folder: Path, drill: FakeDrill) -> Report:
     """samples.jsonl, faults.jsonl and report.json."""
     folder.mkdir(parents=True, exist_ok=True)
-    taken, at = samples(told), marks(told)
-    (folder / "samples.jsonl").write_text("".join(one.as_line() + "\n" for one in taken))
-    fault = faults()[told.fault]
+    requests, at = samples(drill), marks(drill)
+    (folder / "samples.jsonl").write_text("".join(one.as_line() + "\n" for one in requests))
+    fault = faults()[drill.fault]
     done = {"inject": at.inject, "injected": at.injected, "heal": at.heal, "healthy": at.heal + 9.0, "stop": at.end}
     write_lines(
         folder / "faults.jsonl",
@@ -88,29 +90,29 @@ def write_drill(folder: Path, told: Told) -> Report:
     lost = LOST if fault.silences else frozenset[Part]()
     report = Report(
         letter=fault.letter,
-        drill=told.fault,
-        target=told.target,
-        hosts=told.hosts,
+        drill=drill.fault,
+        target=drill.target,
+        hosts=drill.hosts,
         fidelity="container",
-        connections=told.connections,
+        connections=drill.connections,
         probes=tuple(
             probe_report(
                 probes()[name],
-                [one for one in taken if one.probe == name],
+                [one for one in requests if one.probe == name],
                 at,
                 {fault.letter},
                 LAB,
                 lost,
                 probes()[name].interval_s,
             )
-            for name in told.probes
+            for name in drill.probes
         ),
-        audits=told.audits,
-        noise=Noise.of(taken),
-        void=told.void,
-        notes=told.notes,
+        audits=drill.audits,
+        noise=Noise.of(requests),
+        void=drill.void,
+        notes=drill.notes,
         marks=at,
-        t0=told.clock,
+        t0=drill.clock,
         results=str(folder),
     )
     Results(folder).write_report(report.as_json())
@@ -121,7 +123,7 @@ def write_lines(path: Path, lines: Sequence[Mapping[str, Any]]) -> None:
     path.write_text("".join(json.dumps(line) + "\n" for line in lines))
 
 
-def write_plan(folder: Path, number: int, told: Told, report: Report | None = None) -> None:
+def write_plan(folder: Path, number: int, drill: FakeDrill, report: Report | None = None) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     predicted = {
         probe.name: {
@@ -135,31 +137,31 @@ def write_plan(folder: Path, number: int, told: Told, report: Report | None = No
     }
     plan = {
         "number": number,
-        "fault": told.fault,
-        "letter": faults()[told.fault].letter,
-        "target": told.target,
+        "fault": drill.fault,
+        "letter": faults()[drill.fault].letter,
+        "target": drill.target,
         "speed": 1.0,
         "hold_s": 10.0,
         "at": f"2026-11-22T04:{number % 60:02d}:00Z",
-        "hosts": told.hosts,
+        "hosts": drill.hosts,
         "roles": ["control"],
         "predicted": predicted,
     }
     (folder / "plan.json").write_text(json.dumps(plan))
 
 
-def write_campaign(root: Path, drills: Sequence[Told | str], **changed: Any) -> Path:
-    """A drill that is a string did not end: that is its error; an empty one left nothing but its plan."""
-    for number, told in enumerate(drills, 1):
-        name = "power-loss" if isinstance(told, str) else told.fault
+def write_campaign(root: Path, drills: Sequence[FakeDrill | str], **changed: Any) -> Path:
+    """A string stands for an unfinished drill with that error. An empty string writes only the plan."""
+    for number, drill in enumerate(drills, 1):
+        name = "power-loss" if isinstance(drill, str) else drill.fault
         folder = root / "drills" / f"{number:04d}-{name}"
-        if isinstance(told, str):
-            write_plan(folder, number, Told())
-            if told:
-                error = {"message": told, "kind": "DrillError", "at": "2026-11-22T05:00:00Z"}
+        if isinstance(drill, str):
+            write_plan(folder, number, FakeDrill())
+            if drill:
+                error = {"message": drill, "kind": "DrillError", "at": "2026-11-22T05:00:00Z"}
                 (folder / "error.json").write_text(json.dumps(error))
         else:
-            write_plan(folder, number, told, write_drill(folder, told))
+            write_plan(folder, number, drill, write_drill(folder, drill))
     campaign = {
         "format": 1,
         "cloud": "lab",

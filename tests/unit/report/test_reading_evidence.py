@@ -8,7 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from evidence_folders import Told, marks, write_campaign, write_drill, write_lines
+from evidence_folders import FakeDrill, marks, write_campaign, write_drill, write_lines
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -17,7 +17,7 @@ from fournines.errors import NinesError
 from fournines.report.document import document
 from fournines.report.page import page
 
-WITH_OUTAGES = Told(down={"token": [(0.0, 4.5)], "read": [(0.0, 3.0), (21.0, 22.0)]})
+WITH_OUTAGES = FakeDrill(down={"token": [(0.0, 4.5)], "read": [(0.0, 3.0), (21.0, 22.0)]})
 
 
 def measured(drill: Drill) -> Measured:
@@ -70,7 +70,7 @@ def test_a_single_drill_has_its_class_and_forecasts(tmp_path: Path) -> None:
 
 
 def test_evidence_from_before_class_n_is_not_noise(tmp_path: Path) -> None:
-    write_drill(tmp_path, Told(fault="standby"))
+    write_drill(tmp_path, FakeDrill(fault="standby"))
     file = tmp_path / "report.json"
     file.write_text(json.dumps(json.loads(file.read_text()) | {"letter": "-"}))
     (drill,) = read(tmp_path).drills
@@ -78,7 +78,7 @@ def test_evidence_from_before_class_n_is_not_noise(tmp_path: Path) -> None:
 
 
 def test_connection_modes(tmp_path: Path) -> None:
-    kept = Told(connections="kept")
+    kept = FakeDrill(connections="kept")
     write_drill(tmp_path / "one", kept)
     assert read(tmp_path / "one").connections == ("kept",)
     assert read(write_campaign(tmp_path / "begun", [], connections="kept")).connections == ("kept",)
@@ -190,7 +190,7 @@ def test_any_outage_is_recomputed_as_the_drill_reported_it(
     tmp_path: Path, spans: list[tuple[float, float]], name: str
 ) -> None:
     shutil.rmtree(tmp_path)
-    write_drill(tmp_path, Told(probes=(name,), down={name: [(low, low + long) for low, long in spans]}))
+    write_drill(tmp_path, FakeDrill(probes=(name,), down={name: [(low, low + long) for low, long in spans]}))
     (drill,) = read(tmp_path).drills
     assert measured(drill).differs == ()
     for outage in measured(drill).probes[0].outages:

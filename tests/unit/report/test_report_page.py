@@ -1,4 +1,4 @@
-"""The page: one file, the same bytes, nothing from elsewhere, nothing that evidence could smuggle in."""
+"""The HTML page is reproducible, self-contained and accessible, and escapes everything from the evidence."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from html.parser import HTMLParser
 from pathlib import Path
 from xml.etree import ElementTree
 
-from evidence_folders import GOOD, Told, write_campaign, write_drill
+from evidence_folders import GOOD, FakeDrill, write_campaign, write_drill
 
 from fournines.clients.probes import catalogue
 from fournines.design.faulttree.streams import Stream
@@ -21,24 +21,24 @@ from fournines.drills.audits import Verdict
 from fournines.drills.evidence import read
 from fournines.report.document import document
 from fournines.report.draw.svg import element, number
-from fournines.report.page import OPEN, page
+from fournines.report.page import MAX_EXPANDED, page
 from fournines.report.posterior.model import Cut, Design, Model
 from fournines.report.posterior.posterior import posterior
 
 HOSTILE = "<script>alert(1)</script>\"'&amp;{{ 7*7 }}</style>"
-SPREAD = (
-    Told(down={"token": [(0.0, 4.5), (6.0, 6.9), (8.0, 9.0)]}),
-    Told(down={"write": [(36.0, 100.0)]}),
-    Told(down={"token": [(0.0, 18.0)]}, void=("late",)),
-    Told(audits=(*GOOD, Verdict("recovered", "fail", HOSTILE))),
+MIXED = (
+    FakeDrill(down={"token": [(0.0, 4.5), (6.0, 6.9), (8.0, 9.0)]}),
+    FakeDrill(down={"write": [(36.0, 100.0)]}),
+    FakeDrill(down={"token": [(0.0, 18.0)]}, void=("late",)),
+    FakeDrill(audits=(*GOOD, Verdict("recovered", "fail", HOSTILE))),
     "the baseline is not clean",
-    Told(fault="null", target="none", hosts=()),
+    FakeDrill(fault="null", target="none", hosts=()),
 )
 _VOID = {"meta", "use", "circle", "line", "path", "rect", "br"}
 
 
 class Nesting(HTMLParser):
-    """Fails on tags that do not match; gathers names and attributes."""
+    """Collects tags and attributes, and fails on mismatched tags."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -66,8 +66,8 @@ def parsed(text: str) -> Nesting:
     return found
 
 
-def test_the_same_folder_gives_the_same_bytes_wherever_it_lies(tmp_path: Path) -> None:
-    first = write_campaign(tmp_path / "first", SPREAD)
+def test_the_same_evidence_gives_the_same_bytes_at_any_location(tmp_path: Path) -> None:
+    first = write_campaign(tmp_path / "first", MIXED)
     second = tmp_path / "elsewhere/second"
     shutil.copytree(first, second)
     program = (
@@ -88,8 +88,8 @@ def test_the_same_folder_gives_the_same_bytes_wherever_it_lies(tmp_path: Path) -
     assert str(tmp_path).encode() not in made.pop()
 
 
-def test_it_needs_nothing_else_and_runs_nothing(tmp_path: Path) -> None:
-    found = parsed(page(document(read(write_campaign(tmp_path, SPREAD)))))
+def test_the_page_has_no_scripts_or_external_resources(tmp_path: Path) -> None:
+    found = parsed(page(document(read(write_campaign(tmp_path, MIXED)))))
     assert not {tag for tag, _ in found.tags} & {"script", "link", "img", "iframe", "object", "embed", "base", "form"}
     for tag, attributes in found.tags:
         assert not [name for name in attributes if name.startswith("on")]
@@ -101,8 +101,8 @@ def test_it_needs_nothing_else_and_runs_nothing(tmp_path: Path) -> None:
     assert "@import" not in style[0]
 
 
-def test_every_link_leads_somewhere_and_every_picture_says_what_it_shows(tmp_path: Path) -> None:
-    found = parsed(page(document(read(write_campaign(tmp_path, SPREAD)))))
+def test_every_link_has_a_target_and_every_image_a_label(tmp_path: Path) -> None:
+    found = parsed(page(document(read(write_campaign(tmp_path, MIXED)))))
     ids = [attributes["id"] for _, attributes in found.tags if "id" in attributes]
     assert len(ids) == len(set(ids))
     for _, attributes in found.tags:
@@ -120,10 +120,10 @@ def test_every_link_leads_somewhere_and_every_picture_says_what_it_shows(tmp_pat
     assert all(after - before <= 1 for before, after in itertools.pairwise(headings))
 
 
-def test_what_daemons_say_stays_text(tmp_path: Path) -> None:
+def test_text_from_evidence_is_escaped(tmp_path: Path) -> None:
     audits = (Verdict(HOSTILE, "fail", HOSTILE), Verdict("seen", "unknown", HOSTILE))
-    told = Told(audits=audits, void=(HOSTILE,), notes=(HOSTILE,), target=HOSTILE, hosts=(HOSTILE,), error=HOSTILE)
-    write_campaign(tmp_path, [told, HOSTILE], cloud=HOSTILE, started=HOSTILE, configuration=HOSTILE)
+    entry = FakeDrill(audits=audits, void=(HOSTILE,), notes=(HOSTILE,), target=HOSTILE, hosts=(HOSTILE,), error=HOSTILE)
+    write_campaign(tmp_path, [entry, HOSTILE], cloud=HOSTILE, started=HOSTILE, configuration=HOSTILE)
     text = page(document(read(tmp_path)))
     assert "<script" not in text
     assert "49" not in re.sub(r"\d{3,}|[0-9a-f]{64}|\d+\.\d+", "", text.split("</style>")[1])
@@ -131,30 +131,30 @@ def test_what_daemons_say_stays_text(tmp_path: Path) -> None:
     assert text.count("&lt;script&gt;alert(1)&lt;/script&gt;") >= 8
 
 
-def test_what_is_unknown_void_or_unfinished_is_in_words(tmp_path: Path) -> None:
-    text = page(document(read(write_campaign(tmp_path, SPREAD))))
-    for words in (
-        "Not safe: a check failed",
-        "the end of an outage was not seen",
+def test_unknown_void_and_unfinished_results_are_spelled_out(tmp_path: Path) -> None:
+    text = page(document(read(write_campaign(tmp_path, MIXED))))
+    for fragment in (
+        "Not safe",
+        "the end of an outage was not observed",
         "void, not counted",
-        "did not end",
+        "1 unfinished",
         "the baseline is not clean",
         "not measured",
         "container",
         "to ?",
     ):
-        assert words in text
+        assert fragment in text
     assert "proved" not in text
 
 
-def test_one_drill_alone_and_a_campaign_without_any(tmp_path: Path) -> None:
-    write_drill(tmp_path / "one", SPREAD[0])
-    assert "One drill" in page(document(read(tmp_path / "one")))
-    assert "No drill has begun" in page(document(read(write_campaign(tmp_path / "none", []))))
+def test_a_single_drill_and_an_empty_campaign(tmp_path: Path) -> None:
+    write_drill(tmp_path / "one", MIXED[0])
+    assert "Single drill" in page(document(read(tmp_path / "one")))
+    assert "No drill has started" in page(document(read(write_campaign(tmp_path / "none", []))))
 
 
-def test_statistics_of_a_year_have_a_section_only_when_there_are_any(tmp_path: Path) -> None:
-    evidence = read(write_campaign(tmp_path, [Told()]))
+def test_the_slo_section_appears_only_with_yearly_statistics(tmp_path: Path) -> None:
+    evidence = read(write_campaign(tmp_path, [FakeDrill()]))
     assert 'id="year"' not in page(document(evidence))
     cut = Cut(("host c1", "host c2"), 1e-6, ({"hardware": 1.0},) * 2, frozenset({"c1", "c2"}), frozenset(), True)
     token = Model("token", "a token", "token", 3153.6, (Stream("", 0.3, 1800.0),), (), (cut,))
@@ -162,19 +162,19 @@ def test_statistics_of_a_year_have_a_section_only_when_there_are_any(tmp_path: P
     made = document(evidence, year)
     text = page(made)
     assert 'id="year"' in text
-    (told,) = made.as_json()["year"]["services"]
-    assert f"{told['p_sla_met']:.3f}" in text
-    assert told["name"] == "a token"
-    assert told["weakest"]
-    assert told["weakest"] in text
+    (entry,) = made.as_json()["year"]["services"]
+    assert f"{entry['p_sla_met']:.3f}" in text
+    assert entry["name"] == "a token"
+    assert entry["weakest"]
+    assert entry["weakest"] in text
     assert "host c1, host c2" in text
 
 
-def test_hundreds_of_drills_stay_small(tmp_path: Path) -> None:
-    """Two are written and the second is copied: what is tested is the page, not the writing."""
+def test_the_page_stays_small_with_hundreds_of_drills(tmp_path: Path) -> None:
+    """Writes one drill and hard-links the rest, to save time."""
     names = tuple(name for name in catalogue() if name != "guest-http")[:20]
     flapping = [(at, at + 1.2) for at in range(0, 36, 6)]
-    write_campaign(tmp_path, [Told(probes=names, down=dict.fromkeys(names, flapping))])
+    write_campaign(tmp_path, [FakeDrill(probes=names, down=dict.fromkeys(names, flapping))])
     for number_ in range(2, 201):
         folder = tmp_path / f"drills/{number_:04d}-power-loss"
         shutil.copytree(tmp_path / "drills/0001-power-loss", folder, copy_function=os.link)
@@ -184,10 +184,10 @@ def test_hundreds_of_drills_stay_small(tmp_path: Path) -> None:
     text = page(document(read(tmp_path)))
     assert len(text) / 200 * 300 < 10e6
     assert text.count('<details class="drill"') == 200
-    assert len(re.findall(r'<details class="drill"[^>]* open>', text)) == OPEN
+    assert len(re.findall(r'<details class="drill"[^>]* open>', text)) == MAX_EXPANDED
 
 
-def test_an_element_is_well_formed_whatever_is_in_it() -> None:
+def test_an_svg_element_is_well_formed_with_any_text() -> None:
     for text in (HOSTILE, "", "a & b", '"'):
         made = ElementTree.fromstring(str(element("text", text, class_=text, text_anchor=None, x=1.0)))
         assert (made.text or "", made.get("class"), made.get("x")) == (text, text, "1")

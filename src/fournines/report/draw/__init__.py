@@ -1,7 +1,8 @@
-"""Inline SVG, made here: no scripts, no fonts, nothing from elsewhere. Colours are classes of the page's style sheet.
+"""Inline SVG charts without scripts, fonts or external resources. Colours come from classes in the page's style sheet.
 
-svg        an element, escaped
-lanes      time: probes as lanes
-strips     seconds: drills as dots against budget and bound
-scatter    predicted against measured
+svg        builds escaped elements
+lanes      a drill's timeline, one lane for each probe
+strips     strip plots of outages against budget and timer bound
+scatter    predicted against measured outages
+keys       legend symbols
 """

@@ -1,4 +1,4 @@
-"""Small pictures for legends: the shapes themselves, by the names of their classes."""
+"""Legend symbols, named by the CSS class of the shape that they explain."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from markupsafe import Markup
 
-from fournines.report.draw.scatter import head
+from fournines.report.draw.scatter import marker
 from fournines.report.draw.svg import element
 
 _LANE: Mapping[str, Markup] = {
@@ -24,17 +24,17 @@ _STRIP: Mapping[str, Markup] = {
     "budget": element("line", x1="50%", x2="50%", y1="2%", y2="98%", class_="budget"),
     "bound": element("line", x1="5%", x2="95%", y1="60%", y2="60%", class_="bound"),
 }
-_HEAD: Mapping[str, bool | None] = {"held": True, "longer": False, "untold": None}
+_MARKER: Mapping[str, bool | None] = {"held": True, "longer": False, "untold": None}
 
 
 def key(name: str) -> Markup:
-    """The word beside it says what it is."""
+    """Hidden from screen readers: the legend's text describes the symbol."""
     if name in _LANE:
         return element(
             "svg", _LANE[name], class_="lane", viewBox="0 0 64 20", preserveAspectRatio="none", aria_hidden="true"
         )
-    if name in _HEAD:
+    if name in _MARKER:
         return element(
-            "svg", element("path", d=head(_HEAD[name], 8, 8), class_=name), class_="scatter", aria_hidden="true"
+            "svg", element("path", d=marker(_MARKER[name], 8, 8), class_=name), class_="scatter", aria_hidden="true"
         )
     return element("svg", _STRIP[name], class_="strip", aria_hidden="true")

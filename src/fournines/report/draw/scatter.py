@@ -1,8 +1,8 @@
-"""Predicted against measured, both in seconds, both logarithmic: on the line is as predicted, under it sooner.
+"""A log-log scatter plot of predicted against measured outages. Points below the diagonal were shorter than predicted.
 
-A head stands at the upper bound of the outage, and says by its shape, not by colour alone, what came of it: a bar
-(held), a cross (longer than the timers allow; a stroke leads to the lower bound), an arrow (cannot be told).
-Points with the same prediction are spread sideways a little, the longest last, for they would hide each other.
+A marker sits at the outage's upper bound. Its shape, not only its colour, gives the result: a bar (within the bound), a
+cross with a stem to the lower bound (exceeded), or an arrow (inconclusive). Points with the same prediction are spread
+horizontally, shortest first, so that they do not overlap.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ from fournines.report.forecast import Calibration, Point
 
 _SIZE, _LEFT, _BOTTOM, _EDGE = 400, 44, 42, 12
 _SPREAD = 22.0
-"""Sideways at most, to both sides together."""
+"""Maximum total width of that spread."""
 _KINDS = ((True, "held"), (None, "untold"), (False, "longer"))
 
 
 @dataclass(frozen=True, slots=True)
 class _Scale:
-    """Both axes: seconds, whole powers of ten at the ends. What is shorter lies on the lower end."""
+    """Both axes, from 10**low to 10**high seconds. Smaller values are clamped to the lower end."""
 
     low: int
     high: int
@@ -37,17 +37,17 @@ class _Scale:
         low = math.floor(math.log10(min([1.0, *(one.predicted_s for one in points)])))
         return cls(max(low, -2), min(high, 5))
 
-    def part(self, value: float) -> float:
+    def fraction(self, value: float) -> float:
         if value <= 10.0**self.low:
             return 0.0
         return min(1.0, (math.log10(value) - self.low) / (self.high - self.low))
 
     def x(self, value: float) -> float:
-        return _LEFT + self.part(value) * (_SIZE - _LEFT - _EDGE)
+        return _LEFT + self.fraction(value) * (_SIZE - _LEFT - _EDGE)
 
     def y(self, value: float | None) -> float:
-        part = 1.0 if value is None else self.part(value)
-        return _SIZE - _BOTTOM - part * (_SIZE - _BOTTOM - _EDGE)
+        fraction = 1.0 if value is None else self.fraction(value)
+        return _SIZE - _BOTTOM - fraction * (_SIZE - _BOTTOM - _EDGE)
 
 
 def scatter(found: Calibration) -> Markup:
@@ -59,16 +59,16 @@ def scatter(found: Calibration) -> Markup:
         if held is False:
             stems = (f"M{number(x)} {number(scale.y(one.lower_s))}V{number(scale.y(one.upper_s))}" for x, one in here)
             shapes.append(element("path", d="".join(stems), class_=f"{kind} stem"))
-        shapes.append(element("path", d="".join(head(held, x, scale.y(one.upper_s)) for x, one in here), class_=kind))
+        shapes.append(element("path", d="".join(marker(held, x, scale.y(one.upper_s)) for x, one in here), class_=kind))
     label = (
-        f"{len(found.points)} predictions against measurements: {found.count(True)} held, "
-        f"{found.count(False)} longer than predicted, {found.count(None)} cannot be told"
+        f"{len(found.points)} predictions against measurements: {found.count(True)} within the bound, "
+        f"{found.count(False)} exceeded, {found.count(None)} inconclusive"
     )
     return picture(label, *shapes, class_="scatter", viewBox=f"0 0 {_SIZE} {_SIZE}")
 
 
-def head(held: bool | None, x: float, y: float) -> str:
-    """The path of a point's upper end."""
+def marker(held: bool | None, x: float, y: float) -> str:
+    """The SVG path of a point's marker."""
     left, right = number(x - 3), number(x + 3)
     up, down = number(y - 3), number(y + 3)
     if held is True:
@@ -79,7 +79,7 @@ def head(held: bool | None, x: float, y: float) -> str:
 
 
 def _placed(points: Iterable[Point], scale: _Scale) -> Iterator[tuple[float, Point]]:
-    """Each with its place on the axis."""
+    """Each point with its x coordinate."""
 
     def size(one: Point) -> tuple[float, float, int, str]:
         return (math.inf if one.upper_s is None else one.upper_s, one.lower_s, one.drill, one.probe)
@@ -110,7 +110,7 @@ def _grid(scale: _Scale) -> Markup:
     return Markup("").join(
         (
             *parts,
-            element("text", "predicted: the timers allow, s", x=_SIZE - _EDGE, y=_SIZE - 6, text_anchor="end"),
+            element("text", "predicted (timer bound), s", x=_SIZE - _EDGE, y=_SIZE - 6, text_anchor="end"),
             side,
         )
     )
@@ -119,16 +119,16 @@ def _grid(scale: _Scale) -> Markup:
 def _minor(scale: _Scale, value: float) -> Markup:
     x, y = number(scale.x(value)), number(scale.y(value))
     line = f"M{x} {_EDGE}V{_SIZE - _BOTTOM}M{_LEFT} {y}H{_SIZE - _EDGE}"
-    words = element("text", f"{value:g}", x=x, y=_SIZE - _BOTTOM + 16, text_anchor="middle")
-    words += element("text", f"{value:g}", x=_LEFT - 7, y=scale.y(value) + 4, text_anchor="end")
-    return element("path", d=line, class_="grid minor") + words
+    labels = element("text", f"{value:g}", x=x, y=_SIZE - _BOTTOM + 16, text_anchor="middle")
+    labels += element("text", f"{value:g}", x=_LEFT - 7, y=scale.y(value) + 4, text_anchor="end")
+    return element("path", d=line, class_="grid minor") + labels
 
 
 def _diagonal(scale: _Scale) -> Markup:
     least, most = 10.0**scale.low, 10.0**scale.high
     line = f"M{number(scale.x(least))} {number(scale.y(least))}L{number(scale.x(most))} {number(scale.y(most))}"
     near = 10 ** (scale.low + (scale.high - scale.low) * 0.82)
-    words = element(
+    labels = element(
         "text", "as predicted", x=scale.x(near) - 10, y=scale.y(near) - 4, text_anchor="end", class_="equal"
     )
-    return element("path", d=line, class_="equal") + words
+    return element("path", d=line, class_="equal") + labels

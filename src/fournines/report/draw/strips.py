@@ -1,7 +1,7 @@
-"""Seconds: each drill a dot, against what the class may cost and what the timers allow.
+"""Strip plots: one dot for each drill's outage, against the budget and the timer bound.
 
-|o--O--o-oo---|-----------!          O the median    | the 95th percentile    ! the budget, a thick line
-..............                       . a dashed rule: what the timers allow
+|o--O--o-oo---|-----------!          O p50    | p95    ! budget (thick line)
+..............                       . timer bound (dashed)
 """
 
 from __future__ import annotations
@@ -14,19 +14,19 @@ from fournines.report.classes import FaultClass, ProbeClass
 from fournines.report.draw.svg import element, number, picture
 from fournines.report.formatting import seconds, span
 
-_ROOM = 94.0
-"""Percent of the width for numbers; the rest is for what has no end."""
-_HIGH = 26
+_PLOT_PERCENT = 94.0
+"""Percent of the width used for finite values. Open-ended outages are drawn to the right of it."""
+_HEIGHT = 26
 
 
 def strip(probe: ProbeClass, fault_class: FaultClass) -> Markup:
-    """One probe's row. All rows of a class have one scale, linear, from 0."""
-    most = fault_class.most
+    """One probe's row. All rows of a class share one linear scale from 0."""
+    scale_s = fault_class.scale_s
 
     def x(value: float | None) -> str:
-        return f"{number(2 + (_ROOM - 2) * min(value, most) / most if value is not None else 98.0)}%"
+        return f"{number(2 + (_PLOT_PERCENT - 2) * min(value, scale_s) / scale_s if value is not None else 98.0)}%"
 
-    shapes = [element("line", x1="2%", x2=f"{_ROOM:g}%", y1=13, y2=13, class_="base")]
+    shapes = [element("line", x1="2%", x2=f"{_PLOT_PERCENT:g}%", y1=13, y2=13, class_="base")]
     if probe.bounds:
         shapes.append(element("line", x1=x(0), x2=x(probe.bounds[1]), y1=22, y2=22, class_="bound"))
     if probe.budgets:
@@ -41,19 +41,19 @@ def strip(probe: ProbeClass, fault_class: FaultClass) -> Markup:
     if probe.p95 is not None:
         shapes.append(element("line", x1=x(probe.p95), x2=x(probe.p95), y1=5, y2=21, class_="p95"))
     label = (
-        f"{probe.name}: median {seconds(probe.median)}, 95th percentile {seconds(probe.p95)}, "
-        f"worst {seconds(probe.worst)}, budget {span(probe.budgets)}, timers allow {span(probe.bounds)}"
+        f"{probe.name}: p50 {seconds(probe.median)}, p95 {seconds(probe.p95)}, "
+        f"max {seconds(probe.worst)}, budget {span(probe.budgets)}, timer bound {span(probe.bounds)}"
     )
-    return picture(label, *shapes, class_="strip", height=_HIGH)
+    return picture(label, *shapes, class_="strip", height=_HEIGHT)
 
 
 def ruler(fault_class: FaultClass) -> Markup:
-    """The scale of a class's strips."""
-    most = fault_class.most
+    """The axis above a class's strips."""
+    scale_s = fault_class.scale_s
     return picture(
-        f"scale from 0 to {most:.3g} s",
+        f"scale from 0 to {scale_s:.3g} s",
         element("text", "0 s", x="2%", y=12, text_anchor="start"),
-        element("text", f"{most:.3g} s", x=f"{_ROOM:g}%", y=12, text_anchor="end"),
+        element("text", f"{scale_s:.3g} s", x=f"{_PLOT_PERCENT:g}%", y=12, text_anchor="end"),
         class_="axis",
     )
 

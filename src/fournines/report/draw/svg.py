@@ -1,4 +1,4 @@
-"""An SVG element as text, with everything in it escaped."""
+"""Builds SVG elements as escaped markup."""
 
 from __future__ import annotations
 
@@ -8,26 +8,26 @@ Value = str | float | int
 
 
 def number(value: float) -> str:
-    """At most one decimal: a tenth of a pixel is seen by nobody."""
-    told = f"{value:.1f}".removesuffix(".0")
-    return "0" if told == "-0" else told
+    """Rounds to one decimal, since finer coordinates are invisible."""
+    text = f"{value:.1f}".removesuffix(".0")
+    return "0" if text == "-0" else text
 
 
 def element(name: str, *children: Markup | str, **attributes: Value | None) -> Markup:
-    """`class_` is class, `text_anchor` text-anchor; None leaves an attribute out. Strings are escaped, Markup is not.
+    """Writes `class_` as `class` and `text_anchor` as `text-anchor`, and omits None. Escapes strings, but not Markup.
 
-    Names are written in this package, never read from evidence.
+    Element and attribute names are not escaped: they must never come from evidence.
     """
-    told = "".join(
+    text = "".join(
         f' {key.strip("_").replace("_", "-")}="{escape(number(value) if isinstance(value, float) else value)}"'
         for key, value in attributes.items()
         if value is not None
     )
     inner = Markup("").join(children)
-    whole = f"<{name}{told}>{inner}</{name}>" if inner else f"<{name}{told}/>"
-    return Markup(whole)  # noqa: S704 - all that is in it was escaped above
+    whole = f"<{name}{text}>{inner}</{name}>" if inner else f"<{name}{text}/>"
+    return Markup(whole)  # noqa: S704 - all values were escaped above
 
 
 def picture(label: str, *children: Markup | str, **attributes: Value | None) -> Markup:
-    """An `<svg>` that says in words what it shows."""
+    """An `<svg>` with an accessible label."""
     return element("svg", *children, role="img", aria_label=label, **attributes)

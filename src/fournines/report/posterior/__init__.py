@@ -1,10 +1,13 @@
-"""What a campaign's drills say about how many nines the cloud will hold. Drills show that failovers work, never how
-often parts fail: each figure has an interval, and what no drill showed is called assumed.
+"""Bayesian estimates of availability from a campaign's drills.
 
-    read -> observation -> trial -> classes (coverage; recovery: how long)
-    rates file -> event_rates (gamma)         predict -> model: sources of outages, cut sets, as plain data
-    trial, model -> takeovers -> services -> years: P(yearly downtime <= budget), and what it hangs on
-    trial, model -> cuts                      all of them -> posterior -> text
+Drills show whether failovers work, not how often parts fail. Every figure therefore has an interval, and whatever no
+drill tested is marked as assumed. A *takeover* is a failover that the prediction charges for. A *world* is one Monte
+Carlo draw of all uncertain parameters.
 
-Pure but for `read`. Random draws are seeded by what is drawn, so nothing depends on the order of things.
+    evidence -> observation -> trial -> classes (coverage), recovery (durations)
+    rates file -> event_rates (gamma)         prediction -> design -> model: outage sources and cut sets
+    trial, model -> takeovers -> services -> years: P(SLO met), and its sensitivity to each parameter
+    trial, model -> cuts                      all of them -> posterior
+
+Pure. Each random stream is seeded by the name of its parameter, so results do not depend on the order of evaluation.
 """

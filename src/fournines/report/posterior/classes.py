@@ -1,4 +1,4 @@
-"""What the drills of each class say by themselves."""
+"""Coverage and recovery times for each class of drills."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from fournines.report.posterior.observation import Class
 from fournines.report.posterior.recovery import Recovery, recoveries
 from fournines.report.posterior.trial import Tally, Trial, by_class
 
-HARMLESS = "-"
-"""Letter of faults that injure nothing: there is nothing to recover from."""
+NULL_CLASS = "-"
+"""The class of the null fault, which has nothing to recover from."""
 
 
 @dataclass(frozen=True, slots=True)
 class Drilled:
-    """One class."""
+    """The statistics of one class."""
 
     of: Class
     letter: str
@@ -27,9 +27,9 @@ class Drilled:
 
     @property
     def coverage(self) -> Coverage | None:
-        """Share of such faults that it recovers from: Beta(1/2 + worked, 1/2 + failed), exactly. What is unknown is in
-        neither. None: the fault injures nothing."""
-        return None if self.letter == HARMLESS else coverage(self.tally.known, self.tally.failed)
+        """The probability of unattended recovery: exactly Beta(1/2 + worked, 1/2 + failed), ignoring unknown results.
+        None for the null fault."""
+        return None if self.letter == NULL_CLASS else coverage(self.tally.known, self.tally.failed)
 
     def as_json(self) -> Mapping[str, Any]:
         found = self.coverage

@@ -1,7 +1,7 @@
-"""Which drills took all parts of a minimal cut set at the same time; where none did, what becomes of it is assumed.
+"""Finds the drills that took down all parts of a minimal cut set at once. Without one, its effect is assumed.
 
-A drill that silences a host takes all its daemons too, and one on two hosts covers what one host needs. Hosts with the
-same roles stand for each other: that counts, and is told apart (`alike`).
+Silencing a host also takes down its daemons, and a drill covers every subset of what it took down. Hosts with the same
+roles are interchangeable; such drills are listed separately, in `alike`.
 """
 
 from __future__ import annotations
@@ -11,32 +11,32 @@ from dataclasses import dataclass
 from itertools import islice, permutations
 from typing import Any
 
-from fournines.report.posterior.figure import tidy
+from fournines.report.posterior.figure import rounded
 from fournines.report.posterior.model import Cut, Design
 from fournines.report.posterior.trial import Trial
 
-ORDER = 2
-"""The most parts that a cut set shown here has."""
-SHOWN = 20
-"""Of each service, the likeliest."""
-MOST_TRIED = 5040
-"""Ways to see a cut set's hosts in a drill's."""
+MAX_ORDER = 2
+"""Larger cut sets are not listed."""
+PER_SERVICE = 20
+"""Only this many of each service's most likely cut sets are considered."""
+MAX_PERMUTATIONS = 5040
+"""Limits the mappings tried from a cut set's hosts to a drill's hosts."""
 
 Roles = Mapping[str, frozenset[str]]
 
 
 @dataclass(frozen=True, slots=True)
 class Covered:
-    """One minimal cut set."""
+    """One minimal cut set and the drills that cover it."""
 
     parts: tuple[str, ...]
     probability: float
     services: tuple[str, ...]
-    """User-visible ones that it takes down."""
+    """The user-visible services that the cut set takes down."""
     drills: tuple[str, ...]
-    """That took these very parts; those that took least besides come first."""
+    """Drills that took down these same parts, those with the fewest hosts first."""
     alike: tuple[str, ...]
-    """That took their likes on other hosts of the same roles."""
+    """Drills that took down equivalent parts on other hosts with the same roles."""
 
     @property
     def assumed(self) -> bool:
@@ -45,7 +45,7 @@ class Covered:
     def as_json(self) -> Mapping[str, Any]:
         return {
             "parts": list(self.parts),
-            "probability": tidy(self.probability),
+            "probability": rounded(self.probability),
             "services": list(self.services),
             "drills": list(self.drills),
             "alike": list(self.alike),
@@ -54,7 +54,7 @@ class Covered:
 
 
 def covered(design: Design, trials: Iterable[Trial]) -> Sequence[Covered]:
-    """The likeliest first. Only drills of which it is known how they ended cover anything."""
+    """Most likely first. Only drills with a known result count."""
     known = sorted(
         (trial for trial in trials if trial.recovered is not None and trial.fault.hosts),
         key=lambda trial: (len(trial.fault.hosts), trial.drill),
@@ -62,8 +62,8 @@ def covered(design: Design, trials: Iterable[Trial]) -> Sequence[Covered]:
     services: dict[tuple[str, ...], list[str]] = {}
     cuts: dict[tuple[str, ...], Cut] = {}
     for model in design.models:
-        for cut in model.cuts[:SHOWN]:
-            if len(cut.parts) <= ORDER:
+        for cut in model.cuts[:PER_SERVICE]:
+            if len(cut.parts) <= MAX_ORDER:
                 cuts.setdefault(cut.parts, cut)
                 services.setdefault(cut.parts, []).append(model.name)
     found = [_covered(cut, tuple(services[parts]), known, design.roles) for parts, cut in cuts.items()]
@@ -71,17 +71,19 @@ def covered(design: Design, trials: Iterable[Trial]) -> Sequence[Covered]:
 
 
 def _covered(cut: Cut, services: tuple[str, ...], trials: Sequence[Trial], roles: Roles) -> Covered:
-    exact = [trial.drill for trial in trials if cut.drillable and takes(trial, cut.hosts, cut.daemons)]
+    exact = [trial.drill for trial in trials if cut.drillable and takes_down(trial, cut.hosts, cut.daemons)]
     alike = [
         trial.drill
         for trial in trials
-        if cut.drillable and trial.drill not in exact and any(takes(trial, *seen) for seen in _seen(cut, trial, roles))
+        if cut.drillable
+        and trial.drill not in exact
+        and any(takes_down(trial, *mapped) for mapped in _equivalents(cut, trial, roles))
     ]
     return Covered(cut.parts, cut.probability, services, tuple(exact), tuple(alike))
 
 
-def takes(trial: Trial, hosts: frozenset[str], daemons: frozenset[tuple[str, str]]) -> bool:
-    """Whether that drill took all of these hosts and daemons, of which there is one at least."""
+def takes_down(trial: Trial, hosts: frozenset[str], daemons: frozenset[tuple[str, str]]) -> bool:
+    """Whether the drill took down all of these hosts and daemons. False if both sets are empty."""
     fault = trial.fault
     silent = set(fault.hosts) if fault.silences else set[str]()
     stopped = {(fault.stops, host) for host in fault.hosts} if fault.stops else set[tuple[str, str]]()
@@ -89,13 +91,13 @@ def takes(trial: Trial, hosts: frozenset[str], daemons: frozenset[tuple[str, str
     return bool(hosts or daemons) and hosts <= silent and gone
 
 
-def _seen(cut: Cut, trial: Trial, roles: Roles) -> Iterator[tuple[frozenset[str], frozenset[tuple[str, str]]]]:
-    """The cut set with its hosts taken for others of the drill that have the same roles."""
+def _equivalents(cut: Cut, trial: Trial, roles: Roles) -> Iterator[tuple[frozenset[str], frozenset[tuple[str, str]]]]:
+    """The cut set under each mapping of its hosts to hosts of the drill with the same roles."""
     own = sorted({*cut.hosts, *(host for _, host in cut.daemons)})
-    for others in islice(permutations(sorted(trial.fault.hosts), len(own)), MOST_TRIED):
+    for others in islice(permutations(sorted(trial.fault.hosts), len(own)), MAX_PERMUTATIONS):
         if all(roles.get(a) == roles.get(b) for a, b in zip(own, others, strict=True)):
-            as_other = dict(zip(own, others, strict=True))
+            mapping = dict(zip(own, others, strict=True))
             yield (
-                frozenset(as_other[host] for host in cut.hosts),
-                frozenset((service, as_other[host]) for service, host in cut.daemons),
+                frozenset(mapping[host] for host in cut.hosts),
+                frozenset((service, mapping[host]) for service, host in cut.daemons),
             )

@@ -1,4 +1,4 @@
-"""A cloud's predictions -> the plain data that posteriors are made of."""
+"""Converts a cloud's predictions to the plain data of `model`."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from fournines.model.cloud import Cloud, Host
 from fournines.report.posterior.model import Cut, Design, Model, Takeover
 
 CUTS = 200
-"""Of each service, the likeliest: they say how its structure follows the rates."""
-_SILENT = frozenset({"host", "rack", "feed", "switch"})
-"""Kinds of parts with which hosts go silent."""
+"""This many of each service's most likely cut sets determine how its outages scale with the failure rates."""
+_HOST_KINDS = frozenset({"host", "rack", "feed", "switch"})
+"""Kinds of parts whose failure takes hosts down."""
 
 
 def design(cloud: Cloud) -> Design:
-    """Raises NinesError where a cloud is too large for an exact prediction. Simulates nothing."""
+    """Runs no simulation. Raises NinesError if the cloud is too large for an exact prediction."""
     found = list(predict(cloud))
     rate = found[0].analysis.rates["failover"] if found else None
     return Design(
@@ -49,21 +49,21 @@ def _model(prediction: Prediction) -> Model:
 
 
 class _Kinds:
-    """Shares of the rates by which parts fail, of whatever is asked of a part."""
+    """Splits a part's metric, such as its unavailability, by kind of failure rate."""
 
-    def __init__(self, rates: Mapping[str, Rate], ask: Callable[[Part, Mapping[str, Rate]], float]) -> None:
-        self.rates, self.ask = rates, ask
+    def __init__(self, rates: Mapping[str, Rate], metric: Callable[[Part, Mapping[str, Rate]], float]) -> None:
+        self.rates, self.metric = rates, metric
         self.off = {kind: replace(rate, counted=False) for kind, rate in rates.items()}
-        self.known: dict[tuple[str, str | None, bool], Mapping[str, float]] = {}
+        self.cache: dict[tuple[str, str | None, bool], Mapping[str, float]] = {}
 
     def of(self, part: Part) -> Mapping[str, float]:
-        """Rate -> what the part has by it alone. All parts of a kind have the same."""
+        """Kind of rate -> the part's metric with only that rate enabled. The same for all parts of a kind."""
         key = part.kind, part.of, bool(part.group)
-        if key not in self.known:
-            self.known[key] = {
-                rate.kind: self.ask(part, {**self.off, rate.kind: rate}) for rate in part.rates(self.rates)
+        if key not in self.cache:
+            self.cache[key] = {
+                rate.kind: self.metric(part, {**self.off, rate.kind: rate}) for rate in part.rates(self.rates)
             }
-        return self.known[key]
+        return self.cache[key]
 
 
 def _shares(found: Iterable[Mapping[str, float]]) -> Mapping[str, float]:
@@ -71,8 +71,8 @@ def _shares(found: Iterable[Mapping[str, float]]) -> Mapping[str, float]:
     for each in found:
         for kind, value in each.items():
             sums[kind] = sums.get(kind, 0.0) + value
-    whole = sum(sums.values())
-    return {kind: value / whole for kind, value in sorted(sums.items()) if value} if whole else {}
+    total = sum(sums.values())
+    return {kind: value / total for kind, value in sorted(sums.items()) if value} if total else {}
 
 
 def _takeover(loss: Loss, prediction: Prediction) -> Takeover:
@@ -101,7 +101,7 @@ def _takeover(loss: Loss, prediction: Prediction) -> Takeover:
 
 def _cut(found: CutSet, parts: Mapping[str, Part], cloud: Cloud, kinds: _Kinds) -> Cut:
     own = [parts[name] for name in found.events]
-    silent = frozenset(host.name for host in cloud.hosts if _silent(host, own, parts))
+    down = frozenset(host.name for host in cloud.hosts if _is_down(host, own, parts))
     daemons = frozenset(
         (part.loc[-1], each.host)
         for part in own
@@ -113,14 +113,14 @@ def _cut(found: CutSet, parts: Mapping[str, Part], cloud: Cloud, kinds: _Kinds) 
         found.events,
         found.probability,
         tuple(_shares([kinds.of(part)]) for part in own),
-        silent,
-        frozenset((service, host) for service, host in daemons if host not in silent),
-        all("daemon" in (part.kind, part.of) or _SILENT & {part.kind, part.of} for part in own),
+        down,
+        frozenset((service, host) for service, host in daemons if host not in down),
+        all("daemon" in (part.kind, part.of) or _HOST_KINDS & {part.kind, part.of} for part in own),
     )
 
 
-def _silent(host: Host, lost: Iterable[Part], parts: Mapping[str, Part]) -> bool:
-    """Whether it is down with these parts: itself, its rack, all its feeds or switches, or all its likes."""
+def _is_down(host: Host, lost: Iterable[Part], parts: Mapping[str, Part]) -> bool:
+    """Whether the host is down with these parts: itself, its rack, its whole group, or all its feeds or switches."""
     gone = {part.name for part in lost}
     groups = {(part.of, part.group) for part in lost if part.kind == "group"}
     mine = parts.get(f"host {host.name}")

@@ -1,9 +1,8 @@
-"""How often parts fail: a Gamma prior from what the rates file says, and what an operator has counted.
+"""Failure rates of parts: a Gamma prior from the rates file, updated with the operator's own counts.
 
-The prior has the file's mean, and a 95 % interval whose ends have the same ratio as those of the file's range: a
-range of [0.2, 3] around 1 is an order of magnitude of doubt, wherever in it the mean lies. Failures are a Poisson
-process, so n of them in t years of parts make Gamma(k, b) a Gamma(k + n, b + t). A range of no width is a figure that
-somebody knows.
+The prior has the file's mean, and the ends of its 95 % interval have the same ratio as the file's range: [0.2, 3]
+means an order of magnitude of uncertainty, wherever the mean lies in it. Failures are a Poisson process, so n failures
+in t part-years turn Gamma(k, b) into Gamma(k + n, b + t). A range of zero width is a known rate.
 """
 
 from __future__ import annotations
@@ -17,20 +16,20 @@ from typing import Any
 import numpy as np
 
 from fournines.design.predict.rates import Rate
-from fournines.report.posterior.figure import TAILS, Figure, Reals, generator, tidy
+from fournines.report.posterior.figure import TAILS, Figure, Reals, generator, rounded
 from fournines.report.posterior.gamma import gamma_quantile
 
 _SHAPES = (0.05, 1e5)
-"""Beyond them a range says nothing, or all."""
+"""Limits of the shape parameter. Beyond them a prior is practically uninformative, or exact."""
 
 
 @dataclass(frozen=True, slots=True)
 class Counted:
-    """Failures of one kind of part that an operator saw. Raises ValueError for less than none, or no time."""
+    """Observed failures of one kind of part. Raises ValueError for a negative count or an invalid duration."""
 
     events: int
     years: float
-    """Of parts: ten hosts in half a year are five."""
+    """Part-years: ten hosts for half a year are five."""
 
     def __post_init__(self) -> None:
         if self.events < 0 or not 0 < self.years < math.inf:
@@ -39,23 +38,23 @@ class Counted:
 
 @dataclass(frozen=True, slots=True)
 class EventRate:
-    """Gamma(shape, years): as if `shape` failures had been seen in so many years of parts."""
+    """Gamma(shape, years): equivalent to `shape` failures observed in `years` part-years."""
 
     kind: str
     what: str
     basis: str
-    """As in the rates file: published, assumed, yours; or counted."""
+    """`published`, `assumed` or `yours`, as in the rates file; or `counted`."""
     shape: float
-    """Infinite: the rate is known."""
+    """Infinite for a known rate."""
     years: float
     prior_per_year: float
-    """The mean that the rates file has."""
+    """The mean in the rates file."""
     known_per_year: float = 0.0
-    """Of an infinite shape."""
+    """The rate when `shape` is infinite."""
 
     @property
     def figure(self) -> Figure:
-        """Failures of one part a year."""
+        """Failures per part-year."""
         if math.isinf(self.shape):
             return Figure(*[self.known_per_year] * 3)
         mean = self.shape / self.years
@@ -63,7 +62,7 @@ class EventRate:
         return Figure(mean, min(low, mean), max(high, mean))
 
     def factors(self, draws: int, seed: int) -> Reals:
-        """The rate over the one that predictions have."""
+        """Draws of the rate, as multiples of the rate that predictions use."""
         if math.isinf(self.shape) or not self.prior_per_year:
             return np.ones(draws)
         drawn = generator(seed, "rate", self.kind).standard_gamma(self.shape, draws)
@@ -75,13 +74,13 @@ class EventRate:
             "what": self.what,
             "basis": self.basis,
             "per_year": self.figure.as_json(),
-            "shape": None if math.isinf(self.shape) else tidy(self.shape),
-            "years": None if math.isinf(self.shape) else tidy(self.years),
+            "shape": None if math.isinf(self.shape) else rounded(self.shape),
+            "years": None if math.isinf(self.shape) else rounded(self.years),
         }
 
 
 def event_rate(rate: Rate, counted: Counted | None = None) -> EventRate:
-    """What is known of one kind of part. A rate that the operator has fixed is left as it is."""
+    """The posterior rate of one kind of part. A rate that the operator fixed ignores `counted`."""
     low, high = rate.range
     if not rate.per_year or low >= high:
         return EventRate(rate.kind, rate.what, rate.basis, math.inf, math.inf, rate.per_year, rate.per_year)
@@ -94,12 +93,12 @@ def event_rate(rate: Rate, counted: Counted | None = None) -> EventRate:
 
 @cache
 def shape_of(ratio: float) -> float:
-    """Of the Gamma distribution the upper end of whose 95 % interval is so many times (above 1) the lower one."""
+    """The shape of the Gamma distribution whose 95 % interval has this ratio (above 1) of upper to lower end."""
     low, high = _SHAPES
     while high / low > 1 + 1e-5:
         middle = math.sqrt(low * high)
         below, above = (gamma_quantile(tail, middle) for tail in TAILS)
-        # The larger the shape, the narrower.
+        # A larger shape gives a narrower interval.
         if not below or above / below > ratio:
             low = middle
         else:

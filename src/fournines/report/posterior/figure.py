@@ -1,4 +1,4 @@
-"""A number that is not known: its mean and an interval, from draws that are the same each time."""
+"""An uncertain quantity as mean and interval, and reproducible random streams."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from numpy.typing import NDArray
 Reals = NDArray[np.float64]
 
 TAILS = (0.025, 0.975)
-"""Of every interval here: equal ones."""
+"""Every interval in this package is equal-tailed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """Mean and equal-tailed 95 % interval, widened to hold the mean where a long tail pulls that out of it."""
+    """Mean and equal-tailed 95 % interval. The interval is widened if a long tail puts the mean outside it."""
 
     mean: float
     low: float
@@ -33,14 +33,14 @@ class Figure:
         return cls(mean, min(low, mean), max(high, mean))
 
     def as_json(self) -> Mapping[str, float]:
-        return {"mean": tidy(self.mean), "low": tidy(self.low), "high": tidy(self.high)}
+        return {"mean": rounded(self.mean), "low": rounded(self.low), "high": rounded(self.high)}
 
 
-def tidy(value: float) -> float:
+def rounded(value: float) -> float:
     """Six significant digits: more are noise, and differ between machines."""
     return float(f"{value:.6g}")
 
 
 def generator(seed: int, *names: str) -> Generator:
-    """Of what has these names. The same draws whatever else is drawn."""
+    """A random stream that depends only on the seed and these names."""
     return np.random.default_rng([seed, *"\0".join(names).encode()])

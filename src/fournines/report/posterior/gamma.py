@@ -11,7 +11,7 @@ TINY = 1e-300
 def gamma_cdf(x: float, shape: float) -> float:
     """P(X <= x), the regularised incomplete gamma function P(shape, x), for shape > 0.
 
-    By its series (DLMF 8.11.4) below the mean, and by the continued fraction of the rest (8.9.2) above it.
+    Uses the series (DLMF 8.11.4) below the mean, and the continued fraction of the complement (8.9.2) above it.
     """
     if x <= 0:
         return 0.0

@@ -1,6 +1,6 @@
-"""What a prediction stands on, as plain data: sources of a service's outages, and what must be down at the same time.
+"""The inputs of a prediction as plain data: each service's outage sources, takeovers and minimal cut sets.
 
-`kinds` says which rates of the rates file a frequency or an unavailability comes from: kind -> share, together 1.
+A `kinds` field splits a frequency or an unavailability by the rates of the rates file: kind -> share, summing to 1.
 """
 
 from __future__ import annotations
@@ -14,46 +14,46 @@ from fournines.model.columns import Column
 
 @dataclass(frozen=True, slots=True)
 class Takeover:
-    """Losses of one service's members that others take over from, as a user-visible service feels them."""
+    """The failovers of one service, and their cost to one user-visible service."""
 
     service: str
     what: str
-    """Whose loss: `hosts` or `daemons`."""
+    """What fails: `hosts` or `daemons`."""
     per_year: float
     seconds: float
-    """The bound for one that succeeds."""
+    """The timer bound of a successful takeover."""
     coverage: float
-    """As predicted; 0: nobody may take over."""
+    """The predicted probability of success; 0 if the design has no automatic failover."""
     failed_seconds: float
-    """Mean time that one costs which does not."""
+    """Mean outage of a failed takeover."""
     share: float
-    """Of the clients that wait."""
+    """The share of clients affected."""
     each: bool
-    """Any member's loss costs it; else only that of the active one."""
+    """Whether losing any member causes an outage, rather than only the active one."""
     members: frozenset[str]
     """Hosts of the service."""
     kinds: Mapping[str, float]
 
     @property
     def key(self) -> tuple[str, str]:
-        """The same for all user-visible services that feel it."""
+        """The same for all user-visible services that the takeover affects."""
         return self.service, self.what
 
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """A minimal cut set: with all of these down, and nothing else, the service is."""
+    """A minimal cut set: the service is down when all of these parts are."""
 
     parts: tuple[str, ...]
     probability: float
     kinds: tuple[Mapping[str, float], ...]
-    """Of each part."""
+    """One for each part."""
     hosts: frozenset[str]
-    """That are down with these parts."""
+    """The hosts that are down with these parts."""
     daemons: frozenset[tuple[str, str]]
-    """(service, host) of those that are down on hosts which live."""
+    """(service, host) of the daemons that are down on running hosts."""
     drillable: bool
-    """Taking these hosts and daemons is the same as losing the parts."""
+    """Whether taking down these hosts and daemons is equivalent to losing the parts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,22 +64,22 @@ class Model:
     title: str
     column: Column
     budget_s: float
-    """Of a year."""
+    """The downtime that the SLO allows in a year."""
     outages: tuple[Stream, ...]
-    """Too few parts are up: as `fournines.design.predict.outages`."""
+    """Outages from too few parts being up; see `fournines.design.predict.outages`."""
     takeovers: tuple[Takeover, ...]
     cuts: tuple[Cut, ...]
-    """The likeliest first; of many not all."""
+    """Most likely first; a long list is truncated."""
 
 
 @dataclass(frozen=True, slots=True)
 class Design:
-    """A cloud, as far as drills and predictions speak of it."""
+    """The prediction models of one cloud."""
 
     cloud: str
     models: tuple[Model, ...]
     roles: Mapping[str, frozenset[str]]
     """Host -> its roles."""
     failover: tuple[float, float, float]
-    """What the rates file says of coverage: mean, low, high."""
+    """Failover coverage from the rates file: mean, low, high."""
     failover_basis: str

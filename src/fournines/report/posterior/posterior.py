@@ -1,4 +1,4 @@
-"""All that a campaign's drills say, as data."""
+"""Combines all statistics of a campaign."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.report.posterior.event_rates import Counted, EventRate, event_rat
 from fournines.report.posterior.model import Design
 from fournines.report.posterior.observation import Observation
 from fournines.report.posterior.services import Service, Worlds, service
-from fournines.report.posterior.takeovers import spoken
+from fournines.report.posterior.takeovers import evidence_for
 from fournines.report.posterior.trial import Tally, Trial, trials
 
 WORLDS = 1000
@@ -21,20 +21,20 @@ WORLDS = 1000
 
 @dataclass(frozen=True, slots=True)
 class Posterior:
-    """Of one cloud as it is configured and hosted now."""
+    """The estimates for one cloud in one configuration."""
 
     cloud: str
     configuration: str
     fidelity: str
-    """What all figures of services are of; empty: nothing was drilled."""
+    """The fidelity of the drills behind `services`; empty without drills."""
     connections: str
-    """Likewise."""
+    """Their connection mode; empty without drills."""
     tally: Tally
-    """Of drills that injure something."""
+    """Excludes null drills."""
     unknown: tuple[tuple[str, str], ...]
-    """(drill, why): how it ended is not known."""
+    """(drill, reason) for each drill with an unknown result."""
     classes: tuple[Drilled, ...]
-    """Of all configurations, fidelities and connections that there were."""
+    """Includes all configurations, fidelities and connection modes."""
     rates: tuple[EventRate, ...]
     services: tuple[Service, ...]
     cuts: tuple[Covered, ...]
@@ -42,7 +42,7 @@ class Posterior:
     seed: int
 
     def as_json(self) -> Mapping[str, Any]:
-        """The same input gives the same bytes. Probabilities are of what is assumed here, never proofs."""
+        """Deterministic. The probabilities are conditional on the model's assumptions."""
         return {
             "cloud": self.cloud,
             "configuration": self.configuration,
@@ -69,9 +69,11 @@ def posterior(
     worlds: int = WORLDS,
     seed: int = 0,
 ) -> Posterior:
-    """`rates`: as `fournines.design.predict.rates.rates` gives them for the cloud; `counted`: kind of part -> failures that
-    the operator saw. Figures of services are of drills of one configuration (None: that of the last drill) and of that
-    drill's fidelity and connections. Takes some seconds for a cloud that offers everything.
+    """Takes a few seconds for a cloud with all services.
+
+    `rates` comes from `fournines.design.predict.rates.rates`. `counted` maps a kind of part to its observed failures.
+    Service figures use only the drills of `configuration` (default: that of the last drill) that have the fidelity and
+    connection mode of the last of them.
     """
     found = list(observations)
     drills = trials(found)
@@ -79,11 +81,11 @@ def posterior(
     known = {
         kind: event_rate(rate, counts.get(kind)) for kind, rate in rates.items() if rate.counted and kind != "failover"
     }
-    alike = _alike(drills, configuration)
+    comparable = _comparable(drills, configuration)
     takeovers = {each.key: each for model in design.models for each in model.takeovers}
     drawn = Worlds(
         {kind: rate.factors(worlds, seed) for kind, rate in known.items()},
-        {key: spoken(each, alike) for key, each in takeovers.items()},
+        {key: evidence_for(each, comparable) for key, each in takeovers.items()},
         design.failover,
         worlds,
         seed,
@@ -91,27 +93,27 @@ def posterior(
     bases = {kind: rate.basis for kind, rate in known.items()}
     return Posterior(
         cloud=design.cloud,
-        configuration=alike[-1].of.configuration if alike else configuration or "",
-        fidelity=alike[-1].of.fidelity if alike else "",
-        connections=alike[-1].of.connections if alike else "",
+        configuration=comparable[-1].of.configuration if comparable else configuration or "",
+        fidelity=comparable[-1].of.fidelity if comparable else "",
+        connections=comparable[-1].of.connections if comparable else "",
         tally=Tally.of(trial for trial in drills if trial.fault.letter != "-"),
         unknown=tuple((trial.drill, trial.why) for trial in drills if trial.recovered is None),
         classes=tuple(drilled(drills, seed)),
         rates=tuple(known.values()),
         services=tuple(service(model, drawn, bases) for model in design.models),
-        cuts=tuple(covered(design, alike)),
+        cuts=tuple(covered(design, comparable)),
         worlds=worlds,
         seed=seed,
     )
 
 
-def _alike(drills: Iterable[Trial], configuration: str | None) -> list[Trial]:
-    """Those of one configuration, of one fidelity and of clients that connected alike."""
+def _comparable(drills: Iterable[Trial], configuration: str | None) -> list[Trial]:
+    """The trials of one configuration, fidelity and connection mode."""
     of = [trial for trial in drills if configuration in (None, trial.of.configuration)]
     if not of:
         return []
 
-    def circumstances(trial: Trial) -> tuple[str, str, str]:
+    def conditions(trial: Trial) -> tuple[str, str, str]:
         return trial.of.configuration, trial.of.fidelity, trial.of.connections
 
-    return [trial for trial in of if circumstances(trial) == circumstances(of[-1])]
+    return [trial for trial in of if conditions(trial) == conditions(of[-1])]

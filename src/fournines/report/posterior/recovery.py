@@ -1,4 +1,4 @@
-"""How long clients of one column waited in drills of one class: the charged upper bounds."""
+"""Recovery times for one column of the budget table in one class of drills, from the outages' upper bounds."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ import numpy as np
 
 from fournines.design.faulttree.coverage import coverage
 from fournines.model.columns import Column
-from fournines.report.posterior.figure import Figure, generator, tidy
+from fournines.report.posterior.figure import Figure, generator, rounded
 from fournines.report.posterior.observation import Class
 from fournines.report.posterior.trial import Trial
 
 PERCENTILES = (50, 90, 95)
-RESAMPLED = 1000
+RESAMPLES = 1000
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,24 +25,23 @@ class Recovery:
 
     column: Column
     seconds: tuple[float, ...]
-    """Sorted, of the drills that recovered; worst outage of each."""
+    """The worst outage of each drill that recovered, sorted."""
     percentiles: Mapping[int, Figure]
-    """Seconds that so many in 100 of those stay within, each one that was measured; intervals by bootstrap. Empty where
-    nothing was measured."""
+    """Nearest-rank percentiles of `seconds`, with bootstrap intervals. Empty without measurements."""
     failed: int
-    """Drills that did not recover: within no budget, and in no percentile."""
+    """Drills that did not recover. They count as over budget, and are not in the percentiles."""
     unknown: int
-    """Drills of which that, or how long, is not known: in nothing here."""
+    """Drills with an unknown result or duration. They are in no other figure."""
     budget_s: float | None
-    """The tightest one, None where any of them had none."""
+    """The smallest budget; None if any drill had none."""
     bound_s: float | None
-    """The widest one, None where any of them had none."""
+    """The largest timer bound; None if any drill had none."""
     within: int | None
-    """Of `seconds`, those within the budget."""
+    """How many of `seconds` are within the budget."""
 
     @property
     def share(self) -> Figure | None:
-        """Of drills that are known, those within the budget (Jeffreys)."""
+        """The share of drills with a known result that were within budget (Jeffreys prior)."""
         if self.within is None:
             return None
         known = len(self.seconds) + self.failed
@@ -53,42 +52,42 @@ class Recovery:
         share = self.share
         return {
             "column": self.column,
-            "seconds": [tidy(each) for each in self.seconds],
+            "seconds": [rounded(each) for each in self.seconds],
             "percentiles": {f"p{at}": figure.as_json() for at, figure in self.percentiles.items()},
             "failed": self.failed,
             "unknown": self.unknown,
             "budget_s": self.budget_s,
-            "bound_s": None if self.bound_s is None else tidy(self.bound_s),
+            "bound_s": None if self.bound_s is None else rounded(self.bound_s),
             "within_budget": self.within,
             "share_within_budget": None if share is None else share.as_json(),
         }
 
 
 def recoveries(of: Class, trials: Sequence[Trial], seed: int) -> Sequence[Recovery]:
-    """Of one class's trials, one for each column that a probe of them has."""
-    there = {each.column for trial in trials for each in trial.seen}
+    """One for each column that the class's trials probed."""
+    probed = {each.column for trial in trials for each in trial.observations}
     columns: tuple[Column, ...] = get_args(Column)
-    return [_recovery(of, column, trials, seed) for column in columns if column in there]
+    return [_recovery(of, column, trials, seed) for column in columns if column in probed]
 
 
 def _recovery(of: Class, column: Column, trials: Sequence[Trial], seed: int) -> Recovery:
     seconds: list[float] = []
     failed = unknown = 0
-    seen = [each for trial in trials for each in trial.by(column)]
+    observations = [each for trial in trials for each in trial.in_column(column)]
     for trial in trials:
-        probes = trial.by(column)
-        said = {each.recovered for each in probes}
+        probes = trial.in_column(column)
+        results = {each.recovered for each in probes}
         uppers = [each.outage.upper_s if each.outage else None for each in probes]
         known = [each for each in uppers if each is not None]
-        if False in said:
+        if False in results:
             failed += 1
-        elif said != {True} or len(known) < len(uppers):
+        elif results != {True} or len(known) < len(uppers):
             unknown += 1
         else:
             seconds.append(max(known))
     seconds.sort()
-    budgets = [each.budget_s for each in seen]
-    bounds = [each.bound_s for each in seen]
+    budgets = [each.budget_s for each in observations]
+    bounds = [each.bound_s for each in observations]
     numbers = [each for each in budgets if each is not None]
     budget = min(numbers) if len(numbers) == len(budgets) else None
     widest = [each for each in bounds if each is not None]
@@ -109,7 +108,7 @@ def _percentiles(seconds: Sequence[float], seed: int, of: Class, column: str) ->
         return {}
     rng = generator(seed, "recovery", of.fault, *of.roles, of.configuration, of.fidelity, of.connections, column)
     size = len(seconds)
-    drawn = np.sort(np.array(seconds)[rng.integers(size, size=(RESAMPLED, size))], axis=1)
+    drawn = np.sort(np.array(seconds)[rng.integers(size, size=(RESAMPLES, size))], axis=1)
     found: dict[int, Figure] = {}
     for at in PERCENTILES:
         place = math.ceil(at * size / 100) - 1

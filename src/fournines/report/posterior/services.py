@@ -1,13 +1,12 @@
-"""How likely each user-visible service stays within its year's budget, given what drills and rates say.
+"""P(SLO met) for each user-visible service: the probability that a year's downtime stays within its budget.
 
-A world is one draw of all that is not known: each kind's failure rate, each takeover's coverage and its mean time. In
-each world the probability is computed; its mean over worlds is what to bet on, and the interval is of the worlds.
-Worlds are the same for all services. What is not drawn is taken for known: repair times, shares of common failures,
-the structure.
+A world is one draw of all uncertain parameters: each failure rate, and each takeover's coverage and mean duration. The
+probability is computed in each world; the result is its mean and interval over worlds. All services share the same
+worlds. Repair times, common-cause shares and the structure are treated as known.
 
-What one part brings about alone comes as often as the rate says that it fails by. What several bring about together
-follows the rates by the likeliest cut sets, of which each part's unavailability is taken to be proportional to its
-rates. An outage takes as long as predicted.
+The frequency of a single-part outage scales with that part's failure rate. The frequency of multi-part outages scales
+with the most likely cut sets, assuming that a part's unavailability is proportional to its rates. Outage durations are
+as predicted.
 """
 
 from __future__ import annotations
@@ -19,47 +18,47 @@ from typing import Any
 
 import numpy as np
 
-from fournines.report.posterior.figure import Figure, Reals, tidy
+from fournines.report.posterior.figure import Figure, Reals, rounded
 from fournines.report.posterior.model import Model
-from fournines.report.posterior.takeovers import Spoken, assumed
+from fournines.report.posterior.takeovers import TakeoverEvidence, assumed
 from fournines.report.posterior.years import Outages, within
 
 Key = tuple[str, str]
-"""Of a takeover: service, and `hosts` or `daemons`."""
+"""Identifies a takeover: the service, and `hosts` or `daemons`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Worlds:
-    """Draws, as many of each."""
+    """`count` draws of each uncertain parameter."""
 
     factors: Mapping[str, Reals]
-    """Kind of rate -> the rate over the predicted one."""
-    spoken: Mapping[Key, Spoken]
+    """Kind of rate -> its draws, as multiples of the predicted rate."""
+    evidence: Mapping[Key, TakeoverEvidence]
     assumption: tuple[float, float, float]
-    """Of coverage: mean, low, high."""
+    """The assumed coverage: mean, low, high."""
     count: int
     seed: int
 
     def factor(self, kinds: Mapping[str, float]) -> Reals:
-        """Of what has these shares of its frequency by these rates."""
+        """The factor for a frequency that has these shares by kind of rate."""
         parts = [share * self.factors[kind] for kind, share in kinds.items()]
         return np.sum(parts, axis=0) if parts else np.ones(self.count)
 
 
 @dataclass(frozen=True, slots=True)
 class Influence:
-    """Something unknown that makes the probability unknown."""
+    """The sensitivity of P(SLO met) to one uncertain parameter."""
 
     name: str
     share: float
-    """Of the uncertainty: its squared rank correlation with the probability, over the sum of all."""
+    """The parameter's share of the uncertainty: its squared rank correlation with the probability, normalised."""
     assumed: bool
-    """No drill and no published figure speaks of it."""
+    """Neither a drill nor a published figure supports the parameter."""
     figure: Figure
-    """Its own: a coverage, seconds, or failures over the predicted ones."""
+    """The parameter itself: a coverage, seconds, or a multiple of the predicted rate."""
 
     def as_json(self) -> Mapping[str, Any]:
-        return {"name": self.name, "share": tidy(self.share), "assumed": self.assumed, **self.figure.as_json()}
+        return {"name": self.name, "share": rounded(self.share), "assumed": self.assumed, **self.figure.as_json()}
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,25 +68,25 @@ class Service:
     name: str
     title: str
     budget_s: float
-    """Of a year."""
+    """The downtime that the SLO allows in a year."""
     met: Figure
     """P(yearly downtime <= budget), over worlds."""
     met_assumed: float
-    """The same if no drill had been made: by the assumptions of the rates file alone."""
+    """The prior: the same probability from the rates file alone, without drills."""
     minutes: Figure
     """Mean minutes a year, over worlds."""
     influences: tuple[Influence, ...]
-    """The weakest first."""
+    """Largest share first."""
     undrilled: tuple[str, ...]
-    """Takeovers of which no drill speaks."""
+    """The takeovers that no drill exercised."""
 
     def as_json(self) -> Mapping[str, Any]:
         return {
             "name": self.name,
             "title": self.title,
-            "budget_minutes": tidy(self.budget_s / 60),
+            "budget_minutes": rounded(self.budget_s / 60),
             "p_within_budget": self.met.as_json(),
-            "p_if_nothing_were_drilled": tidy(self.met_assumed),
+            "p_if_nothing_were_drilled": rounded(self.met_assumed),
             "mean_minutes_per_year": self.minutes.as_json(),
             "influences": [each.as_json() for each in self.influences],
             "undrilled": list(self.undrilled),
@@ -95,27 +94,27 @@ class Service:
 
 
 def service(model: Model, worlds: Worlds, bases: Mapping[str, str]) -> Service:
-    """`bases`: kind of rate -> `published`, `assumed`, ..., as the rates file has it."""
+    """`bases` maps each kind of rate to its basis in the rates file: `published`, `assumed`, ..."""
     sources = [*_structure(model, worlds)]
-    before = list(sources)
+    prior_sources = list(sources)
     drawn: list[tuple[str, bool, Reals]] = []
     kinds = {kind for cut in model.cuts for part in cut.kinds for kind in part}
     for takeover in model.takeovers:
-        said = worlds.spoken[takeover.key]
+        observed = worlds.evidence[takeover.key]
         kinds |= takeover.kinds.keys()
-        often = takeover.per_year * takeover.share * worlds.factor(takeover.kinds)
-        coverage = said.coverage(worlds.assumption, worlds.count, worlds.seed)
-        seconds = said.seconds(model.column, worlds.count, worlds.seed)
+        per_year = takeover.per_year * takeover.share * worlds.factor(takeover.kinds)
+        coverage = observed.coverage(worlds.assumption, worlds.count, worlds.seed)
+        seconds = observed.seconds(model.column, worlds.count, worlds.seed)
         failed = np.full(worlds.count, takeover.failed_seconds)
-        sources += [Outages(often * coverage, seconds, False), Outages(often * (1 - coverage), failed, True)]
-        guess = np.zeros(worlds.count)
+        sources += [Outages(per_year * coverage, seconds, False), Outages(per_year * (1 - coverage), failed, True)]
+        prior = np.zeros(worlds.count)
         if takeover.coverage:
-            guess = assumed(worlds.assumption, worlds.count, worlds.seed, *takeover.key)
+            prior = assumed(worlds.assumption, worlds.count, worlds.seed, *takeover.key)
         bound = np.full(worlds.count, takeover.seconds)
-        before += [Outages(often * guess, bound, False), Outages(often * (1 - guess), failed, True)]
-        called = f"{takeover.service}, lost {takeover.what}"
-        drawn.append((f"coverage of {called}", said.assumed, coverage))
-        drawn.append((f"seconds of {called}", said.assumed, seconds))
+        prior_sources += [Outages(per_year * prior, bound, False), Outages(per_year * (1 - prior), failed, True)]
+        label = f"{takeover.service}, lost {takeover.what}"
+        drawn.append((f"coverage of {label}", observed.assumed, coverage))
+        drawn.append((f"seconds of {label}", observed.assumed, seconds))
     drawn += [(f"rate of {kind}", bases.get(kind) == "assumed", worlds.factors[kind]) for kind in sorted(kinds)]
     met = within(sources, model.budget_s, worlds.count)
     minutes = sum((each.per_year * each.mean_s for each in sources), np.zeros(worlds.count)) / 60
@@ -124,23 +123,23 @@ def service(model: Model, worlds: Worlds, bases: Mapping[str, str]) -> Service:
         model.title,
         model.budget_s,
         Figure.of(met),
-        float(within(before, model.budget_s, worlds.count).mean()),
+        float(within(prior_sources, model.budget_s, worlds.count).mean()),
         Figure.of(minutes),
         tuple(_influences(drawn, met)),
-        tuple(f"{each.service}, lost {each.what}" for each in model.takeovers if worlds.spoken[each.key].assumed),
+        tuple(f"{each.service}, lost {each.what}" for each in model.takeovers if worlds.evidence[each.key].assumed),
     )
 
 
 def _structure(model: Model, worlds: Worlds) -> Iterator[Outages]:
-    """Too few parts are up."""
-    together = _together(model, worlds)
+    """The outages from too few parts being up."""
+    multi_part = _multi_part_factor(model, worlds)
     for each in model.outages:
-        factor = worlds.factor({each.cause: 1.0}) if each.cause else together
+        factor = worlds.factor({each.cause: 1.0}) if each.cause else multi_part
         yield Outages(each.per_year * factor, np.full(worlds.count, each.mean_s), True)
 
 
-def _together(model: Model, worlds: Worlds) -> Reals:
-    """How often several parts are down at the same time, over what is predicted."""
+def _multi_part_factor(model: Model, worlds: Worlds) -> Reals:
+    """The frequency of multi-part outages, as a multiple of the predicted one."""
     known: dict[tuple[tuple[str, float], ...], Reals] = {}
     total, weight = np.zeros(worlds.count), 0.0
     for cut in (cut for cut in model.cuts if len(cut.parts) > 1):
@@ -157,16 +156,16 @@ def _together(model: Model, worlds: Worlds) -> Reals:
 
 def _influences(drawn: Sequence[tuple[str, bool, Reals]], met: Reals) -> Sequence[Influence]:
     squares = [_correlation(values, met) ** 2 for _, _, values in drawn]
-    whole = math.fsum(squares)
+    total = math.fsum(squares)
     found = [
-        Influence(name, square / whole if whole else 0.0, guessed, Figure.of(values))
-        for (name, guessed, values), square in zip(drawn, squares, strict=True)
+        Influence(name, square / total if total else 0.0, is_assumed, Figure.of(values))
+        for (name, is_assumed, values), square in zip(drawn, squares, strict=True)
     ]
     return sorted(found, key=lambda each: (-each.share, each.name))
 
 
 def _correlation(one: Reals, other: Reals) -> float:
-    """Spearman's; 0 where one of them is the same in all worlds."""
+    """Spearman's rank correlation; 0 if either input is constant."""
     if np.ptp(one) == 0 or np.ptp(other) == 0:
         return 0.0
     return float(np.corrcoef(_ranks(one), _ranks(other))[0, 1])

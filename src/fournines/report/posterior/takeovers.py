@@ -1,13 +1,12 @@
-"""Which drills speak of a failover that predictions charge, and what they say of it: whether it works, how long it
-takes.
+"""Matches drills to the takeovers in a prediction, and estimates each takeover's coverage and duration.
 
-A drill speaks of the loss of a service's hosts when it silenced one of them, and of the loss of its daemons when it
-ended one. Where only the active member's loss costs something, the drill must have aimed at that: a controller that had
-neither VIP nor writer shows nothing of theirs.
+A drill exercises the loss of a service's hosts if it silenced one of them, and the loss of its daemons if it stopped
+one. If only the active member matters, the drill must have targeted that member: losing a controller that holds neither
+the VIP nor the writer tests neither failover.
 
-Each class of drills keeps a posterior of its own (Jeffreys). A takeover of which several classes speak, as power loss
-and isolation, is taken for any of them with equal chance: that pools nothing, no class's failures are lost among
-another one's drills, and one more success never lowers it. Of which no drill speaks has what the rates file assumes.
+Each class of drills has its own posterior (Jeffreys prior). A takeover that several classes exercise, such as power
+loss and isolation, weights them equally. Without pooling, one class's successes cannot dilute another's failures, and
+one more success never lowers the estimate. A takeover without drills has the coverage that the rates file assumes.
 """
 
 from __future__ import annotations
@@ -29,17 +28,17 @@ from fournines.services import catalogue
 
 
 @dataclass(frozen=True, slots=True)
-class Spoken:
-    """What drills say of one takeover."""
+class TakeoverEvidence:
+    """The drills that exercised one takeover."""
 
     takeover: Takeover
     classes: Mapping[Class, Tally]
-    """Those with a drill that speaks of it, known or unknown how it ended."""
+    """The classes of those drills, including drills with an unknown result."""
     trials: tuple[Trial, ...]
 
     @property
     def drilled(self) -> Sequence[Class]:
-        """Those of which at least one drill is known."""
+        """The classes with at least one known result."""
         return [each for each, tally in self.classes.items() if tally.known]
 
     @property
@@ -47,10 +46,10 @@ class Spoken:
         return not self.drilled
 
     def coverage(self, assumption: tuple[float, float, float], draws: int, seed: int) -> Reals:
-        """Draws of the share of such takeovers that succeed. `assumption`: mean, low, high."""
+        """Draws of the probability that the takeover succeeds. `assumption` is (mean, low, high)."""
         names = self.takeover.key
         if self.assumed:
-            # Nobody may take over, says the design.
+            # A predicted coverage of 0 means that the design has no automatic failover.
             return assumed(assumption, draws, seed, *names) if self.takeover.coverage else np.zeros(draws)
         found = [
             beta(tally.worked, tally.failed, draws, seed, *names, each.fault, *each.roles)
@@ -60,25 +59,25 @@ class Spoken:
         return np.mean(found, axis=0)
 
     def seconds(self, column: Column, draws: int, seed: int) -> Reals:
-        """Draws of the mean time that one costs which succeeds, by a Bayesian bootstrap (Rubin 1981) of the upper
-        bounds that drills measured; what the timers allow counts as one more of them, and alone where there are none.
+        """Draws of the mean duration of a successful takeover, by a Bayesian bootstrap (Rubin 1981) of the measured
+        upper bounds. The timer bound counts as one more measurement, so it is the result without drills.
         """
         sample = np.array([self.takeover.seconds, *charged(self.trials, column)])
         weights = generator(seed, "seconds", *self.takeover.key, column).standard_exponential((sample.size, draws))
         return sample @ (weights / weights.sum(axis=0))
 
 
-def spoken(takeover: Takeover, trials: Iterable[Trial]) -> Spoken:
-    """What these trials, of one configuration and fidelity, say of it."""
-    own = tuple(trial for trial in trials if speaks(trial, takeover))
-    return Spoken(takeover, {each: Tally.of(found) for each, found in by_class(own).items()}, own)
+def evidence_for(takeover: Takeover, trials: Iterable[Trial]) -> TakeoverEvidence:
+    """`trials` must share one configuration and fidelity."""
+    matching = tuple(trial for trial in trials if exercises(trial, takeover))
+    return TakeoverEvidence(takeover, {each: Tally.of(found) for each, found in by_class(matching).items()}, matching)
 
 
-def speaks(trial: Trial, takeover: Takeover) -> bool:
-    """Whether that drill made others take over what this is about."""
+def exercises(trial: Trial, takeover: Takeover) -> bool:
+    """Whether the drill forced this takeover."""
     fault = trial.fault
-    struck = takeover.members & set(fault.hosts)
-    if fault.blocks or not struck or struck == takeover.members:
+    affected = takeover.members & set(fault.hosts)
+    if fault.blocks or not affected or affected == takeover.members:
         return False
     stopped = not fault.silences and fault.stops == takeover.service
     active = catalogue()[takeover.service].primary
@@ -88,11 +87,11 @@ def speaks(trial: Trial, takeover: Takeover) -> bool:
 
 
 def charged(trials: Iterable[Trial], column: Column) -> list[float]:
-    """Of each trial that succeeded: all its outages together, of that column's worst probe. None where one of its
-    probes does not know."""
+    """For each successful trial, the total outage of the column's worst probe. Skips a trial if any probe's total is
+    unknown."""
     found: list[float] = []
     for trial in trials:
-        totals = [each.total.upper_s if each.total else None for each in trial.by(column)]
+        totals = [each.total.upper_s if each.total else None for each in trial.in_column(column)]
         known = [each for each in totals if each is not None]
         if trial.recovered and known and len(known) == len(totals):
             found.append(max(known))
@@ -100,8 +99,8 @@ def charged(trials: Iterable[Trial], column: Column) -> list[float]:
 
 
 def beta(worked: int, failed: int, draws: int, seed: int, *names: str) -> Reals:
-    """Draws of Beta(worked + 1/2, failed + 1/2), as X / (X + Y) of two gamma variates made of a half and of one
-    exponential for each drill: one more success adds to X what is not negative, so it lowers no draw."""
+    """Draws of Beta(worked + 1/2, failed + 1/2) as X / (X + Y), where each gamma variate is Gamma(1/2) plus one
+    exponential for each drill. One more success only adds to X, so it lowers no draw."""
     sums: list[Reals] = []
     for name, count in (("worked", worked), ("failed", failed)):
         rng = generator(seed, "coverage", name, *names)
@@ -113,7 +112,7 @@ def beta(worked: int, failed: int, draws: int, seed: int, *names: str) -> Reals:
 
 
 def assumed(assumption: tuple[float, float, float], draws: int, seed: int, *names: str) -> Reals:
-    """Draws of a Beta with that mean, whose 95 % interval begins at that low end; of no width where there is none."""
+    """Draws of the Beta with this mean whose 95 % interval starts at `low`; constant if there is no such Beta."""
     mean, low, _ = assumption
     if not 0 < low < mean < 1:
         return np.full(draws, mean)
@@ -123,7 +122,7 @@ def assumed(assumption: tuple[float, float, float], draws: int, seed: int, *name
 
 @cache
 def _size(mean: float, low: float) -> float:
-    """Of a Beta distribution with that mean, how many drills it is worth: the larger, the narrower."""
+    """The effective sample size of that Beta. A larger one gives a narrower interval."""
     small, large = 0.1, 1e6
     while large / small > 1 + 1e-5:
         middle = math.sqrt(small * large)

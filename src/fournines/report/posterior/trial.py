@@ -1,4 +1,4 @@
-"""One drill is one trial, however many probes watched it: they saw the same failover."""
+"""Groups observations into trials. A drill is one trial, since all its probes observe the same failover."""
 
 from __future__ import annotations
 
@@ -13,40 +13,41 @@ from fournines.report.posterior.observation import Class, Observation
 class Trial:
     """The observations of one drill, at least one."""
 
-    seen: tuple[Observation, ...]
+    observations: tuple[Observation, ...]
 
     @property
     def drill(self) -> str:
-        return self.seen[0].drill
+        return self.observations[0].drill
 
     @property
     def of(self) -> Class:
-        return self.seen[0].of
+        return self.observations[0].of
 
     @property
     def fault(self) -> Observation:
-        """Any of its observations: for what all have in common, what was done to whom."""
-        return self.seen[0]
+        """Any observation, for the fields that all share: the fault and its hosts."""
+        return self.observations[0]
 
     @property
     def recovered(self) -> bool | None:
-        """False when one probe knows that its service did not come back; else None when one does not know."""
-        said = {each.recovered for each in self.seen}
-        return False if False in said else None if None in said else True
+        """False if any probe's service did not recover; else None if any result is unknown."""
+        results = {each.recovered for each in self.observations}
+        return False if False in results else None if None in results else True
 
     @property
     def why(self) -> str:
-        """Of those who say what the trial says."""
-        return "; ".join(dict.fromkeys(each.why for each in self.seen if each.recovered is self.recovered and each.why))
+        """The reasons of the observations that determine `recovered`."""
+        return "; ".join(
+            dict.fromkeys(each.why for each in self.observations if each.recovered is self.recovered and each.why)
+        )
 
-    def by(self, column: Column) -> tuple[Observation, ...]:
-        """What probes of that column saw."""
-        return tuple(each for each in self.seen if each.column == column)
+    def in_column(self, column: Column) -> tuple[Observation, ...]:
+        return tuple(each for each in self.observations if each.column == column)
 
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """How trials of one class ended."""
+    """Counts of trials by result."""
 
     worked: int
     failed: int
@@ -54,8 +55,8 @@ class Tally:
 
     @classmethod
     def of(cls, trials: Iterable[Trial]) -> Tally:
-        said = [trial.recovered for trial in trials]
-        return cls(said.count(True), said.count(False), said.count(None))
+        results = [trial.recovered for trial in trials]
+        return cls(results.count(True), results.count(False), results.count(None))
 
     @property
     def known(self) -> int:
@@ -63,7 +64,7 @@ class Tally:
 
 
 def trials(observations: Iterable[Observation]) -> Sequence[Trial]:
-    """In the order of the drills' names."""
+    """Sorted by drill name."""
     found: dict[str, list[Observation]] = {}
     for each in observations:
         found.setdefault(each.drill, []).append(each)

@@ -1,4 +1,4 @@
-"""The campaigns that tests make up."""
+"""Synthetic observations and models for tests."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ def bounds(upper: float | None) -> Bounds:
     return Bounds(0.0 if upper is None else upper / 2, upper)
 
 
-def seen(drill: int = 1, recovered: bool | None = True, upper: float | None = 4.0, **more: Any) -> Observation:
-    """A token during the power loss of the VIP's holder, or what is said otherwise."""
-    said: dict[str, Any] = {
+def observation(drill: int = 1, recovered: bool | None = True, upper: float | None = 4.0, **more: Any) -> Observation:
+    """By default, the token probe during a power loss of the VIP holder."""
+    fields: dict[str, Any] = {
         "fault": "power-loss",
         "roles": ("control",),
         "configuration": "c" * 64,
@@ -41,7 +41,7 @@ def seen(drill: int = 1, recovered: bool | None = True, upper: float | None = 4.
         "bound_s": 6.0,
         **more,
     }
-    of = Class(*(said.pop(name) for name in ("fault", "roles", "configuration", "fidelity", "connections")))
+    of = Class(*(fields.pop(name) for name in ("fault", "roles", "configuration", "fidelity", "connections")))
     measured = None if recovered is None and upper is None else bounds(upper)
     return Observation(
         drill=f"{drill:04}",
@@ -49,18 +49,18 @@ def seen(drill: int = 1, recovered: bool | None = True, upper: float | None = 4.
         outage=measured,
         total=measured,
         recovered=recovered,
-        **said,
+        **fields,
     )
 
 
 def campaign(worked: int, failed: int = 0, unknown: int = 0, first: int = 1, **more: Any) -> list[Observation]:
-    """So many drills of one class."""
-    said = [*[True] * worked, *[False] * failed, *[None] * unknown]
-    return [seen(first + number, recovered, **more) for number, recovered in enumerate(said)]
+    """Drills of one class, with these counts of results."""
+    results = [*[True] * worked, *[False] * failed, *[None] * unknown]
+    return [observation(first + number, recovered, **more) for number, recovered in enumerate(results)]
 
 
 def takeover(service: str = "haproxy", what: str = "hosts", **more: Any) -> Takeover:
-    said: dict[str, Any] = {
+    fields: dict[str, Any] = {
         "per_year": 4.0,
         "seconds": 6.0,
         "coverage": 0.99,
@@ -71,12 +71,12 @@ def takeover(service: str = "haproxy", what: str = "hosts", **more: Any) -> Take
         "kinds": {"hardware": 0.25, "system": 0.75},
         **more,
     }
-    return Takeover(service, what, **said)
+    return Takeover(service, what, **fields)
 
 
 def model(takeovers: Iterable[Takeover] = (), cuts: Iterable[Cut] = (), **more: Any) -> Model:
-    said: dict[str, Any] = {"budget_s": 3153.6, "outages": (), **more}
-    return Model("token", "a token", "token", takeovers=tuple(takeovers), cuts=tuple(cuts), **said)
+    fields: dict[str, Any] = {"budget_s": 3153.6, "outages": (), **more}
+    return Model("token", "a token", "token", takeovers=tuple(takeovers), cuts=tuple(cuts), **fields)
 
 
 def design(*models: Model) -> Design:

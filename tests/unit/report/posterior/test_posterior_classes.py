@@ -1,9 +1,9 @@
-"""What drills of one class say by themselves, and how predictions before them fared."""
+"""Coverage and recovery times for each class of drills."""
 
 from __future__ import annotations
 
 import pytest
-from drilled_clouds import campaign, seen
+from drilled_clouds import campaign, observation
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -13,7 +13,7 @@ from fournines.report.posterior.trial import Tally, trials
 
 
 def test_each_of_fault_role_configuration_fidelity_and_connections_makes_a_class() -> None:
-    views = [
+    observations = [
         *campaign(3),
         *campaign(1, 1, first=10, fault="host-isolate"),
         *campaign(2, first=20, roles=("control", "storage")),
@@ -23,7 +23,7 @@ def test_each_of_fault_role_configuration_fidelity_and_connections_makes_a_class
     ]
     found = {
         (each.of.fault, len(each.of.roles), each.of.configuration[0], each.of.fidelity, each.of.connections): each.tally
-        for each in drilled(trials(views), 0)
+        for each in drilled(trials(observations), 0)
     }
     assert found == {
         ("power-loss", 1, "c", "container", "fresh"): Tally(3, 0, 0),
@@ -35,7 +35,7 @@ def test_each_of_fault_role_configuration_fidelity_and_connections_makes_a_class
     }
 
 
-def test_coverage_is_of_known_drills() -> None:
+def test_coverage_uses_only_known_results() -> None:
     (found,) = drilled(trials(campaign(10, 1, 7)), 0)
     assert found.coverage == coverage(11, 1)
     (null,) = drilled(trials(campaign(10, fault="null", letter="-")), 0)
@@ -43,14 +43,14 @@ def test_coverage_is_of_known_drills() -> None:
     assert null.as_json()["coverage"] is None
 
 
-def test_percentiles_are_times_that_were_measured() -> None:
-    (found,) = drilled(trials([seen(number, upper=float(number)) for number in range(1, 101)]), 0)
-    (own,) = found.recoveries
-    assert {at: figure.mean for at, figure in own.percentiles.items()} == {50: 50, 90: 90, 95: 95}
-    assert 35 < own.percentiles[50].low < 50 < own.percentiles[50].high < 65
-    assert own.within == 15
-    assert own.share is not None
-    assert own.share.mean == pytest.approx(15.5 / 101)
+def test_percentiles_are_measured_values() -> None:
+    (found,) = drilled(trials([observation(number, upper=float(number)) for number in range(1, 101)]), 0)
+    (recovery,) = found.recoveries
+    assert {at: figure.mean for at, figure in recovery.percentiles.items()} == {50: 50, 90: 90, 95: 95}
+    assert 35 < recovery.percentiles[50].low < 50 < recovery.percentiles[50].high < 65
+    assert recovery.within == 15
+    assert recovery.share is not None
+    assert recovery.share.mean == pytest.approx(15.5 / 101)
 
 
 TIMES = st.lists(st.floats(0, 100), min_size=1, max_size=30)
@@ -58,30 +58,39 @@ TIMES = st.lists(st.floats(0, 100), min_size=1, max_size=30)
 
 @given(TIMES)
 @settings(max_examples=30)
-def test_intervals_hold_their_percentiles_and_these_are_in_order(times: list[float]) -> None:
-    (found,) = drilled(trials([seen(number, upper=time) for number, time in enumerate(times)]), 0)
+def test_percentiles_are_ordered_and_inside_their_intervals(times: list[float]) -> None:
+    (found,) = drilled(trials([observation(number, upper=time) for number, time in enumerate(times)]), 0)
     figures = list(found.recoveries[0].percentiles.values())
     assert [each.mean for each in figures] == sorted(each.mean for each in figures)
     assert all(each.low <= each.mean <= each.high for each in figures)
 
 
-def test_what_did_not_recover_is_within_no_budget_and_what_is_unknown_in_nothing() -> None:
-    views = [seen(1, upper=3.0), seen(2, False, upper=2.0), seen(3, None), seen(4, True, upper=None)]
-    (found,) = drilled(trials(views), 0)
-    (own,) = found.recoveries
-    assert (own.seconds, own.failed, own.unknown, own.within) == ((3.0,), 1, 2, 1)
-    assert own.share is not None
-    assert own.share.mean == pytest.approx(coverage(2, 1).mean)
+def test_failed_recoveries_are_over_budget_and_unknown_ones_are_ignored() -> None:
+    observations = [
+        observation(1, upper=3.0),
+        observation(2, False, upper=2.0),
+        observation(3, None),
+        observation(4, True, upper=None),
+    ]
+    (found,) = drilled(trials(observations), 0)
+    (recovery,) = found.recoveries
+    assert (recovery.seconds, recovery.failed, recovery.unknown, recovery.within) == ((3.0,), 1, 2, 1)
+    assert recovery.share is not None
+    assert recovery.share.mean == pytest.approx(coverage(2, 1).mean)
 
 
-def test_a_drill_counts_once_a_column() -> None:
-    views = [seen(1, upper=3.0), seen(1, upper=5.0, probe="other"), seen(1, upper=1.0, probe="read", column="read")]
-    (found,) = drilled(trials(views), 0)
+def test_a_drill_counts_once_for_each_column() -> None:
+    observations = [
+        observation(1, upper=3.0),
+        observation(1, upper=5.0, probe="other"),
+        observation(1, upper=1.0, probe="read", column="read"),
+    ]
+    (found,) = drilled(trials(observations), 0)
     assert [(each.column, each.seconds) for each in found.recoveries] == [("token", (5.0,)), ("read", (1.0,))]
 
 
-def test_without_a_budget_nothing_is_within_it() -> None:
-    (found,) = drilled(trials([seen(1), seen(2, budget_s=None)]), 0)
-    (own,) = found.recoveries
-    assert (own.budget_s, own.within, own.share) == (None, None, None)
-    assert own.as_json()["share_within_budget"] is None
+def test_without_a_budget_there_is_no_share_within_budget() -> None:
+    (found,) = drilled(trials([observation(1), observation(2, budget_s=None)]), 0)
+    (recovery,) = found.recoveries
+    assert (recovery.budget_s, recovery.within, recovery.share) == (None, None, None)
+    assert recovery.as_json()["share_within_budget"] is None

@@ -1,11 +1,11 @@
-"""Which drills took what a minimal cut set needs."""
+"""Coverage of minimal cut sets by drills."""
 
 from __future__ import annotations
 
 from typing import Any
 
 import pytest
-from drilled_clouds import design, model, seen
+from drilled_clouds import design, model, observation
 
 from fournines.report.posterior.cuts import Covered, covered
 from fournines.report.posterior.model import Cut
@@ -31,7 +31,9 @@ def found(own: Cut, *drills: Observation) -> Covered:
 
 
 def storage(drill: int, *hosts: str, **more: Any) -> Observation:
-    return seen(drill, fault="storage-host-power-loss", roles=("storage",), hosts=hosts, target="storage", **more)
+    return observation(
+        drill, fault="storage-host-power-loss", roles=("storage",), hosts=hosts, target="storage", **more
+    )
 
 
 def test_a_drill_of_both_covers_both() -> None:
@@ -39,17 +41,17 @@ def test_a_drill_of_both_covers_both() -> None:
     assert (own.drills, own.alike, own.assumed, own.services) == (("0002",), (), False, ("token",))
 
 
-def test_its_likes_count_and_are_told_apart() -> None:
-    own = found(cut("s1", "s2"), storage(1, "s2", "s3"), seen(2, hosts=("c1", "c2")))
+def test_equivalent_hosts_count_and_are_listed_separately() -> None:
+    own = found(cut("s1", "s2"), storage(1, "s2", "s3"), observation(2, hosts=("c1", "c2")))
     assert (own.drills, own.alike, own.assumed) == ((), ("0001",), False)
 
 
-def test_what_took_least_besides_comes_first() -> None:
+def test_drills_with_fewer_hosts_come_first() -> None:
     own = found(cut("s1"), storage(1, "s1", "s2"), storage(2, "s1"))
     assert own.drills == ("0002", "0001")
 
 
-def test_a_silent_host_takes_its_daemons_and_a_killed_daemon_not_its_host() -> None:
+def test_a_lost_host_covers_its_daemons_but_a_killed_daemon_not_its_host() -> None:
     mixed = cut("s1", daemons=(("ceph", "s2"),))
     killed: dict[str, Any] = {"silences": False, "stops": "ceph"}
     assert found(mixed, storage(1, "s1", "s2")).drills == ("0001",)
@@ -61,17 +63,17 @@ def test_a_silent_host_takes_its_daemons_and_a_killed_daemon_not_its_host() -> N
 
 
 @pytest.mark.parametrize(("recovered", "assumed"), [(True, False), (False, False), (None, True)])
-def test_only_drills_of_a_known_end_cover_anything(recovered: bool | None, assumed: bool) -> None:
+def test_only_drills_with_a_known_result_cover_a_cut_set(recovered: bool | None, assumed: bool) -> None:
     assert found(cut("s1"), storage(1, "s1", recovered=recovered)).assumed is assumed
 
 
-def test_what_no_fault_takes_is_assumed() -> None:
+def test_a_cut_set_that_no_fault_can_produce_is_assumed() -> None:
     everything = storage(1, "s1", "s2", "s3")
     assert found(cut("s1", drillable=False), everything).assumed
     assert found(cut(), everything).assumed
 
 
-def test_cut_sets_of_several_services_are_told_once_and_those_of_high_order_not() -> None:
+def test_shared_cut_sets_are_listed_once_and_high_order_ones_are_omitted() -> None:
     one, many = cut("s1"), cut("s1", "s2", "s3")
     both = covered(design(model(cuts=[one, many]), model(cuts=[one])), [])
     assert [(each.parts, each.services) for each in both] == [(("host s1",), ("token", "token"))]

@@ -1,4 +1,4 @@
-"""What is taken of a real cloud's predictions."""
+"""The models derived from a real cloud's predictions."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def cuts() -> dict[tuple[str, ...], Cut]:
     return {cut.parts: cut for model in lab()[1].models for cut in model.cuts}
 
 
-def test_models_are_what_predict_says() -> None:
+def test_models_match_the_prediction() -> None:
     cloud, found = lab()
     assert found.failover == (0.99, 0.9, 0.999)
     for model, prediction in zip(found.models, predict(cloud), strict=True):
@@ -43,7 +43,7 @@ def test_models_are_what_predict_says() -> None:
         assert expected(model.outages) + failovers == pytest.approx(prediction.downtime_s)
         assert all(sum(each.kinds.values()) == pytest.approx(1) for each in model.takeovers)
         covered = sum(cut.probability for cut in model.cuts) / prediction.analysis.unavailability
-        assert covered == pytest.approx(1, abs=1e-3), "the likeliest cut sets are nearly all of it"
+        assert covered == pytest.approx(1, abs=1e-3), "the most likely cut sets explain nearly all unavailability"
 
 
 def test_rates_of_parts() -> None:
@@ -67,7 +67,7 @@ def test_rates_of_parts() -> None:
         (("host s1", "rack r2"), "c2 g2 n2 s1 s2", ""),
     ],
 )
-def test_what_is_down_with_a_cut_set(parts: tuple[str, ...], hosts: str, daemons: str) -> None:
+def test_hosts_and_daemons_of_a_cut_set(parts: tuple[str, ...], hosts: str, daemons: str) -> None:
     found = cuts()[parts]
     assert found.hosts == set(hosts.split())
     assert {f"{service}@{host}" for service, host in found.daemons} == set(daemons.split())
@@ -75,14 +75,14 @@ def test_what_is_down_with_a_cut_set(parts: tuple[str, ...], hosts: str, daemons
 
 
 def test_a_cloud_after_a_campaign() -> None:
-    """Hundreds of drills of one kind still leave what was not drilled assumed."""
+    """However many drills of one kind there are, undrilled takeovers remain assumed."""
     cloud, found = lab()
-    views = [
+    observations = [
         *campaign(30),
         *campaign(40, 1, 2, first=100, roles=("storage",), target="storage", hosts=("s1",), column="volume-io"),
         *campaign(3, first=300, target="storage:2", roles=("storage",), hosts=("s2", "s3"), blocks=True),
     ]
-    after, before = (posterior(each, found, rates(cloud), worlds=200) for each in (views, []))
+    after, before = (posterior(each, found, rates(cloud), worlds=200) for each in (observations, []))
     by_name = {each.name: each for each in after.services}
     assert "haproxy, lost hosts" not in by_name["token"].undrilled
     assert "galera, lost daemons" in by_name["token"].undrilled
@@ -95,21 +95,21 @@ def test_a_cloud_after_a_campaign() -> None:
     assert pairs["all feeds at once",].assumed
 
 
-def test_where_nothing_is_unknown_it_says_what_predict_says() -> None:
-    """Of daemons that are mostly back in seconds, and sometimes after hours."""
+def test_without_uncertainty_the_posterior_matches_the_prediction() -> None:
+    """With daemons that usually restart in seconds, and sometimes need hours."""
     quiet = [f"rates.{kind}.per_year=0" for kind in ("hardware", "system", "disk", "rack", "feed", "switch")]
     known = "rates.daemon={mttf_hours: 876, repair_hours: 2, restart_seconds: 10, coverage: 0.99, beta: 0.5}"
     cloud, _ = load_with_places(LAB, catalogue(), [*quiet, known, "rates.failover.counted=false"])
-    own = posterior([], design(cloud), rates(cloud), worlds=2)
-    for each, prediction in zip(own.services, predict(cloud), strict=True):
+    result = posterior([], design(cloud), rates(cloud), worlds=2)
+    for each, prediction in zip(result.services, predict(cloud), strict=True):
         assert each.met.mean == pytest.approx(prediction.downtime.p_met, abs=0.015)
         assert each.minutes.mean == pytest.approx(prediction.downtime_s / 60, rel=1e-3)
 
 
-def test_before_any_drill_it_says_what_predict_says() -> None:
-    """But for rates and coverage that are not known, which makes bad years likelier."""
+def test_without_drills_the_posterior_is_close_to_the_prediction() -> None:
+    """Uncertain rates and coverage make bad years somewhat more likely."""
     cloud, found = lab()
-    own = posterior([], found, rates(cloud), worlds=400)
-    for each, prediction in zip(own.services, predict(cloud), strict=True):
+    result = posterior([], found, rates(cloud), worlds=400)
+    for each, prediction in zip(result.services, predict(cloud), strict=True):
         assert each.met_assumed == pytest.approx(prediction.downtime.p_met, abs=0.08)
         assert each.minutes.mean == pytest.approx(prediction.downtime_s / 60, rel=0.15)

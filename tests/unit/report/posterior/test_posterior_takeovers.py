@@ -1,4 +1,4 @@
-"""Which drills speak of a takeover, and what they say of it."""
+"""Matching drills to takeovers, and the resulting coverage and durations."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from typing import Any
 
 import numpy as np
 import pytest
-from drilled_clouds import CONTROLLERS, campaign, seen, takeover
+from drilled_clouds import CONTROLLERS, campaign, observation, takeover
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fournines.design.faulttree.coverage import coverage
 from fournines.report.posterior.figure import Figure
 from fournines.report.posterior.observation import Observation
-from fournines.report.posterior.takeovers import assumed, beta, spoken
+from fournines.report.posterior.takeovers import assumed, beta, evidence_for
 from fournines.report.posterior.trial import Tally, Trial, trials
 
 ASSUMED = (0.99, 0.9, 0.999)
@@ -21,11 +21,11 @@ COUNTS = st.integers(0, 60)
 
 
 def drawn(observations: list[Observation], **more: Any) -> np.ndarray[Any, np.dtype[np.float64]]:
-    return spoken(takeover(**more), trials(observations)).coverage(ASSUMED, 500, 1)
+    return evidence_for(takeover(**more), trials(observations)).coverage(ASSUMED, 500, 1)
 
 
 @pytest.mark.parametrize(("worked", "failed"), [(0, 0), (10, 0), (100, 1), (7, 3)])
-def test_draws_are_of_the_exact_posterior(worked: int, failed: int) -> None:
+def test_draws_follow_the_exact_posterior(worked: int, failed: int) -> None:
     exact = coverage(worked + failed, failed)
     found = Figure.of(beta(worked, failed, 40_000, 1, "a"))
     assert found.mean == pytest.approx(exact.mean, abs=0.005)
@@ -48,16 +48,22 @@ def test_an_unknown_drill_changes_nothing(worked: int, failed: int, unknown: int
     assert (before == after).all()
 
 
-def test_a_drill_is_one_trial_however_many_probes_saw_it() -> None:
-    views = [seen(1, True, probe="token"), seen(1, None, probe="read"), seen(1, True, probe="write")]
-    (trial,) = trials(views)
+def test_a_drill_is_one_trial_with_any_number_of_probes() -> None:
+    observations = [
+        observation(1, True, probe="token"),
+        observation(1, None, probe="read"),
+        observation(1, True, probe="write"),
+    ]
+    (trial,) = trials(observations)
     assert trial.recovered is None
-    assert Trial((*views, seen(1, False, probe="s3-get"))).recovered is False
-    assert Tally.of(trials([seen(1, probe=name) for name in ("token", "read")])) == Tally(1, 0, 0)
+    assert Trial((*observations, observation(1, False, probe="s3-get"))).recovered is False
+    assert Tally.of(trials([observation(1, probe=name) for name in ("token", "read")])) == Tally(1, 0, 0)
 
 
-def test_why_is_told_by_those_who_did_not_know() -> None:
-    (trial,) = trials([seen(1, True), seen(1, None, why="void: a stall"), seen(1, None, why="void: a stall")])
+def test_the_reason_comes_from_the_probes_with_an_unknown_result() -> None:
+    (trial,) = trials(
+        [observation(1, True), observation(1, None, why="void: a stall"), observation(1, None, why="void: a stall")]
+    )
     assert trial.why == "void: a stall"
 
 
@@ -70,29 +76,29 @@ def test_why_is_told_by_those_who_did_not_know() -> None:
         ("haproxy", "hosts", {"members": frozenset({"c1"})}),
     ],
 )
-def test_a_drill_of_the_vip_says_nothing_of_others(service: str, what: str, more: dict[str, Any]) -> None:
-    assert spoken(takeover(service, what, **more), trials(campaign(5))).assumed
+def test_a_vip_drill_does_not_exercise_other_takeovers(service: str, what: str, more: dict[str, Any]) -> None:
+    assert evidence_for(takeover(service, what, **more), trials(campaign(5))).assumed
 
 
-def test_any_member_speaks_where_the_loss_of_each_costs() -> None:
-    found = spoken(takeover("rabbitmq", each=True), trials(campaign(5, target="c2", hosts=("c2",))))
+def test_any_member_counts_if_each_loss_causes_an_outage() -> None:
+    found = evidence_for(takeover("rabbitmq", each=True), trials(campaign(5, target="c2", hosts=("c2",))))
     assert not found.assumed
-    assert spoken(takeover("haproxy"), trials(campaign(5, target="c2", hosts=("c2",)))).assumed
+    assert evidence_for(takeover("haproxy"), trials(campaign(5, target="c2", hosts=("c2",)))).assumed
 
 
-def test_a_killed_daemon_speaks_of_daemons() -> None:
+def test_a_killed_daemon_exercises_only_the_daemon_takeover() -> None:
     killed = trials(campaign(5, fault="writer-kill", target="writer", silences=False, stops="galera"))
-    assert not spoken(takeover("galera", "daemons"), killed).assumed
-    assert spoken(takeover("galera", "hosts"), killed).assumed
+    assert not evidence_for(takeover("galera", "daemons"), killed).assumed
+    assert evidence_for(takeover("galera", "hosts"), killed).assumed
 
 
-def test_where_nothing_could_take_over_nothing_was_shown() -> None:
-    assert spoken(takeover(), trials(campaign(5, blocks=True))).assumed
-    assert spoken(takeover(), trials(campaign(5, hosts=tuple(sorted(CONTROLLERS))))).assumed
+def test_a_drill_without_a_possible_failover_exercises_nothing() -> None:
+    assert evidence_for(takeover(), trials(campaign(5, blocks=True))).assumed
+    assert evidence_for(takeover(), trials(campaign(5, hosts=tuple(sorted(CONTROLLERS))))).assumed
 
 
 def test_only_unknown_drills_leave_the_assumption() -> None:
-    found = spoken(takeover(), trials(campaign(0, 0, 3)))
+    found = evidence_for(takeover(), trials(campaign(0, 0, 3)))
     assert found.assumed
     assert len(found.classes) == 1
 
@@ -112,26 +118,31 @@ def test_an_assumption_has_its_mean_and_its_low_end() -> None:
     assert set(assumed((0.97, 0.97, 0.97), 3, 1)) == {0.97}
 
 
-def test_nobody_takes_over_who_may_not() -> None:
+def test_coverage_is_zero_without_automatic_failover() -> None:
     assert set(drawn([], coverage=0.0)) == {0.0}
-    assert float(drawn(campaign(100), coverage=0.0).mean()) > 0.99, "unless drills say so"
+    assert float(drawn(campaign(100), coverage=0.0).mean()) > 0.99, "unless drills show otherwise"
 
 
-def test_times_are_what_was_measured_and_the_bound_counts_once() -> None:
-    undrilled = spoken(takeover(), []).seconds("token", 100, 1)
+def test_durations_are_the_measurements_plus_the_bound_once() -> None:
+    undrilled = evidence_for(takeover(), []).seconds("token", 100, 1)
     assert undrilled == pytest.approx(np.full(100, 6.0))
-    drilled = spoken(takeover(), trials(campaign(99, upper=2.0))).seconds("token", 4000, 1)
+    drilled = evidence_for(takeover(), trials(campaign(99, upper=2.0))).seconds("token", 4000, 1)
     assert float(drilled.mean()) == pytest.approx(2 + 4 / 100, abs=0.01)
     assert drilled.min() >= 2
     assert drilled.max() <= 6
 
 
-def test_of_a_columns_probes_the_worst_is_charged_and_an_unknown_one_not_left_out() -> None:
-    views = [seen(1, upper=3.0), seen(1, upper=5.0, probe="other"), seen(2, upper=4.0), seen(2, upper=None, probe="x")]
-    found = spoken(takeover(seconds=5.0), trials(views)).seconds("token", 50, 1)
-    assert found == pytest.approx(np.full(50, 5.0)), "the second drill is of no use"
+def test_the_worst_probe_is_charged_and_an_unknown_one_excludes_the_drill() -> None:
+    observations = [
+        observation(1, upper=3.0),
+        observation(1, upper=5.0, probe="other"),
+        observation(2, upper=4.0),
+        observation(2, upper=None, probe="x"),
+    ]
+    found = evidence_for(takeover(seconds=5.0), trials(observations)).seconds("token", 50, 1)
+    assert found == pytest.approx(np.full(50, 5.0)), "the second drill is excluded"
 
 
-def test_failed_failovers_are_in_no_time() -> None:
-    found = spoken(takeover(), trials(campaign(0, 5, upper=90.0))).seconds("token", 50, 1)
+def test_failed_failovers_are_excluded_from_durations() -> None:
+    found = evidence_for(takeover(), trials(campaign(0, 5, upper=90.0))).seconds("token", 50, 1)
     assert found == pytest.approx(np.full(50, 6.0))
