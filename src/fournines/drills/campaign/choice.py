@@ -41,7 +41,7 @@ class Planned:
     target: str
     """In the syntax of `targets.resolve`, or `none`."""
     speed: float
-    """An upper limit: see `pace.usual`."""
+    """An upper limit: see `fournines.drills.pace`."""
     delay_s: float
     """Extra baseline before the fault, which randomizes its phase relative to the cloud's timers."""
     hold_s: float
