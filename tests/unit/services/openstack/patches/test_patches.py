@@ -125,5 +125,5 @@ def test_unattended_upgrades_hold_the_patched_packages(metal, vault):
 
 
 def test_the_page_lists_every_patch():
-    page = (Path(__file__).parents[5] / "docs/upstream-patches.md").read_text()
+    page = (Path(__file__).parents[5] / "docs/internals/upstream-patches.md").read_text()
     assert [patch.name for patch in PATCHES if f"`{patch.name}`" not in page] == []
