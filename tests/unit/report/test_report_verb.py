@@ -69,7 +69,7 @@ def test_json_output(report: Report, tmp_path: Path) -> None:
 
 def test_every_json_key_is_documented(report: Report, tmp_path: Path) -> None:
     folder = write_campaign(tmp_path / "evidence", [FakeDrill(down={"token": [(0.0, 4.5)]})])
-    page = (Path(__file__).parents[3] / "docs/report.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/reference/json.md").read_text()
     data: dict[str, Any] = json.loads(report("--from", folder, "--json").out)
     for key, value in data.items():
         assert f"`{key}`" in page

@@ -9,7 +9,7 @@ from fournines.clients.prober.samples import Sample
 from fournines.clients.probes import catalogue
 from fournines.drills.evidence.files import BoundsFile, ReportFile
 from fournines.drills.outages import Bounds, Outage
-from fournines.drills.report import Marks, ProbeReport, judged
+from fournines.drills.report import Marks, ProbeReport, evaluate_samples
 
 _TOLERANCE_S = 0.002
 """report.json rounds to milliseconds."""
@@ -25,7 +25,7 @@ def probes(report: ReportFile, samples: Sequence[Sample]) -> tuple[tuple[ProbeRe
     found: list[ProbeReport] = []
     differs: list[str] = []
     for probe in report.probes:
-        one = judged(
+        one = evaluate_samples(
             name=probe.name,
             service=probe.service,
             stall_s=known[probe.name].stall_s if probe.name in known else None,

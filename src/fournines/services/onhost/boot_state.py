@@ -3,7 +3,7 @@
 import subprocess
 
 
-def host_starts() -> bool:
+def is_booting() -> bool:
     """True until systemd has finished the boot transaction."""
     try:
         command = ["systemctl", "is-system-running"]

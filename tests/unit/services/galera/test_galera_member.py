@@ -329,7 +329,7 @@ def test_flapping_member_does_not_fail_back_every_time(monkeypatch: pytest.Monke
     now = 1000.0
     monitor = galera_member.Monitor(name, members)
     monkeypatch.setattr(galera_member, "fetch_states", fake_fetch)
-    monkeypatch.setattr(galera_member, "host_starts", lambda: False)
+    monkeypatch.setattr(galera_member, "is_booting", lambda: False)
     monkeypatch.setattr(galera_member.time, "monotonic", lambda: now)
     monkeypatch.setattr(monitor, "synced", lambda: (back, ""))
     served: list[bool] = []
@@ -356,7 +356,7 @@ def test_failback_waits_until_the_ejection_has_ended(
     monitor = galera_member.Monitor("c1", {"c1": "10.0.0.1", "c2": "10.0.0.2", "c3": "10.0.0.3"})
     monkeypatch.setattr(galera_member, "EJECTED", str(ejected))
     monkeypatch.setattr(galera_member, "fetch_states", fake_fetch)
-    monkeypatch.setattr(galera_member, "host_starts", lambda: False)
+    monkeypatch.setattr(galera_member, "is_booting", lambda: False)
     monkeypatch.setattr(galera_member.time, "monotonic", lambda: 1000.0 + second)
     monkeypatch.setattr(monitor, "synced", lambda: (True, ""))
     for second in range(1000):

@@ -504,7 +504,7 @@ def test_a_starved_host_keeps_serving_while_booting_or_needed(
     now: list[float],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(program, "host_starts", lambda: starts)
+    monkeypatch.setattr(program, "is_booting", lambda: starts)
     host, peers = program.Outlier(CONFIG), Scripted(shares, reports)
     peers.booting = starts
     run_for(host, peers, now, 100, 60)
@@ -598,7 +598,7 @@ def test_a_booting_host_reports_itself_as_out(
     free_port: int, ran: list[tuple[str, ...]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     every, boots = peers(free_port), [True]
-    monkeypatch.setattr(program, "host_starts", lambda: boots[0])
+    monkeypatch.setattr(program, "is_booting", lambda: boots[0])
     for wanted in (True, False):
         boots[0] = wanted
         program.Outlier(CONFIG).evaluate(every["c1"])

@@ -45,7 +45,7 @@ from fournines.services.galera.onhost.galera_rule import (
     recovery_action,
     stranded,
 )
-from fournines.services.onhost.boot_state import host_starts
+from fournines.services.onhost.boot_state import is_booting
 from fournines.services.onhost.fd_store import stored_listener
 
 POSITION = "/run/mysqld/galera-position.json"
@@ -262,7 +262,7 @@ class Monitor:
         if self._back_since is None:
             self._back_since = now
         since = now - self._back_since
-        self._booting = self._booting and since < MAX_BOOT_DELAY_S and host_starts()
+        self._booting = self._booting and since < MAX_BOOT_DELAY_S and is_booting()
         # A host that returns from an ejection also starts its daemons, and may lose packets again.
         booting = self._booting or (since < MAX_BOOT_DELAY_S and os.path.exists(EJECTED))
         # A flapping member defers only to less preferred ones. The last takes no clients, so it is a backup at once.

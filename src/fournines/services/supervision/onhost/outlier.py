@@ -33,7 +33,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from fournines.services.onhost.boot_state import host_starts
+from fournines.services.onhost.boot_state import is_booting
 from fournines.services.supervision.onhost.outlier_canary import Canary, ForeignProcesses
 from fournines.services.supervision.onhost.outlier_rule import (
     LossWindow,
@@ -217,7 +217,7 @@ class Outlier:
         """Evaluate once: eject, return to service, or do nothing. `slowdown` comes from the canary."""
         shares, reports, now = peers.shares(), peers.reports(), time.monotonic()
         if peers.booting and now - self._boot_checked_at >= 1:
-            self._boot_checked_at, peers.booting = now, host_starts()
+            self._boot_checked_at, peers.booting = now, is_booting()
         self._check_disks(now)
         peers.full, peers.member_missing = bool(self._full), MEMBER_MISSING.exists()
         if not needed(reports, shares):

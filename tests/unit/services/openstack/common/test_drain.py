@@ -169,7 +169,7 @@ def test_a_loading_server_stays_closed_during_boot_while_peers_are_up(
     monkeypatch.setenv("MAINPID", str(os.getpid()))
     monkeypatch.setattr(drain, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=sleep))
     monkeypatch.setattr(drain, "LOAD_LOCK", str(tmp_path / "loads"))
-    monkeypatch.setattr(drain, "host_starts", lambda: boots)
+    monkeypatch.setattr(drain, "is_booting", lambda: boots)
     monkeypatch.setattr(drain, "responds", responds)
     monkeypatch.setattr(drain, "nft", nft)
     drain.open_when_ready("10.0.0.2", 5000)

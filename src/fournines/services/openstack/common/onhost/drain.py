@@ -31,7 +31,7 @@ import sys
 import time
 from collections.abc import Iterable
 
-from fournines.services.onhost.boot_state import host_starts
+from fournines.services.onhost.boot_state import is_booting
 
 DRAIN_TIMEOUT = 30.0
 READY_TIMEOUT = 100.0
@@ -178,7 +178,7 @@ def open_when_ready(address: str, port: int) -> None:
     with open(LOAD_LOCK, "w", encoding="ascii") as load_lock:
         fcntl.flock(load_lock, fcntl.LOCK_SH)
         # Outside the unit (no MAINPID), as after maintenance, wait only for this application.
-        boot_deadline = time.monotonic() + BOOT_TIMEOUT if server and host_starts() else 0.0
+        boot_deadline = time.monotonic() + BOOT_TIMEOUT if server and is_booting() else 0.0
         responded = wait_until_ready(address, port, server, boot_deadline)
         fcntl.flock(load_lock, fcntl.LOCK_UN)
         if responded:
