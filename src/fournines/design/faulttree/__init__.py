@@ -1,8 +1,8 @@
-"""How often a design is down: fault trees, their exact probability and minimal cut sets, and simulated years.
+"""Fault-tree analysis: exact top-event probability, minimal cut sets, importance measures and downtime simulation.
 
-Knows nothing of clouds: `fournines.design.predict` makes the trees. Arrows:
+This package has no knowledge of clouds; `fournines.design.predict` builds the trees. Arrows are imports:
 
-    openpsa -> tree <- graph <- bdd <- cut_sets, importance     exact
-    tree <- live <- renewal;  streams <- downtime               simulated
-    beta <- coverage                                            what drills show
+    openpsa -> tree <- graph <- bdd <- cut_sets, importance     exact analysis
+    tree <- live <- renewal;  streams <- downtime               Monte Carlo simulation
+    beta <- coverage                                            failover coverage, estimated from drills
 """

@@ -1,8 +1,8 @@
-"""The exact probability of a fault tree and its derivatives, from a binary decision diagram.
+"""Exact top-event probability and its partial derivatives, from a binary decision diagram (BDD).
 
-A tree is split into modules (`modules.py`); each gets a diagram of its own, in which the modules below it are variables
-like basic events. All diagrams lie in one array, each node behind what it leads to: so one loop upwards gives all
-probabilities, and one downwards all derivatives, both linear in the number of nodes.
+The tree is split into independent modules (`modules.py`). Each module gets its own BDD, in which its submodules are
+variables like basic events. All BDDs share one array in topological order, children first. One bottom-up pass then
+yields all probabilities and one top-down pass all derivatives, both linear in the number of nodes.
 """
 
 from __future__ import annotations
@@ -18,62 +18,62 @@ from fournines.design.faulttree.nodes import FALSE, TRUE, Nodes, TooManyNodesErr
 from fournines.design.faulttree.order import CANDIDATES
 from fournines.design.faulttree.tree import FaultTree
 
-_HINT_SHARE = 2
-_SHARES = (64, 16, 4, 1)
-"""Which part of all nodes each order may take in the first round of orders, the second one, and so on."""
+_HINT_DIVISOR = 2
+_ROUND_DIVISORS = (64, 16, 4, 1)
+"""In each round, every candidate variable order may use the node limit divided by that round's number."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bdd:
-    """Made by `Bdd.of`, and then asked as often as you like."""
+    """A fault tree compiled for repeated queries. Build it with `Bdd.of`."""
 
     tree: FaultTree
     order: Sequence[str]
-    """The events that the top stands on; those of a module are adjacent. `Bdd.of(tree, order)` has just this order."""
+    """The variable order of the events below the top, a module's events adjacent. As given to `Bdd.of`, if given."""
     diagram: Diagram
-    """In which a module with none of its events is false, so that its own cut sets are what makes it true: of a gate
-    that is true then, the module is the opposite."""
+    """Every module is false when none of its events has occurred, so that its own cut sets make it true. A gate that
+    is true in that state is stored as its complement."""
 
     @staticmethod
     def of(
         tree: FaultTree, order: Sequence[str] | None = None, most: int = 2_000_000, *, hint: Sequence[str] = ()
     ) -> Bdd:
-        """With an `order` of events: one diagram in just that order, without modules. Else modules, each in the first
-        order that keeps it small: that of `hint` before all others, where who made the tree knows a good one.
+        """Compile a tree. With `order`: a single BDD in exactly that variable order, without modules. Otherwise one
+        BDD for each module, in the first candidate order that stays small; the caller's `hint` is tried first.
 
-        Raises ValueError for what is no fault tree (`graph.check`), and for an order that does not have each event that
-        the top stands on, and other events, once; TooManyNodesError when a module takes more than `most` nodes to make,
-        in any order that was tried: about 0.4 GB a million.
+        Raises ValueError for an invalid tree (`graph.check`), and for an order that omits an event below the top,
+        repeats one or names an unknown one. Raises TooManyNodesError when a module needs more than `most` nodes in
+        every order tried. A million nodes take about 0.4 GB.
         """
         check(tree)
         if order is None:
             return _Builder(tree, most, hint).modular()
         names = set(order)
         used = {each for name in children_first(tree) for each in tree.gates[name].inputs} or {tree.top}
-        wrong = (names - tree.events.keys()) | ((used & tree.events.keys()) - names)
-        if wrong or len(names) < len(order):
-            raise ValueError(f"an order must have each event once: {', '.join(sorted(wrong)) or 'one is there twice'}")
-        return _Builder(tree, most).plain(order)
+        invalid = (names - tree.events.keys()) | ((used & tree.events.keys()) - names)
+        if invalid or len(names) < len(order):
+            raise ValueError(f"the order must list each event once: {', '.join(sorted(invalid)) or 'duplicate event'}")
+        return _Builder(tree, most).monolithic(order)
 
     @property
     def size(self) -> int:
-        """Nodes of the diagram, without the constants."""
+        """The number of non-terminal nodes."""
         return self.diagram.size
 
     def probability(self, events: Mapping[str, float] | None = None) -> float:
-        """Of the top. `events`: those with another probability than the tree says.
+        """The top-event probability. `events` overrides the probabilities of basic events.
 
-        Raises ValueError for one that is no event of the tree, or no probability.
+        Raises ValueError for an unknown event or a probability outside [0, 1].
         """
-        return self._up(self._chances(events))[0][self.diagram.root]
+        return self._bottom_up(self._probabilities(events))[0][self.diagram.root]
 
     def birnbaum(self, events: Mapping[str, float] | None = None) -> dict[str, float]:
-        """Every basic event -> derivative of the top's probability by its own: P(top | it is) - P(top | it is not).
+        """Basic event -> Birnbaum importance: P(top | event) - P(top | not event), the partial derivative.
 
-        A difference: right to about 1e-16 of the larger probability. Raises ValueError as `probability` does.
+        The absolute error is about 1e-16 of the larger probability. Raises ValueError like `probability`.
         """
-        chances = self._chances(events)
-        true, false = self._up(chances)
+        probabilities = self._probabilities(events)
+        true, false = self._bottom_up(probabilities)
         found = dict.fromkeys(self.tree.events, 0.0)
         diagram = self.diagram
         reached = [0.0] * len(true)
@@ -81,38 +81,37 @@ class Bdd:
         for node in range(len(true) - 1, 1, -1):
             variable, low, high = diagram.variable[node], diagram.low[node], diagram.high[node]
             module, here = diagram.modules[variable], reached[node]
-            slope = here * (true[high] - true[low])
+            derivative = here * (true[high] - true[low])
             if module < 0:
-                found[diagram.names[variable]] += slope
-                yes = chances[variable]
+                found[diagram.names[variable]] += derivative
+                yes = probabilities[variable]
                 no = 1.0 - yes
             else:
-                reached[module] += slope
+                reached[module] += derivative
                 yes, no = true[module], false[module]
             reached[high] += here * yes
             reached[low] += here * no
         return found
 
     def evaluate(self, events: Set[str]) -> bool:
-        """Is the top true when just these events are?"""
+        """Whether the top event occurs when exactly these basic events have occurred."""
         values = [False, True]
         for variable, module, low, high in self.diagram.rows:
             true = self.diagram.names[variable] in events if module < 0 else values[module]
             values.append(values[high if true else low])
         return values[self.diagram.root]
 
-    def _chances(self, events: Mapping[str, float] | None) -> list[float]:
-        """Variable -> probability; of a module 0."""
-        return chances(self.tree, self.diagram, events)
+    def _probabilities(self, events: Mapping[str, float] | None) -> list[float]:
+        return variable_probabilities(self.tree, self.diagram, events)
 
-    def _up(self, chances: Sequence[float]) -> tuple[list[float], list[float]]:
-        """Node -> probability that it is true, and that it is false: each a sum of products, so that a tiny one is as
-        exact as a large one.
+    def _bottom_up(self, probabilities: Sequence[float]) -> tuple[list[float], list[float]]:
+        """Node -> P(true), and node -> P(false). Both are sums of products, without subtraction, so that tiny
+        probabilities keep their relative precision.
         """
         true, false = [0.0, 1.0], [1.0, 0.0]
         for variable, module, low, high in self.diagram.rows:
             if module < 0:
-                yes = chances[variable]
+                yes = probabilities[variable]
                 no = 1.0 - yes
             else:
                 yes, no = true[module], false[module]
@@ -121,14 +120,14 @@ class Bdd:
         return true, false
 
 
-def chances(tree: FaultTree, diagram: Diagram, events: Mapping[str, float] | None) -> list[float]:
-    """Variable -> probability, by `events` or else by the tree; of a module 0. Raises ValueError for a wrong one."""
+def variable_probabilities(tree: FaultTree, diagram: Diagram, events: Mapping[str, float] | None) -> list[float]:
+    """Variable -> probability from `events`, else from the tree; 0 for a module. Raises ValueError if invalid."""
     found = {**tree.events, **(events or {})}
     if len(found) > len(tree.events):
-        raise ValueError(f"no event of this tree: {min(found.keys() - tree.events.keys())}")
-    for name, chance in found.items():
-        if not 0.0 <= chance <= 1.0:
-            raise ValueError(f"the probability of {name} is {chance}")
+        raise ValueError(f"unknown basic event: {min(found.keys() - tree.events.keys())}")
+    for name, probability in found.items():
+        if not 0.0 <= probability <= 1.0:
+            raise ValueError(f"the probability of {name} is {probability}, not between 0 and 1")
     return [found[name] if module < 0 else 0.0 for name, module in zip(diagram.names, diagram.modules, strict=True)]
 
 
@@ -141,19 +140,19 @@ class _Builder:
         self.names: list[str] = []
         self.modules: list[int] = []
         self.tops: dict[str, int] = {}
-        """Module -> its node, not yet so turned that it is false without events."""
+        """Module -> its root node, before `_leaf` complements it where necessary."""
 
-    def plain(self, order: Sequence[str]) -> Bdd:
+    def monolithic(self, order: Sequence[str]) -> Bdd:
         self.nodes.limit = self.most
-        return self._done(self._part(self.tree, order), order)
+        return self._finish(self._compile(self.tree, order), order)
 
     def modular(self) -> Bdd:
         orders: dict[str, Sequence[str]] = {}
         for part in split(self.tree):
-            orders[part.top], self.tops[part.top] = self._smallest(part)
-            # A module stands where the first of its events does.
+            orders[part.top], self.tops[part.top] = self._first_fitting_order(part)
+            # A module takes the rank of its first event.
             self.rank[part.top] = min((self.rank[name] for name in part.events if name in self.rank), default=0)
-            self.nodes.forget()
+            self.nodes.clear_caches()
         order: list[str] = []
         todo = [self.tree.top]
         while todo:
@@ -162,31 +161,31 @@ class _Builder:
                 todo += reversed(orders[name])
             else:
                 order.append(name)
-        return self._done(self.tops[self.tree.top], order)
+        return self._finish(self.tops[self.tree.top], order)
 
-    def _done(self, top: int, order: Sequence[str]) -> Bdd:
+    def _finish(self, top: int, order: Sequence[str]) -> Bdd:
         return Bdd(self.tree, tuple(order), Diagram.of(self.names, self.modules, self.nodes, top))
 
-    def _smallest(self, part: FaultTree) -> tuple[Sequence[str], int]:
-        """An order whose diagram stays small, and its node: orders in turn, each round with more room."""
+    def _first_fitting_order(self, part: FaultTree) -> tuple[Sequence[str], int]:
+        """A variable order whose BDD fits, and its root. Tries the candidates in rounds with a growing node limit."""
         nodes, variables = len(self.nodes.level), len(self.names)
-        tries = [(share, candidate) for share in _SHARES for candidate in CANDIDATES]
+        tries = [(divisor, candidate) for divisor in _ROUND_DIVISORS for candidate in CANDIDATES]
         if part.events.keys() <= self.rank.keys():
-            tries.insert(0, (_HINT_SHARE, self._hinted))
-        for share, candidate in tries:
+            tries.insert(0, (_HINT_DIVISOR, self._hinted))
+        for divisor, candidate in tries:
             order = candidate(part)
-            self.nodes.limit = nodes + self.most // share
+            self.nodes.limit = nodes + self.most // divisor
             try:
-                return order, self._part(part, order)
+                return order, self._compile(part, order)
             except TooManyNodesError:
-                self.nodes.forget(nodes)
+                self.nodes.clear_caches(nodes)
                 del self.names[variables:], self.modules[variables:]
-        raise TooManyNodesError(f"{part.top}: more than {self.most} nodes in {len(CANDIDATES)} orders of its events")
+        raise TooManyNodesError(f"{part.top}: more than {self.most} nodes in all {len(CANDIDATES)} variable orders")
 
     def _hinted(self, part: FaultTree) -> list[str]:
         return sorted(part.events, key=lambda name: self.rank[name])
 
-    def _part(self, part: FaultTree, order: Sequence[str]) -> int:
+    def _compile(self, part: FaultTree, order: Sequence[str]) -> int:
         leaves = {name: self._leaf(name) for name in order}
         return root(part, leaves, self.nodes)
 
@@ -194,12 +193,12 @@ class _Builder:
         module = self.tops.get(name, -1)
         if module in (FALSE, TRUE):
             return module
-        opposite = module >= 0 and self._without_events(module) == TRUE
+        complemented = module >= 0 and self._value_without_events(module) == TRUE
         self.names.append(name)
-        self.modules.append(self.nodes.ite(module, FALSE, TRUE) if opposite else module)
-        return self.nodes.node(len(self.names) - 1, int(opposite), int(not opposite))
+        self.modules.append(self.nodes.ite(module, FALSE, TRUE) if complemented else module)
+        return self.nodes.node(len(self.names) - 1, int(complemented), int(not complemented))
 
-    def _without_events(self, node: int) -> int:
+    def _value_without_events(self, node: int) -> int:
         while node > 1:
             node = self.nodes.low[node]
         return node

@@ -1,4 +1,4 @@
-"""The beta distribution: its cumulative probability and quantiles, to about 1e-12."""
+"""The CDF and quantiles of the beta distribution, accurate to about 1e-12."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def log_beta(a: float, b: float) -> float:
 def beta_cdf(x: float, a: float, b: float) -> float:
     """P(X <= x), the regularised incomplete beta function I_x(a, b), for a, b > 0.
 
-    By its continued fraction (DLMF 8.17.22), which converges fast below the mean; above it, by 1 - I_{1-x}(b, a).
+    Uses the continued fraction DLMF 8.17.22, which converges fast below the mean, and 1 - I_{1-x}(b, a) above it.
     """
     if x <= 0 or x >= 1:
         return float(x >= 1)
@@ -26,7 +26,7 @@ def beta_cdf(x: float, a: float, b: float) -> float:
 
 
 def beta_quantile(p: float, a: float, b: float) -> float:
-    """The x with P(X <= x) = p, by bisection down to neighbouring floats."""
+    """The x with P(X <= x) = p, by bisection down to adjacent floats."""
     low, high = 0.0, 1.0
     while low < (middle := (low + high) / 2) < high:
         if beta_cdf(middle, a, b) < p:
@@ -38,8 +38,8 @@ def beta_quantile(p: float, a: float, b: float) -> float:
 
 def _below_mean(x: float, a: float, b: float) -> float:
     front = math.exp(a * math.log(x) + b * math.log1p(-x) - log_beta(a, b)) / a
-    # 1 / (1 + d1/(1 + d2/(1 + ...))) from the top down (modified Lentz): the ratios of successive numerators and
-    # of successive denominators are kept, never those themselves, which overflow.
+    # Evaluates 1 / (1 + d1/(1 + d2/(1 + ...))) with the modified Lentz method. It tracks the ratios of successive
+    # numerators and of successive denominators, because the terms themselves overflow.
     upper, lower, value = 1.0, 0.0, 1.0
     for step in range(1, STEPS):
         m = step // 2

@@ -1,10 +1,10 @@
-"""Minimal cut sets: the smallest sets of basic events that fail the whole. Kept as a diagram, so that a billion of them
-are counted, summed and searched without being listed.
+"""Minimal cut sets: the minimal sets of basic events that cause the top event. They are stored as a zero-suppressed
+BDD (ZBDD), so that billions can be counted, summed and searched without enumeration.
 
-Rauzy's algorithm (`families.py`) on the diagram of `bdd.py`: what `x` adds to are the sets that fail the whole with `x`
-and contain none that fails it without. A tree that is not coherent (a failure may help) has here the minimal sets of
-events that, with all others absent, make the top true: the positive parts of its prime implicants, those that contain
-another left out. A. Rauzy, "Mathematical foundations of minimal cutsets", IEEE Trans. Reliability 50 (2001).
+Rauzy's algorithm (`families.py`) runs on the BDD of `bdd.py`: the sets that include `x` are the cut sets given `x` that
+contain no cut set given not `x`. For a non-coherent tree the result is the minimal sets of events that make the top
+true when all other events are false: the positive literals of its prime implicants, with supersets removed.
+A. Rauzy, "Mathematical foundations of minimal cutsets", IEEE Trans. Reliability 50 (2001).
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from itertools import islice
 from typing import TypeVar
 
 from fournines.design.faulttree import search
-from fournines.design.faulttree.bdd import Bdd, chances
+from fournines.design.faulttree.bdd import Bdd, variable_probabilities
 from fournines.design.faulttree.diagram import Diagram
 from fournines.design.faulttree.families import EMPTY, NONE, Families
-from fournines.design.faulttree.opened import opened
+from fournines.design.faulttree.opened import flatten
 from fournines.design.faulttree.tree import FaultTree
 
 Number = TypeVar("Number", int, float)
@@ -31,16 +31,16 @@ class CutSet:
     events: tuple[str, ...]
     """Sorted by name."""
     probability: float
-    """That all of them are true."""
+    """The probability that all of the events occur."""
 
 
 @dataclass(frozen=True)
 class CutSets:
-    """Made by `minimal`. Iterates over all of them, as sorted tuples of events; they may be very many."""
+    """The result of `minimal`. Iteration yields every cut set as a sorted tuple of events; there may be billions."""
 
     tree: FaultTree
     diagram: Diagram
-    """A module is replaced by each of its own cut sets."""
+    """The ZBDD. A module's variable expands to each of the module's own cut sets."""
 
     @cached_property
     def count(self) -> int:
@@ -48,8 +48,8 @@ class CutSets:
 
     @cached_property
     def by_order(self) -> dict[int, int]:
-        """Number of events -> how many cut sets have so many."""
-        # All counts at once, as digits of one number: each event adds a place, and no count overflows its digit.
+        """Order (number of events) -> number of cut sets."""
+        # One pass computes all counts as the digits of one integer: each event shifts by a digit, and none overflows.
         width = self.count.bit_length()
         digits = self._sums([1 << width] * len(self.diagram.names), 0, 1)[self.diagram.root]
         found: dict[int, int] = {}
@@ -60,50 +60,50 @@ class CutSets:
         return found
 
     def rare_event(self, events: Mapping[str, float] | None = None) -> float:
-        """Sum of the cut sets' probabilities: at least the top's, close to it where all are small."""
-        return self._sums(chances(self.tree, self.diagram, events), 0.0, 1.0)[self.diagram.root]
+        """The rare-event approximation: the sum of cut-set probabilities. An upper bound, tight if all are small."""
+        return self._sums(variable_probabilities(self.tree, self.diagram, events), 0.0, 1.0)[self.diagram.root]
 
     def rare_event_without(
         self, groups: Iterable[Iterable[str]], events: Mapping[str, float] | None = None
     ) -> Iterator[float]:
-        """The same with all events of a group impossible, for each group in turn."""
-        weights = chances(self.tree, self.diagram, events)
+        """For each group, `rare_event` with the probabilities of the group's events set to 0."""
+        weights = variable_probabilities(self.tree, self.diagram, events)
         variable = {name: number for number, name in enumerate(self.diagram.names)}
         for group in groups:
             left = weights.copy()
             for name in group:
-                # What the top does not ask is no variable.
+                # An event that is not below the top has no variable.
                 if name in variable:
                     left[variable[name]] = 0.0
             yield self._sums(left, 0.0, 1.0)[self.diagram.root]
 
     def upper_bound(self, events: Mapping[str, float] | None = None) -> float:
-        """1 - product of (1 - P) over all cut sets. Of a coherent tree at least the top's probability, and often nearer
-        than `rare_event`.
+        """The min-cut upper bound (MCUB): 1 - product of (1 - P) over all cut sets. For a coherent tree it bounds the
+        top-event probability, often more tightly than `rare_event`.
         """
-        # log(1 - P) = -(P + P^2/2 + P^3/3 + ...), and a sum of powers over all cut sets is again one pass.
-        each = chances(self.tree, self.diagram, events)
-        if search.best(self.diagram, each)[self.diagram.root] == 1.0:
+        # log(1 - P) = -(P + P^2/2 + P^3/3 + ...), and each power sum over all cut sets takes one pass.
+        each = variable_probabilities(self.tree, self.diagram, events)
+        if search.max_products(self.diagram, each)[self.diagram.root] == 1.0:
             return 1.0
         total, power = 0.0, 0
         while total < 40.0:
             power += 1
-            term = self._sums([chance**power for chance in each], 0.0, 1.0)[self.diagram.root] / power
+            term = self._sums([probability**power for probability in each], 0.0, 1.0)[self.diagram.root] / power
             total += term
             if term <= total * 1e-17:
                 break
         return -math.expm1(-total)
 
     def containing(self) -> dict[str, int]:
-        """Every basic event -> how many cut sets it is in."""
-        return self._slopes([1] * len(self.diagram.names), 0, 1)
+        """Basic event -> number of cut sets that contain it."""
+        return self._derivatives([1] * len(self.diagram.names), 0, 1)
 
-    def slopes(self, events: Mapping[str, float] | None = None) -> dict[str, float]:
-        """Every basic event -> derivative of `rare_event` by its probability."""
-        return self._slopes(chances(self.tree, self.diagram, events), 0.0, 1.0)
+    def derivatives(self, events: Mapping[str, float] | None = None) -> dict[str, float]:
+        """Basic event -> partial derivative of `rare_event` with respect to its probability."""
+        return self._derivatives(variable_probabilities(self.tree, self.diagram, events), 0.0, 1.0)
 
     def singles(self) -> list[str]:
-        """Events that fail the whole alone, sorted."""
+        """The single points of failure (cut sets of order 1), sorted."""
         found: list[str] = []
         todo = [self.diagram.root]
         while todo:
@@ -120,12 +120,12 @@ class CutSets:
         return sorted(found)
 
     def likeliest(self, count: int, events: Mapping[str, float] | None = None) -> list[CutSet]:
-        """The `count` likeliest, or all when there are fewer; likeliest first, then by events."""
-        found = search.heaviest_first(self.diagram, chances(self.tree, self.diagram, events))
+        """Up to `count` dominant cut sets, sorted by descending probability, then by events."""
+        found = search.heaviest_first(self.diagram, variable_probabilities(self.tree, self.diagram, events))
         return sorted((CutSet(*each) for each in islice(found, count)), key=lambda cut: (-cut.probability, cut.events))
 
     def __iter__(self) -> Iterator[tuple[str, ...]]:
-        return search.every(self.diagram)
+        return search.all_sets(self.diagram)
 
     def _sums(self, weights: Sequence[Number], zero: Number, one: Number) -> list[Number]:
         """Node -> sum over its sets of the product of their events' weights."""
@@ -134,8 +134,8 @@ class CutSets:
             sums.append(sums[low] + (weights[variable] if module < 0 else sums[module]) * sums[high])
         return sums
 
-    def _slopes(self, weights: Sequence[Number], zero: Number, one: Number) -> dict[str, Number]:
-        """Event -> derivative of the root's sum by its weight."""
+    def _derivatives(self, weights: Sequence[Number], zero: Number, one: Number) -> dict[str, Number]:
+        """Event -> partial derivative of the root's sum with respect to its weight."""
         diagram = self.diagram
         sums = self._sums(weights, zero, one)
         found = dict.fromkeys(self.tree.events, zero)
@@ -155,44 +155,44 @@ class CutSets:
 
 
 def minimal(bdd: Bdd, limit_order: int | None = None, most: int = 2_000_000) -> CutSets:
-    """All minimal cut sets, or those of at most `limit_order` events, which takes less where all are too many.
+    """All minimal cut sets, or only those up to order `limit_order`, which is cheaper when the full set is huge.
 
-    A limit counts events, so for it modules are opened: TooManyNodesError when that takes more than `most` nodes.
+    Truncation counts basic events, so it flattens the modules. Raises TooManyNodesError if that exceeds `most` nodes.
     """
     if limit_order is None:
         return CutSets(bdd.tree, _minimal(bdd.diagram))
-    return CutSets(bdd.tree, _limited(opened(bdd.diagram, bdd.order, most), limit_order))
+    return CutSets(bdd.tree, _truncated(flatten(bdd.diagram, bdd.order, most), limit_order))
 
 
 def _minimal(diagram: Diagram) -> Diagram:
     families = Families()
-    made = [NONE, EMPTY]
+    zbdd = [NONE, EMPTY]
     for variable, _, low, high in diagram.rows:
-        without = made[low]
-        made.append(families.family(variable, without, families.without(made[high], without)))
-    modules = [each if each < 0 else made[each] for each in diagram.modules]
-    return Diagram.of(diagram.names, modules, families.nodes, made[diagram.root])
+        without = zbdd[low]
+        zbdd.append(families.family(variable, without, families.without(zbdd[high], without)))
+    modules = [each if each < 0 else zbdd[each] for each in diagram.modules]
+    return Diagram.of(diagram.names, modules, families.nodes, zbdd[diagram.root])
 
 
-def _limited(diagram: Diagram, limit: int) -> Diagram:
-    """The diagram has no modules."""
-    least: list[float] = [math.inf, 0.0]  # node -> fewest events that make it true
+def _truncated(diagram: Diagram, limit: int) -> Diagram:
+    """The minimal cut sets up to order `limit` of a diagram without modules."""
+    least: list[float] = [math.inf, 0.0]  # node -> the fewest events that make it true
     for _, _, low, high in diagram.rows:
         least.append(min(least[low], least[high] + 1))
-    # Node -> how many events its sets may have: each number that it is asked for.
-    asked: list[set[int]] = [set() for _ in least]
-    asked[diagram.root].add(limit)
+    # Node -> every order limit for which its cut sets are needed.
+    limits: list[set[int]] = [set() for _ in least]
+    limits[diagram.root].add(limit)
     for node in range(len(least) - 1, 1, -1):
-        asked[node] = {most for most in asked[node] if most >= least[node]}
-        for most in asked[node]:
-            asked[diagram.low[node]].add(most)
-            asked[diagram.high[node]].add(most - 1)
+        limits[node] = {most for most in limits[node] if most >= least[node]}
+        for most in limits[node]:
+            limits[diagram.low[node]].add(most)
+            limits[diagram.high[node]].add(most - 1)
     families = Families()
-    made: list[dict[int, int]] = [{}, {most: EMPTY for most in asked[1] if most >= 0}]
+    zbdd: list[dict[int, int]] = [{}, {most: EMPTY for most in limits[1] if most >= 0}]
     for node, (variable, _, low, high) in enumerate(diagram.rows, start=2):
-        made.append({})
-        for most in asked[node]:
-            without = made[low].get(most, NONE)
-            added = families.without(made[high].get(most - 1, NONE), without)
-            made[node][most] = families.family(variable, without, added)
-    return Diagram.of(diagram.names, diagram.modules, families.nodes, made[diagram.root].get(limit, NONE))
+        zbdd.append({})
+        for most in limits[node]:
+            without = zbdd[low].get(most, NONE)
+            added = families.without(zbdd[high].get(most - 1, NONE), without)
+            zbdd[node][most] = families.family(variable, without, added)
+    return Diagram.of(diagram.names, diagram.modules, families.nodes, zbdd[diagram.root].get(limit, NONE))

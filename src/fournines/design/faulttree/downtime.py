@@ -1,9 +1,9 @@
-"""How much downtime a year brings: many years of a compound Poisson process.
+"""The distribution of annual downtime, by Monte Carlo simulation of a compound Poisson process.
 
-Each simulated year is a world of its own: first the rates' multipliers are drawn, then the outages. So `p_met` weighs
-both what chance does and what is not known of the rates. Its interval is of the simulation alone: more years narrow it,
-they do not make the rates known. Outages of several streams add up, which overrates those that overlap; a year's
-downtime ends at a year.
+Each simulated year first draws the rate multipliers, then the outages. `p_met` therefore covers both aleatory
+uncertainty (chance) and epistemic uncertainty (unknown rates). Its confidence interval covers only the sampling error:
+more years narrow it, but do not reduce the uncertainty of the rates. Outages are summed, which overestimates those that
+overlap. A year's downtime is capped at one year.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from numpy.typing import NDArray
 from fournines.design.faulttree.streams import YEAR_S, Fixed, LogNormal, Stream
 
 CHUNK_YEARS = 1 << 17
-"""At a time; an array of them has 1 MiB."""
-RARE = 0.1
-"""Outages a year below which it is cheaper to draw all of them and then their years."""
+"""Years simulated per batch; one array of them takes 1 MiB."""
+RARE_RATE = 0.1
+"""The annual rate below which it is cheaper to draw the total number of outages and then assign each to a year."""
 
 Reals = NDArray[np.float64]
 Counts = NDArray[np.int64]
@@ -30,7 +30,7 @@ Counts = NDArray[np.int64]
 
 @dataclass(frozen=True, slots=True)
 class Downtime:
-    """Of one service, in seconds a year."""
+    """The downtime of one service, in seconds per year."""
 
     mean_s: float
     p50_s: float
@@ -39,22 +39,22 @@ class Downtime:
     p_met: float
     """P(a year's downtime <= budget)."""
     interval_95: tuple[float, float]
-    """Of p_met, for so many years simulated (Wilson's)."""
+    """The Wilson confidence interval of `p_met`, for this number of simulated years."""
     years: int
     seed: int
 
 
 def simulate(streams: Sequence[Stream], budget_s: float, *, years: int = 1_000_000, seed: int = 0) -> Downtime:
-    """The same streams, years and seed give the same result. Needs 8 bytes a year and some MiB.
+    """Deterministic for the same streams, years and seed. Needs 8 bytes per year plus a few MiB.
 
-    Raises ValueError for less than one year.
+    Raises ValueError if `years` < 1.
     """
     if years < 1:
-        raise ValueError(f"years is {years}")
+        raise ValueError(f"years is {years}, must be at least 1")
     rng = np.random.default_rng(seed)
     down = np.zeros(years)
     for begin in range(0, years, CHUNK_YEARS):
-        _fill(down[begin : begin + CHUNK_YEARS], streams, rng)
+        _add_downtime(down[begin : begin + CHUNK_YEARS], streams, rng)
     np.minimum(down, YEAR_S, out=down)
     met = int(np.count_nonzero(down <= budget_s))
     mean = float(down.mean())
@@ -64,7 +64,7 @@ def simulate(streams: Sequence[Stream], budget_s: float, *, years: int = 1_000_0
 
 
 def wilson(hits: int, trials: int, level: float = 0.95) -> tuple[float, float]:
-    """Score interval of a proportion (Wilson 1927); holds near 0 and 1, where the usual one has no width."""
+    """The score interval of a proportion (Wilson 1927). Valid near 0 and 1, where the Wald interval has zero width."""
     z2 = NormalDist().inv_cdf((1 + level) / 2) ** 2
     share = hits / trials
     centre = share + z2 / (2 * trials)
@@ -75,15 +75,15 @@ def wilson(hits: int, trials: int, level: float = 0.95) -> tuple[float, float]:
     return low, high
 
 
-def _fill(down: Reals, streams: Sequence[Stream], rng: Generator) -> None:
-    """Adds each stream's seconds to these years."""
+def _add_downtime(down: Reals, streams: Sequence[Stream], rng: Generator) -> None:
+    """Add each stream's downtime to these years."""
     shared: dict[str, Reals] = {}
     for stream in streams:
         if not stream.per_year or not stream.mean_s:
             continue
         hit, counts = _counts(stream, len(down), shared, rng)
         if isinstance(stream.spread, LogNormal):
-            _add_one_by_one(down, hit, counts, stream.mean_s, stream.spread.sigma, rng)
+            _add_lognormal(down, hit, counts, stream.mean_s, stream.spread.sigma, rng)
         elif isinstance(stream.spread, Fixed):
             down[hit] += counts * stream.mean_s
         else:
@@ -91,9 +91,9 @@ def _fill(down: Reals, streams: Sequence[Stream], rng: Generator) -> None:
 
 
 def _counts(stream: Stream, years: int, shared: dict[str, Reals], rng: Generator) -> tuple[Counts, Counts]:
-    """(which years have outages, each once; how many). `shared`: a standard normal a year for each cause."""
+    """(the distinct years with outages, their outage counts). `shared`: cause -> one standard normal per year."""
     sigma = stream.rate_sigma
-    if not sigma and stream.per_year < RARE:
+    if not sigma and stream.per_year < RARE_RATE:
         drawn = rng.integers(years, size=rng.poisson(stream.per_year * years))
         return np.unique(drawn, return_counts=True)
     rate: Reals | float = stream.per_year
@@ -109,8 +109,8 @@ def _counts(stream: Stream, years: int, shared: dict[str, Reals], rng: Generator
     return hit, counts[hit]
 
 
-def _add_one_by_one(down: Reals, hit: Counts, counts: Counts, mean_s: float, sigma: float, rng: Generator) -> None:
-    """A sum of log-normals has no distribution of its own: each year's first, then each second, and so on."""
+def _add_lognormal(down: Reals, hit: Counts, counts: Counts, mean_s: float, sigma: float, rng: Generator) -> None:
+    """A sum of log-normals has no closed form: draw every year's first outage, then every second one, and so on."""
     while hit.size:
         down[hit] += mean_s * np.exp(sigma * rng.standard_normal(hit.size) - sigma**2 / 2)
         left = counts > 1

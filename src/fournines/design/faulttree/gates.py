@@ -1,4 +1,4 @@
-"""A fault tree without modules made into nodes of a diagram, gate by gate."""
+"""Compiles a fault tree without modules into BDD nodes, gate by gate."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from fournines.design.faulttree.tree import FaultTree, Gate
 
 
 def root(tree: FaultTree, leaves: Mapping[str, int], nodes: Nodes) -> int:
-    """The node of the top of `tree`, where `leaves` are the nodes of its events."""
-    made = dict(leaves)
+    """The BDD node of the top event. `leaves` maps each basic event to its node."""
+    compiled = dict(leaves)
     for name in children_first(tree):
         gate = tree.gates[name]
-        made[name] = combined(gate, [made[each] for each in gate.inputs], nodes)
-    return made[tree.top]
+        compiled[name] = _gate_node(gate, [compiled[each] for each in gate.inputs], nodes)
+    return compiled[tree.top]
 
 
-def combined(gate: Gate, inputs: Sequence[int], nodes: Nodes) -> int:
+def _gate_node(gate: Gate, inputs: Sequence[int], nodes: Nodes) -> int:
     ite = nodes.ite
-    # Deepest first: what is combined already then mostly hangs below the next input as it is.
+    # Deepest first, so that the partial result can usually be attached below the next input unchanged.
     deepest_first = sorted(inputs, key=lambda node: nodes.level[node], reverse=True)
     match gate.kind:
         case "and":
@@ -40,9 +40,9 @@ def combined(gate: Gate, inputs: Sequence[int], nodes: Nodes) -> int:
             for each in deepest_first:
                 found = ite(each, FALSE, found)
         case "xor":
-            found, opposite = FALSE, TRUE
+            found, complement = FALSE, TRUE
             for each in deepest_first:
-                found, opposite = ite(each, opposite, found), ite(each, found, opposite)
+                found, complement = ite(each, complement, found), ite(each, found, complement)
         case "not":
             found = ite(inputs[0], FALSE, TRUE)
         case "iff":
@@ -52,17 +52,17 @@ def combined(gate: Gate, inputs: Sequence[int], nodes: Nodes) -> int:
         case "constant":
             found = TRUE if gate.least else FALSE
         case "atleast":
-            found = _counted(deepest_first, gate.least, len(inputs), nodes)
+            found = _cardinality(deepest_first, gate.least, len(inputs), nodes)
         case "cardinality":
-            found = _counted(deepest_first, gate.least, gate.most, nodes)
+            found = _cardinality(deepest_first, gate.least, gate.most, nodes)
     return found
 
 
-def _counted(inputs: Sequence[int], least: int, most: int, nodes: Nodes) -> int:
-    """From `least` to `most` of `inputs` are true: about `least * (len(inputs) - least)` steps for `atleast`.
+def _cardinality(inputs: Sequence[int], least: int, most: int, nodes: Nodes) -> int:
+    """The BDD for "between `least` and `most` inputs are true". `atleast` takes about least * (inputs - least) steps.
 
-    `rest[c]`: is it so, when `c` of the inputs that are not yet counted are true? To `atleast` more than `least` are as
-    good as `least`.
+    `rest[c]` is the result given that `c` of the inputs not yet processed are true. For `atleast`, counts saturate at
+    `least`.
     """
     total = len(inputs)
     cap = least - 1 if most == total else most

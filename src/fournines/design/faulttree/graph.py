@@ -1,6 +1,6 @@
-"""The gates of a fault tree as a graph: is it sound, and which order lets each gate find its inputs done.
+"""Validation and topological sorting of a fault tree's gates.
 
-Nothing here recurses: a chain of 20,000 gates is a tree too.
+All traversals are iterative, so that a chain of 20,000 gates does not overflow the stack.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from fournines.design.faulttree.tree import FaultTree, Gate, Kind
 
-INPUTS: dict[Kind, tuple[int, int | None]] = {
+ARITY: dict[Kind, tuple[int, int | None]] = {
     "and": (1, None),
     "or": (1, None),
     "nand": (1, None),
@@ -22,37 +22,37 @@ INPUTS: dict[Kind, tuple[int, int | None]] = {
     "cardinality": (0, None),
     "constant": (0, 0),
 }
-"""How many inputs a gate may have, at least and at most. An `xor` of many is true when an odd number of them is."""
+"""The minimum and maximum number of inputs of each gate kind. An n-ary `xor` is true when an odd number is true."""
 
 
 def check(tree: FaultTree) -> None:
-    """Raises ValueError for the first thing that makes `tree` no fault tree, also in gates that the top never asks."""
+    """Raise ValueError for the first structural error in `tree`, including gates that are not below the top."""
     both = tree.gates.keys() & tree.events.keys()
     if both:
         raise ValueError(f"both a gate and an event: {min(both)}")
     if tree.top not in tree.gates and tree.top not in tree.events:
-        raise ValueError(f"the top {tree.top} is neither a gate nor an event")
+        raise ValueError(f"the top event {tree.top} is undefined")
     for name, gate in tree.gates.items():
         _check_gate(name, gate)
         for each in gate.inputs:
             if each not in tree.events and each not in tree.gates:
-                raise ValueError(f"gate {name}: its input {each} is neither a gate nor an event")
+                raise ValueError(f"gate {name}: input {each} is undefined")
     _children_first(tree, tree.gates)
 
 
 def children_first(tree: FaultTree) -> list[str]:
-    """The gates that the top stands on, each after the gates among its inputs; left-most first.
+    """The gates reachable from the top in post-order: each after its inputs, leftmost first.
 
-    Raises ValueError when one is below itself.
+    Raises ValueError for a cycle.
     """
     return _children_first(tree, (tree.top,))
 
 
 def _check_gate(name: str, gate: Gate) -> None:
-    fewest, most = INPUTS[gate.kind]
+    fewest, most = ARITY[gate.kind]
     count = len(gate.inputs)
     if count < fewest or (most is not None and count > most):
-        raise ValueError(f"gate {name}: {gate.kind} of {count} inputs")
+        raise ValueError(f"gate {name}: {gate.kind} cannot have {count} inputs")
     if gate.kind == "constant" and gate.least not in (0, 1):
         raise ValueError(f"gate {name}: a constant is 0 or 1, not {gate.least}")
     if gate.kind == "atleast" and not 0 <= gate.least <= count:
@@ -80,7 +80,7 @@ def _children_first(tree: FaultTree, starts: Iterable[str]) -> list[str]:
                 for each in reversed(gates[name].inputs):
                     if each in gates:
                         if ready.get(each) is False:
-                            raise ValueError(f"gate {each} is below itself")
+                            raise ValueError(f"gate {each} is part of a cycle")
                         if each not in ready:
                             path.append(each)
     return done

@@ -1,4 +1,4 @@
-"""Is the top of a fault tree true now: kept up to date while basic events come and go, one at a time."""
+"""Incremental evaluation of a fault tree while basic events change state one at a time."""
 
 from __future__ import annotations
 
@@ -8,24 +8,24 @@ from fournines.design.faulttree.tree import FaultTree, Gate
 
 
 class LiveTree:
-    """Costs a step for each input that changes, not one for each gate.
+    """An update costs one step per changed input, not one per gate.
 
-    Each gate knows how many of its inputs are true, so all kinds but `imply` are judged without looking at any of them.
-    A gate may flip and flip back on the way where the tree branches and meets again; the last state is right.
+    Each gate counts its true inputs, so every kind except `imply` is evaluated without reading them. Where paths
+    reconverge, a gate may flip twice during one update; the final state is correct.
     """
 
     def __init__(self, tree: FaultTree, true: Collection[str] = ()) -> None:
-        """`true`: the basic events that are so from the start; the tree's probabilities are not read."""
+        """`true`: the basic events that have occurred initially. The tree's probabilities are ignored."""
         self._top = tree.top
         self._gates = tree.gates
-        self._above: dict[str, list[str]] = {}
+        self._parents: dict[str, list[str]] = {}
         for name, gate in tree.gates.items():
-            for part in gate.inputs:
-                self._above.setdefault(part, []).append(name)
+            for child in gate.inputs:
+                self._parents.setdefault(child, []).append(name)
         self._count = dict.fromkeys(tree.gates, 0)
-        # No tree is all false (a `not` of nothing is true): each gate is looked at once and what changes passed on.
+        # All-false is not a consistent state (`not` of a false input is true), so evaluate every gate once.
         self._true = dict.fromkeys([*tree.gates, *tree.events], False)
-        self._settle(list(tree.gates))
+        self._propagate(list(tree.gates))
         for event in true:
             self.flip(event)
 
@@ -34,28 +34,28 @@ class LiveTree:
         return self._true[self._top]
 
     def flip(self, event: str) -> bool:
-        """The basic event is now what it was not. Returns whether the top is true. KeyError: no such event."""
+        """Toggle a basic event and return the state of the top event. Raises KeyError for an unknown event."""
         self._true[event] = not self._true[event]
-        self._settle(self._passed_on(event))
+        self._propagate(self._update_parents(event))
         return self._true[self._top]
 
-    def _passed_on(self, name: str) -> list[str]:
+    def _update_parents(self, name: str) -> list[str]:
         step = 1 if self._true[name] else -1
-        above = self._above.get(name, [])
-        for gate in above:
+        parents = self._parents.get(name, [])
+        for gate in parents:
             self._count[gate] += step
-        return above
+        return parents
 
-    def _settle(self, names: list[str]) -> None:
+    def _propagate(self, names: list[str]) -> None:
         todo = list(names)
         while todo:
             name = todo.pop()
-            now = self._judge(self._gates[name], self._count[name])
+            now = self._evaluate(self._gates[name], self._count[name])
             if now != self._true[name]:
                 self._true[name] = now
-                todo.extend(self._passed_on(name))
+                todo.extend(self._update_parents(name))
 
-    def _judge(self, gate: Gate, count: int) -> bool:
+    def _evaluate(self, gate: Gate, count: int) -> bool:
         match gate.kind:
             case "and":
                 return count == len(gate.inputs)

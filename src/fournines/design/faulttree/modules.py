@@ -1,7 +1,7 @@
-"""Modules: parts of a fault tree that share nothing with the rest, so that each can be analysed alone.
+"""Modularisation: finds subtrees that share no events with the rest of the tree and can be analysed separately.
 
-A module is to the rest of the tree one event: its probability, derivatives and cut sets are put together afterwards.
-So the work grows with the largest module instead of the tree. Found in linear time by the dates of a depth-first walk:
+A module acts as a single event in its parent; its probability, derivatives and cut sets are substituted afterwards. The
+cost grows with the largest module, not with the tree. Modules are found in linear time from depth-first timestamps:
 Y. Dutuit and A. Rauzy, "A linear-time algorithm to find modules of fault trees", IEEE Trans. Reliability 45 (1996).
 """
 
@@ -12,21 +12,21 @@ from collections import Counter
 from fournines.design.faulttree.graph import children_first
 from fournines.design.faulttree.tree import FaultTree, Gate, Kind
 
-_JOINS: dict[Kind, Kind] = {"and": "and", "nand": "and", "or": "or", "nor": "or"}
-"""Kind of a gate -> the kind that its inputs are joined by."""
+_OPERATOR: dict[Kind, Kind] = {"and": "and", "nand": "and", "or": "or", "nor": "or"}
+"""Gate kind -> the associative operator that combines its inputs."""
 
 
 def split(tree: FaultTree) -> list[FaultTree]:
-    """The modules of a checked tree, the top one last. An event of one that is no event of `tree` is the top of an
-    earlier one, and has probability 0 here.
+    """The modules of a validated tree, the top module last. A submodule appears in its parent as a pseudo-event with
+    probability 0, named after the submodule's top gate.
 
-    A tree without gates is its own only module.
+    A tree without gates is a single module.
     """
     if tree.top not in tree.gates:
         return [FaultTree(tree.top, {}, {tree.top: tree.events[tree.top]})]
-    tree = _joined(tree)
+    tree = _coalesce(tree)
     found = modules(tree)
-    tree, grouped = _grouped(tree, found)
+    tree, grouped = _group_unshared(tree, found)
     found |= grouped
     parts: list[FaultTree] = []
     for top in (name for name in children_first(tree) if name in found):
@@ -48,22 +48,22 @@ def split(tree: FaultTree) -> list[FaultTree]:
 
 
 def modules(tree: FaultTree) -> set[str]:
-    """Gates whose inputs, at any depth, are reached from nowhere else. The top always is one."""
+    """The gates whose descendants are reachable only through them. The top gate is always one."""
     gates = tree.gates
     first: dict[str, int] = {}
-    left: dict[str, int] = {}  # when a gate's own inputs were all visited
+    left: dict[str, int] = {}  # when the traversal finished a gate's inputs
     last: dict[str, int] = {}
     path = [(tree.top, False)]
-    date = 0
+    clock = 0
     while path:
-        date += 1
+        clock += 1
         name, leaving = path.pop()
         if leaving:
-            left[name] = date
+            left[name] = clock
             continue
-        last[name] = date
+        last[name] = clock
         if name not in first:
-            first[name] = date
+            first[name] = clock
             if name in gates:
                 path.append((name, True))
                 path += [(each, False) for each in reversed(gates[name].inputs)]
@@ -71,9 +71,9 @@ def modules(tree: FaultTree) -> set[str]:
     highest: dict[str, int] = {}
     found: set[str] = set()
     for name in children_first(tree):
-        low, high = date, 0
+        low, high = clock, 0
         for each in gates[name].inputs:
-            low = min(low, first[each], lowest.get(each, date))
+            low = min(low, first[each], lowest.get(each, clock))
             high = max(high, last[each], highest.get(each, 0))
         lowest[name], highest[name] = low, high
         if first[name] < low and high < left[name]:
@@ -81,25 +81,25 @@ def modules(tree: FaultTree) -> set[str]:
     return found
 
 
-def _joined(tree: FaultTree) -> FaultTree:
-    """An `and` in an `and`, an `or` in an `or`, put into it where nothing else asks it: so more modules can be seen."""
+def _coalesce(tree: FaultTree) -> FaultTree:
+    """Merge each unshared `and` into a parent `and`, and likewise `or`. This exposes more modules."""
     names = children_first(tree)
     uses = Counter(each for name in names for each in tree.gates[name].inputs)
     gates: dict[str, Gate] = {}
-    gone: set[str] = set()
+    merged: set[str] = set()
     for name in reversed(names):
         gate = tree.gates[name]
-        kind = _JOINS.get(gate.kind)
+        kind = _OPERATOR.get(gate.kind)
         if kind is None:
             gates[name] = gate
-        elif name not in gone:
+        elif name not in merged:
             inputs: dict[str, None] = {}
             todo = list(reversed(gate.inputs))
             while todo:
                 each = todo.pop()
                 below = tree.gates.get(each)
                 if below is not None and below.kind == kind and uses[each] == 1:
-                    gone.add(each)
+                    merged.add(each)
                     todo += reversed(below.inputs)
                 else:
                     inputs[each] = None
@@ -107,18 +107,18 @@ def _joined(tree: FaultTree) -> FaultTree:
     return FaultTree(tree.top, gates, tree.events)
 
 
-def _grouped(tree: FaultTree, found: set[str]) -> tuple[FaultTree, set[str]]:
-    """What is asked by one `and` or `or` alone, put under a gate of its own; and those gates, all of them modules."""
+def _group_unshared(tree: FaultTree, found: set[str]) -> tuple[FaultTree, set[str]]:
+    """Move the unshared inputs of each `and` or `or` under a new gate. Returns the tree and the new gates (modules)."""
     uses = Counter(each for gate in tree.gates.values() for each in gate.inputs)
     gates = dict(tree.gates)
     grouped: set[str] = set()
     for name, gate in tree.gates.items():
-        kind = _JOINS.get(gate.kind)
+        kind = _OPERATOR.get(gate.kind)
         if kind is None:
             continue
         own = tuple(each for each in gate.inputs if uses[each] == 1 and (each in found or each not in tree.gates))
         if 1 < len(own) < len(gate.inputs):
-            # No name of an XML or YAML file has a NUL.
+            # Cannot clash: a name from an XML or YAML file never contains NUL.
             group = f"{name}\0own"
             shared = tuple(each for each in gate.inputs if each not in set(own))
             gates[group] = Gate(kind, own)

@@ -1,4 +1,4 @@
-"""A diagram with modules made into one diagram of basic events alone."""
+"""Flattens a modular BDD into a single BDD over basic events."""
 
 from __future__ import annotations
 
@@ -10,22 +10,22 @@ from fournines.design.faulttree.nodes import FALSE, TRUE, Nodes
 _OPEN, _CLOSE, _DONE = 0, 1, 2
 
 
-def opened(diagram: Diagram, order: Sequence[str], most: int) -> Diagram:
-    """Each node that asks a module replaced by the module's own nodes, which lead to where that node led.
+def flatten(diagram: Diagram, order: Sequence[str], most: int) -> Diagram:
+    """Replace each node that tests a module by the module's BDD, with its terminals redirected to the node's children.
 
-    `order`: all its events, those of a module adjacent and where the module is. Raises TooManyNodesError when it takes
-    more than `most` nodes.
+    `order` lists all events, with a module's events adjacent and in the module's position. Raises TooManyNodesError
+    beyond `most` nodes.
     """
     level = {name: number for number, name in enumerate(order)}
     nodes = Nodes()
     nodes.limit = most
-    known: dict[tuple[int, int, int], int] = {}
+    cache: dict[tuple[int, int, int], int] = {}
     todo = [(_OPEN, diagram.root, FALSE, TRUE)]
     done: list[int] = []
     while todo:
         step, node, false, true = todo.pop()
         if step == _OPEN:
-            found = (false, true)[node] if node < 2 else known.get((node, false, true))
+            found = (false, true)[node] if node < 2 else cache.get((node, false, true))
             if found is not None:
                 done.append(found)
                 continue
@@ -45,5 +45,5 @@ def opened(diagram: Diagram, order: Sequence[str], most: int) -> Diagram:
             else:
                 todo.append((_OPEN, module, low, high))
         else:
-            known[node, false, true] = done[-1]
+            cache[node, false, true] = done[-1]
     return Diagram.of(order, [-1] * len(order), nodes, done[0])

@@ -1,8 +1,8 @@
-"""In which order a decision diagram asks the events of a tree. The best order is not to be found in reasonable time; a
-bad one makes a diagram exponentially large. No heuristic is good for all trees, so there are some, to be tried in turn.
+"""Variable-ordering heuristics for BDDs. Finding the best order is NP-hard, and a bad order makes a BDD exponentially
+large. No heuristic suits every tree, so several are tried in turn.
 
-What a diagram must remember from one event to the next makes it large: so events that are combined are to be near each
-other, and what many gates ask early. Depth first keeps a gate's events together; which input comes first is the choice.
+A BDD grows with the state that it must carry from one variable to the next. Events of the same gate should therefore be
+close together, and widely shared events early. Depth-first traversal achieves the first; its input order is the choice.
 """
 
 from __future__ import annotations
@@ -15,49 +15,49 @@ from fournines.design.faulttree.tree import FaultTree
 
 _ROUNDS = 60
 _PATIENCE = 4
-"""Rounds without a gain after which `gathered` stops."""
+"""The number of rounds without improvement after which `force_refined` stops."""
 
 
 def shared_first(tree: FaultTree) -> list[str]:
-    """Depth first, of a gate's inputs those first that most gates ask."""
+    """Depth-first order that visits the inputs with the most parents first."""
     uses = Counter(each for name in children_first(tree) for each in tree.gates[name].inputs)
     return _depth_first(tree, lambda name: -uses[name])
 
 
 def light_first(tree: FaultTree) -> list[str]:
-    """Depth first, of a gate's inputs those first that stand on the fewest events, counted once a path."""
+    """Depth-first order that visits the inputs with the fewest events below them first, counted once per path."""
     weights = dict.fromkeys(tree.events, 1)
     for name in children_first(tree):
-        # A bound, since shared gates may double the paths with each level.
+        # Capped, because shared gates can double the number of paths at each level.
         weights[name] = min(sum(weights[each] for each in tree.gates[name].inputs), 1 << 40)
     return _depth_first(tree, lambda name: weights[name])
 
 
-def gathered(start: Callable[[FaultTree], Sequence[str]]) -> Callable[[FaultTree], list[str]]:
-    """That order, improved: gates and their inputs pull each other together until their distances shrink no more.
+def force_refined(start: Callable[[FaultTree], Sequence[str]]) -> Callable[[FaultTree], list[str]]:
+    """Refine the order `start`: move gates and their inputs towards each other until the total span stops shrinking.
 
     FORCE: F. Aloul, I. Markov, K. Sakallah, "FORCE: a fast and easy-to-implement variable-ordering heuristic", GLSVLSI
-    2003. Finds neighbours that lie far apart in the tree.
+    2003. Brings together related events that are listed far apart in the tree.
     """
 
     def order(tree: FaultTree) -> list[str]:
-        place = {name: float(number) for number, name in enumerate(start(tree))}
-        springs: list[tuple[str, ...]] = []
+        position = {name: float(number) for number, name in enumerate(start(tree))}
+        hyperedges: list[tuple[str, ...]] = []
         for name in children_first(tree):
             inputs = tuple(dict.fromkeys(tree.gates[name].inputs))
-            place[name] = _mean([place[each] for each in inputs])
-            springs.append((name, *inputs))
-        best = ranked = sorted(place, key=lambda name: place[name])
+            position[name] = _mean([position[each] for each in inputs])
+            hyperedges.append((name, *inputs))
+        best = ranked = sorted(position, key=lambda name: position[name])
         shortest, idle = float("inf"), 0
         for _ in range(_ROUNDS):
             rank = {name: number for number, name in enumerate(ranked)}
             length = 0
             pulls: dict[str, list[float]] = {name: [] for name in ranked}
-            for spring in springs:
-                places = [rank[name] for name in spring]
-                length += max(places) - min(places)
-                centre = _mean(places)
-                for name in spring:
+            for hyperedge in hyperedges:
+                positions = [rank[name] for name in hyperedge]
+                length += max(positions) - min(positions)
+                centre = _mean(positions)
+                for name in hyperedge:
                     pulls[name].append(centre)
             if length < shortest:
                 best, shortest, idle = ranked, length, 0
@@ -74,10 +74,10 @@ def gathered(start: Callable[[FaultTree], Sequence[str]]) -> Callable[[FaultTree
 CANDIDATES: tuple[Callable[[FaultTree], list[str]], ...] = (
     shared_first,
     light_first,
-    gathered(light_first),
-    gathered(shared_first),
+    force_refined(light_first),
+    force_refined(shared_first),
 )
-"""Cheap ones first. Each gives the events that the top stands on."""
+"""Cheapest first. Each returns the events below the top."""
 
 
 def _depth_first(tree: FaultTree, key: Callable[[str], int]) -> list[str]:

@@ -1,7 +1,7 @@
-"""How often a whole is down, found by letting its parts fail and be repaired: a check on the exact solution.
+"""Discrete-event simulation of a repairable system, as an independent check of the exact solution.
 
-Shares nothing with it: no probability is computed, only exponential times drawn and a clock moved from event to event.
-Parts fail and are repaired independently, each by a crew of its own, also while the whole is down.
+It shares no computation with the BDD: it only draws exponential times and advances a clock. Components fail and are
+repaired independently, each with its own repair crew, also while the system is down.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ from fournines.design.faulttree.tree import FaultTree
 
 BATCHES = 30
 T_95 = 2.0452
-"""Student's 97.5 % point for BATCHES - 1 degrees of freedom."""
+"""The 97.5 % quantile of Student's t with BATCHES - 1 degrees of freedom."""
 BLOCK = 1 << 14
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """Mean times to failure and to repair, in any one unit. Raises ValueError unless both are above 0."""
+    """A repairable component. MTTF and MTTR may be in any one unit. Raises ValueError unless both are positive."""
 
     name: str
     mttf: float
@@ -40,84 +40,88 @@ class Part:
 
 @dataclass(frozen=True, slots=True)
 class Renewal:
-    """Times are in the parts' unit."""
+    """The result of a simulation, in the components' time unit."""
 
     unavailability: float
     interval_95: tuple[float, float]
-    """Of unavailability, by the means of BATCHES equal intervals; needs some outages in each (compare `outages`)."""
+    """The batch-means confidence interval of `unavailability`. Needs several outages in each of the BATCHES batches."""
     outages: int
-    """How many began."""
+    """The number of outages that began."""
     frequency: float
-    """How many began in a unit of time."""
+    """Outages per unit of time."""
     mean_outage: float
-    """NaN where none began; so is mean_up."""
+    """NaN if no outage began, like `mean_up`."""
     mean_up: float
-    """From the end of an outage to the next one: the whole's MTTF."""
+    """The mean time from the end of one outage to the next: the system's MTTF."""
 
 
-Fails = Callable[[AbstractSet[str]], bool]
-"""The names of failed parts -> is the whole down? The set is changed in place: look at it, do not keep it."""
+StructureFunction = Callable[[AbstractSet[str]], bool]
+"""Names of the failed components -> whether the system is down. The set is mutated later, so do not retain it."""
 
 
-def simulate(parts: Sequence[Part], structure: Fails | FaultTree, duration: float, *, seed: int = 0) -> Renewal:
-    """Over so much time. It starts in the steady state (exponential times have no memory), so nothing is to be cut off.
+def simulate(
+    parts: Sequence[Part], structure: StructureFunction | FaultTree, duration: float, *, seed: int = 0
+) -> Renewal:
+    """Simulate for `duration`. Starts in the steady state (exponential times are memoryless), so needs no warm-up.
 
-    An event of a tree that is no part never changes: true where its probability is 1, false where it is 0.
-    Raises ValueError for parts of one name, a duration that is not above 0, and any other event that is no part.
+    A basic event without a component is constant: true if its probability is 1, false if 0. Raises ValueError for any
+    other such event, for duplicate component names, and for a duration that is not positive.
     """
     names = [part.name for part in parts]
     if len(set(names)) != len(names) or not 0 < duration < math.inf:
-        raise ValueError(f"duration {duration}, parts {', '.join(names)}")
+        raise ValueError(f"invalid duration {duration} or duplicate component in {', '.join(names)}")
     rng = np.random.default_rng(seed)
     unit = _exponentials(rng)
     failed = {part.name for part in parts if rng.random() < part.mttr / (part.mttf + part.mttr)}
-    flip, down = _follow(structure, failed, set(names))
-    clock = [(next(unit) * (part.mttr if part.name in failed else part.mttf), at) for at, part in enumerate(parts)]
+    flip, down = _evaluator(structure, failed, set(names))
+    clock = [
+        (next(unit) * (part.mttr if part.name in failed else part.mttf), index) for index, part in enumerate(parts)
+    ]
     heapq.heapify(clock)
     batches = np.zeros(BATCHES)
     began, outages = 0.0, 0
     while clock and clock[0][0] < duration:
-        now, at = clock[0]
-        part = parts[at]
+        now, index = clock[0]
+        part = parts[index]
         if part.name in failed:
             failed.remove(part.name)
             mean = part.mttf
         else:
             failed.add(part.name)
             mean = part.mttr
-        heapq.heapreplace(clock, (now + next(unit) * mean, at))
+        heapq.heapreplace(clock, (now + next(unit) * mean, index))
         was, down = down, flip(part.name)
         if down and not was:
             began, outages = now, outages + 1
         elif was and not down:
-            _book(batches, began, now, duration)
+            _record_outage(batches, began, now, duration)
     if down:
-        _book(batches, began, duration, duration)
+        _record_outage(batches, began, duration, duration)
     return _summary(batches, outages, duration)
 
 
-def _follow(
-    structure: Fails | FaultTree, failed: AbstractSet[str], names: set[str]
+def _evaluator(
+    structure: StructureFunction | FaultTree, failed: AbstractSet[str], names: set[str]
 ) -> tuple[Callable[[str], bool], bool]:
-    """(a function to be told each change, once `failed` has it, that says whether the whole is down; is it now?)"""
+    """A callback to run after each change to `failed`, which returns whether the system is down; the initial state."""
     if not isinstance(structure, FaultTree):
         fails = structure
 
-        def ask(_: str) -> bool:
+        def evaluate(_: str) -> bool:
             return fails(failed)
 
-        return ask, fails(failed)
-    fixed = {name: chance for name, chance in structure.events.items() if name not in names}
-    unknown = [name for name, chance in fixed.items() if chance not in (0, 1)]
+        return evaluate, fails(failed)
+    fixed = {name: probability for name, probability in structure.events.items() if name not in names}
+    unknown = [name for name, probability in fixed.items() if probability not in (0, 1)]
     if unknown:
-        raise ValueError(f"events without a part: {', '.join(unknown)}")
+        raise ValueError(f"basic events without a component: {', '.join(unknown)}")
     events = set(structure.events)
-    live = LiveTree(structure, [*(failed & events), *(name for name, chance in fixed.items() if chance)])
+    live = LiveTree(structure, [*(failed & events), *(name for name, probability in fixed.items() if probability)])
 
-    def tell(name: str) -> bool:
+    def update(name: str) -> bool:
         return live.flip(name) if name in events else live.failed
 
-    return tell, live.failed
+    return update, live.failed
 
 
 def _exponentials(rng: Generator) -> Iterator[float]:
@@ -125,13 +129,13 @@ def _exponentials(rng: Generator) -> Iterator[float]:
         yield from rng.standard_exponential(BLOCK).tolist()
 
 
-def _book(batches: NDArray[np.float64], begin: float, end: float, duration: float) -> None:
-    """Adds an outage's time to the batches that it lies in."""
+def _record_outage(batches: NDArray[np.float64], begin: float, end: float, duration: float) -> None:
+    """Add an outage's duration to the batches that it overlaps."""
     width = duration / BATCHES
     first, last = (min(int(moment / width), BATCHES - 1) for moment in (begin, end))
-    for at in range(first, last + 1):
-        until = end if at == last else (at + 1) * width
-        batches[at] += until - max(begin, at * width)
+    for index in range(first, last + 1):
+        until = end if index == last else (index + 1) * width
+        batches[index] += until - max(begin, index * width)
 
 
 def _summary(batches: NDArray[np.float64], outages: int, duration: float) -> Renewal:

@@ -1,4 +1,4 @@
-"""The sets of a zero-suppressed diagram one by one: likeliest first, or all of them. Nothing recurses."""
+"""Iterative enumeration of the sets of a ZBDD, by descending probability or unordered."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ class _Chosen:
 
 @dataclass(frozen=True, slots=True)
 class _Rest:
-    """What is still to be chosen from: a set of the node, and then of the others."""
+    """The remaining choices, as a linked list: one set of `node`, then one of each of `others`."""
 
     node: int
     others: _Rest | None
     best: float
-    """The largest product of weights that any choice has."""
+    """The largest product of weights over all remaining choices."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,8 +45,8 @@ class _State:
         return tuple(sorted(found))
 
 
-def best(diagram: Diagram, weights: Sequence[float]) -> list[float]:
-    """Node -> the largest product of weights, one a variable, that a set of it has. Modules are looked into."""
+def max_products(diagram: Diagram, weights: Sequence[float]) -> list[float]:
+    """Node -> the largest product of variable weights over its sets, with modules expanded."""
     found = [0.0, 1.0]
     for variable, module, low, high in diagram.rows:
         found.append(max(found[low], (weights[variable] if module < 0 else found[module]) * found[high]))
@@ -54,21 +54,21 @@ def best(diagram: Diagram, weights: Sequence[float]) -> list[float]:
 
 
 def heaviest_first(diagram: Diagram, weights: Sequence[float]) -> Iterator[tuple[tuple[str, ...], float]]:
-    """Each set, sorted, and its product of weights, the largest one first.
+    """Each set, sorted, with its product of weights, in descending order of that product.
 
-    Best-first search: the best completion of every choice is known exactly, so that each step belongs to a set that is
-    soon given. A set takes about as many steps as the diagram is deep.
+    Best-first search with an exact bound, so no step is wasted: one set takes about as many steps as the diagram is
+    deep.
     """
-    of = best(diagram, weights)
+    bounds = max_products(diagram, weights)
     if diagram.root == NONE:
         return
-    start = _State(1.0, None, _Rest(diagram.root, None, of[diagram.root]))
+    start = _State(1.0, None, _Rest(diagram.root, None, bounds[diagram.root]))
     heap = [(-start.best, 0, start)]
     serial = 0
     while heap:
         state = heapq.heappop(heap)[2]
         while state.rest is not None:
-            state, other = _split(diagram, weights, of, state, state.rest)
+            state, other = _split(diagram, weights, bounds, state, state.rest)
             if other is not None:
                 if other.best > state.best:
                     state, other = other, state
@@ -77,35 +77,35 @@ def heaviest_first(diagram: Diagram, weights: Sequence[float]) -> Iterator[tuple
         yield state.events(), state.weight
 
 
-def every(diagram: Diagram) -> Iterator[tuple[str, ...]]:
-    """Each set, sorted."""
+def all_sets(diagram: Diagram) -> Iterator[tuple[str, ...]]:
+    """Each set as a sorted tuple, in no particular order."""
     weights = [0.0] * len(diagram.names)
-    of = [0.0] * len(diagram.variable)
+    bounds = [0.0] * len(diagram.variable)
     todo = [] if diagram.root == NONE else [_State(1.0, None, _Rest(diagram.root, None, 0.0))]
     while todo:
         state = todo.pop()
         while state.rest is not None:
-            state, other = _split(diagram, weights, of, state, state.rest)
+            state, other = _split(diagram, weights, bounds, state, state.rest)
             if other is not None:
                 todo.append(other)
         yield state.events()
 
 
 def _split(
-    diagram: Diagram, weights: Sequence[float], of: Sequence[float], state: _State, rest: _Rest
+    diagram: Diagram, weights: Sequence[float], bounds: Sequence[float], state: _State, rest: _Rest
 ) -> tuple[_State, _State | None]:
-    """The sets with the next node's variable, and those without, if there are any."""
+    """Branch on the next node's variable: the state that includes it, and the state that excludes it, if any."""
     node, others = rest.node, rest.others
     if node == EMPTY:
         return _State(state.weight, state.chosen, others), None
     then = others.best if others else 1.0
     variable, low, high = diagram.variable[node], diagram.low[node], diagram.high[node]
     module = diagram.modules[variable]
-    above = _Rest(high, others, of[high] * then)
+    above = _Rest(high, others, bounds[high] * then)
     if module < 0:
-        with_it = _State(state.weight * weights[variable], _Chosen(diagram.names[variable], state.chosen), above)
+        included = _State(state.weight * weights[variable], _Chosen(diagram.names[variable], state.chosen), above)
     else:
-        with_it = _State(state.weight, state.chosen, _Rest(module, above, of[module] * above.best))
+        included = _State(state.weight, state.chosen, _Rest(module, above, bounds[module] * above.best))
     if low == NONE:
-        return with_it, None
-    return with_it, _State(state.weight, state.chosen, _Rest(low, others, of[low] * then))
+        return included, None
+    return included, _State(state.weight, state.chosen, _Rest(low, others, bounds[low] * then))

@@ -1,5 +1,5 @@
-"""Which events alone make a gate of a coherent fault tree true, gate by gate: no diagram is needed for that, which may
-be large, and what is known of a gate holds in every tree that has it."""
+"""Single points of failure of a coherent fault tree, computed gate by gate. This needs no BDD, which may be large, and
+the result for a gate is valid in every tree that contains the gate."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from itertools import chain
 from fournines.design.faulttree.tree import FaultTree, Gate
 
 Known = MutableMapping[str, Collection[str]]
-"""Gate -> the events each of which makes it true alone, each once: tuples, for there are very many, of few."""
+"""Gate -> the distinct events that each make it true alone. Tuples save memory: there are many, and they are short."""
 
 
 def singles(tree: FaultTree, known: Known | None = None) -> Collection[str]:
-    """The minimal cut sets of one event, each once.
+    """The events that form minimal cut sets of order 1, each once.
 
-    `known` is looked into and added to: give the same one with trees in which gates of one name are the same.
-    Raises ValueError for a gate that is true without any event, or may be false with one more (`not`, `xor`).
+    `known` is a cache that is read and extended; share it only between trees whose gates of the same name are equal.
+    Raises ValueError for a gate that is always true or non-coherent (`not`, `xor`).
     """
     found: Known = {} if known is None else known
     if tree.top not in tree.gates:
@@ -32,11 +32,11 @@ def singles(tree: FaultTree, known: Known | None = None) -> Collection[str]:
         else:
             path.pop()
             if name not in found:
-                found[name] = _of(name, gate, found)
+                found[name] = _gate_singles(name, gate, found)
     return found[tree.top]
 
 
-def _of(name: str, gate: Gate, known: Mapping[str, Collection[str]]) -> Collection[str]:
+def _gate_singles(name: str, gate: Gate, known: Mapping[str, Collection[str]]) -> Collection[str]:
     below = [known.get(each, (each,)) for each in gate.inputs]
     match gate.kind:
         case "or":
@@ -49,4 +49,4 @@ def _of(name: str, gate: Gate, known: Mapping[str, Collection[str]]) -> Collecti
         case "constant" if not gate.least:
             return ()
         case _:
-            raise ValueError(f"gate {name}: {gate.kind} of {len(gate.inputs)} is not coherent, or always true")
+            raise ValueError(f"gate {name}: {gate.kind} of {len(gate.inputs)} inputs is non-coherent or always true")

@@ -1,14 +1,14 @@
-"""Sources of outages: how often one of a kind comes, and how long it takes.
+"""Outage streams: the rate and the duration distribution of one kind of outage.
 
-How long:
+Durations:
 
-- `Fixed` for a failover that is charged its bound: n of them cost exactly n times the seconds.
-- `Exponential` for repairs and for outages out of a Markov model: n of them are Gamma(n) distributed, one draw a year.
-- `LogNormal` for people at work, whose times are skewed: a long tail, and nobody is done in no time.
+- `Fixed` for a failover that is charged its budget: n outages cost exactly n times the duration.
+- `Exponential` for repairs and for outages from a Markov model: the sum of n is Gamma(n), so one draw per year.
+- `LogNormal` for manual work, whose duration is skewed: a long tail, and never close to zero.
 
-How often: outages of a stream are a Poisson process. Its rate is hardly ever known; `uncertainty` is its error factor,
-the 95 % point over the median, of a log-normal multiplier (the usual choice of probabilistic risk assessment: WASH-1400
-and since). The multiplier's mean is 1, so that `per_year` stays the mean rate and `expected` does not depend on it.
+Arrivals are a Poisson process whose rate is rarely known. `uncertainty` is the error factor (95th percentile / median)
+of a log-normal rate multiplier, the usual choice in probabilistic risk assessment since WASH-1400. The multiplier has
+mean 1, so `per_year` remains the mean rate and `expected` does not depend on the uncertainty.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ Z95 = NormalDist().inv_cdf(0.95)
 
 @dataclass(frozen=True, slots=True)
 class Fixed:
-    """Each outage takes the stream's mean."""
+    """Every outage lasts exactly the stream's mean duration."""
 
 
 @dataclass(frozen=True, slots=True)
 class Exponential:
-    """Each outage may end at any moment, however long it has lasted."""
+    """Memoryless outage durations."""
 
 
 @dataclass(frozen=True, slots=True)
 class LogNormal:
-    """Raises ValueError unless 1 < p95_over_mean < 3.868: a log-normal cannot have its 95 % point further out."""
+    """Raises ValueError unless 1 < p95_over_mean < 3.868, the largest ratio that a log-normal can have."""
 
     p95_over_mean: float
 
@@ -44,36 +44,36 @@ class LogNormal:
 
     @property
     def sigma(self) -> float:
-        """Of the logarithm. ln(p95/mean) = z sigma - sigma^2/2 has two roots; the smaller is the less skewed one."""
+        """The log-scale standard deviation: the smaller, less skewed root of ln(p95/mean) = z sigma - sigma^2/2."""
         return Z95 - math.sqrt(Z95**2 - 2 * math.log(self.p95_over_mean))
 
 
 @dataclass(frozen=True, slots=True)
 class Stream:
-    """Raises ValueError where a number is negative or not finite, or `uncertainty` is below 1."""
+    """Raises ValueError if a number is negative or not finite, or if `uncertainty` is below 1."""
 
     name: str
     per_year: float
     """Mean number of outages in 365 days."""
     mean_s: float
-    """Mean seconds of one."""
+    """Mean duration of an outage."""
     spread: Fixed | Exponential | LogNormal = Exponential()
     uncertainty: float = 1.0
-    """Error factor of the rate; 1: it is known."""
+    """Error factor of the rate; 1 means that the rate is known exactly."""
     cause: str = ""
-    """Streams of one cause have too high or too low a rate together. Empty: a cause of its own."""
+    """Streams with the same cause share one rate multiplier, so their errors are correlated. Empty: independent."""
 
     def __post_init__(self) -> None:
         numbers = (self.per_year, self.mean_s, self.uncertainty)
         if not all(map(math.isfinite, numbers)) or min(numbers) < 0 or self.uncertainty < 1:
-            raise ValueError(f"{self.name}: rate, mean and uncertainty are {numbers}")
+            raise ValueError(f"{self.name}: invalid rate, mean or uncertainty: {numbers}")
 
     @property
     def rate_sigma(self) -> float:
-        """Of the logarithm of the rate's multiplier."""
+        """The log-scale standard deviation of the rate multiplier."""
         return math.log(self.uncertainty) / Z95
 
 
 def expected(streams: Iterable[Stream]) -> float:
-    """Mean seconds of downtime in a year, exactly. Outages add up even where they would overlap; no year's end."""
+    """The exact mean annual downtime in seconds. Overlapping outages are summed, and the total is not capped."""
     return math.fsum(stream.per_year * stream.mean_s for stream in streams)

@@ -1,7 +1,7 @@
-"""A fault tree: which failures of parts together fail the whole. Plain frozen data.
+"""Fault trees as immutable plain data.
 
-Terms are those of the Open-PSA Model Exchange Format 2.0d: a *basic event* is the failure of one part, a *gate* is
-true when its inputs are so combined, the *top* gate is the failure of the whole.
+Terms follow the Open-PSA Model Exchange Format 2.0d: a *basic event* is the failure of one component, a *gate* is a
+Boolean function of its inputs, and the *top event* is the failure of the system.
 """
 
 from __future__ import annotations
@@ -15,22 +15,22 @@ Kind = Literal["and", "or", "atleast", "not", "xor", "nand", "nor", "iff", "impl
 
 @dataclass(frozen=True, slots=True)
 class Gate:
-    """True when its inputs, names of gates and events, are so combined."""
+    """A Boolean function of `inputs`, which are names of gates and basic events."""
 
     kind: Kind
     inputs: tuple[str, ...] = ()
     least: int = 0
-    """Of `atleast` and `cardinality`: how many must be true; of `constant`: 0 or 1."""
+    """For `atleast` and `cardinality`: the minimum number of true inputs. For `constant`: the value, 0 or 1."""
     most: int = 0
-    """Of `cardinality`: how many may be true."""
+    """For `cardinality`: the maximum number of true inputs."""
 
 
 @dataclass(frozen=True, slots=True)
 class FaultTree:
-    """Gates and events have different names; every input is one of them; no gate is below itself."""
+    """Invariants: gates and events have distinct names, every input is defined, and the gates form no cycle."""
 
     top: str
-    """A gate, or an event where there is nothing to combine."""
+    """The name of the top gate, or of a basic event if there is nothing to combine."""
     gates: Mapping[str, Gate]
     events: Mapping[str, float]
-    """Basic event -> its probability: of a part that is repaired, its unavailability."""
+    """Basic event -> probability. For a repairable component, that is its unavailability."""

@@ -1,4 +1,4 @@
-"""What a fault tree means, by trying all states: independent of the code under test, and slow beyond 18 events."""
+"""A reference solver that enumerates all states. Independent of the code under test, and slow beyond 18 events."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ Truth = npt.NDArray[np.bool_]
 
 
 def truth(tree: FaultTree, names: Iterable[str]) -> Truth:
-    """State -> is the top true; bit `i` of a state is the `i`th of `names`. Recursive: for shallow trees."""
+    """The truth table of the top event; bit `i` of a state is `names[i]`. Recursive, so only for shallow trees."""
     ordered = list(names)
     states = np.arange(1 << len(ordered))
-    known: dict[str, Truth] = {name: (states >> place & 1).astype(bool) for place, name in enumerate(ordered)}
+    known: dict[str, Truth] = {name: (states >> bit & 1).astype(bool) for bit, name in enumerate(ordered)}
 
     def of(name: str) -> Truth:
         if name not in known:
@@ -69,32 +69,34 @@ class Brute:
         return float(np.sum(self._weights([(1.0 - events[name], events[name]) for name in self.names])[self.true]))
 
     def birnbaum(self, events: Mapping[str, float]) -> dict[str, float]:
-        """From the states in which the event decides, so that nothing is subtracted for a coherent tree."""
-        chances = [(1.0 - events[name], events[name]) for name in self.names]
+        """Sums over the states in which the event is critical, which avoids cancellation for a coherent tree."""
+        probabilities = [(1.0 - events[name], events[name]) for name in self.names]
         found: dict[str, float] = {}
-        for place, name in enumerate(self.names):
-            halves = self.true.reshape(-1, 2, 1 << place)
-            others = self._weights([*chances[:place], (1.0, 0.0), *chances[place + 1 :]]).reshape(-1, 2, 1 << place)
+        for bit, name in enumerate(self.names):
+            halves = self.true.reshape(-1, 2, 1 << bit)
+            others = self._weights([*probabilities[:bit], (1.0, 0.0), *probabilities[bit + 1 :]]).reshape(
+                -1, 2, 1 << bit
+            )
             change = halves[:, 1].astype(np.int8) - halves[:, 0].astype(np.int8)
             found[name] = float(np.sum(change * others[:, 0]))
         return found
 
     def minimal(self) -> set[tuple[str, ...]]:
-        """Sets of events that alone make the top true, and contain no other such set."""
-        above = self.true.copy()  # some proper or improper subset makes it true
+        """The minimal sets of events that make the top true when all other events are false."""
+        above = self.true.copy()  # the state or one of its subsets is a cut set
         proper = np.zeros_like(above)
-        for place in range(len(self.names)):
-            halves = above.reshape(-1, 2, 1 << place)
+        for bit in range(len(self.names)):
+            halves = above.reshape(-1, 2, 1 << bit)
             halves[:, 1] |= halves[:, 0]
-        for place in range(len(self.names)):
-            proper.reshape(-1, 2, 1 << place)[:, 1] |= above.reshape(-1, 2, 1 << place)[:, 0]
+        for bit in range(len(self.names)):
+            proper.reshape(-1, 2, 1 << bit)[:, 1] |= above.reshape(-1, 2, 1 << bit)[:, 0]
         return {
-            tuple(name for place, name in enumerate(self.names) if int(state) >> place & 1)
+            tuple(name for bit, name in enumerate(self.names) if int(state) >> bit & 1)
             for state in np.flatnonzero(self.true & ~proper)
         }
 
-    def _weights(self, chances: list[tuple[float, float]]) -> npt.NDArray[np.float64]:
+    def _weights(self, probabilities: list[tuple[float, float]]) -> npt.NDArray[np.float64]:
         weights = np.ones(1)
-        for no, yes in chances:
+        for no, yes in probabilities:
             weights = np.concatenate((weights * no, weights * yes))
         return weights

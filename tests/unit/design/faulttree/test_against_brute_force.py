@@ -1,4 +1,4 @@
-"""Diagrams and cut sets of random trees, against all their states."""
+"""BDDs and cut sets of random trees, compared with exhaustive enumeration."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from fournines.design.faulttree.cut_sets import CutSets, minimal
 from fournines.design.faulttree.singles import singles
 from fournines.design.faulttree.tree import FaultTree
 
-COHERENT, OTHERS, BATCHES = 1_000, 500, 10
+COHERENT, NON_COHERENT, BATCHES = 1_000, 500, 10
 
 
 def trees(batch: int, count: int, *, coherent: bool) -> list[FaultTree]:
-    """Few of them large, since a state more doubles the work."""
+    """Mostly small trees, since each additional event doubles the number of states."""
     random = Random(f"{batch} {coherent}")
     sizes = [random.choice((2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12)) for _ in range(count // BATCHES)]
     sizes[:2] = (18, 15)
@@ -31,12 +31,12 @@ def same_probability(bdd: Bdd, brute: Brute) -> None:
 
 def same_birnbaum(bdd: Bdd, brute: Brute) -> None:
     expected = brute.birnbaum(bdd.tree.events)
-    # A difference of probabilities: what it is right to is a part of them.
+    # Birnbaum importance is a difference of probabilities, so its error is relative to them.
     size = bdd.probability()
     for name, found in bdd.birnbaum().items():
-        chance = bdd.tree.events[name]
-        with_it = size + (1.0 - chance) * abs(expected[name])
-        assert found == pytest.approx(expected[name], rel=1e-12, abs=1e-15 * with_it), name
+        probability = bdd.tree.events[name]
+        given_event = size + (1.0 - probability) * abs(expected[name])
+        assert found == pytest.approx(expected[name], rel=1e-12, abs=1e-15 * given_event), name
 
 
 def same_cut_sets(found: CutSets, expected: set[tuple[str, ...]]) -> None:
@@ -48,13 +48,13 @@ def same_cut_sets(found: CutSets, expected: set[tuple[str, ...]]) -> None:
     assert found.by_order == {order: orders.count(order) for order in set(orders)}
     assert found.singles() == sorted(each[0] for each in expected if len(each) == 1)
     assert found.containing() == {name: sum(name in each for each in expected) for name in events}
-    chances = sorted((math.prod(events[name] for name in each) for each in expected), reverse=True)
-    assert found.rare_event() == pytest.approx(math.fsum(chances), rel=1e-12, abs=0.0)
+    probabilities = sorted((math.prod(events[name] for name in each) for each in expected), reverse=True)
+    assert found.rare_event() == pytest.approx(math.fsum(probabilities), rel=1e-12, abs=0.0)
     likeliest = found.likeliest(5)
-    assert [each.probability for each in likeliest] == pytest.approx(chances[:5], rel=1e-12, abs=0.0)
+    assert [each.probability for each in likeliest] == pytest.approx(probabilities[:5], rel=1e-12, abs=0.0)
     assert {each.events for each in likeliest} <= expected
-    if all(chance < 0.9 for chance in chances):
-        no_cut = math.fsum(math.log1p(-chance) for chance in chances)
+    if all(probability < 0.9 for probability in probabilities):
+        no_cut = math.fsum(math.log1p(-probability) for probability in probabilities)
         assert found.upper_bound() == pytest.approx(-math.expm1(no_cut), rel=1e-12, abs=0.0)
 
 
@@ -72,16 +72,16 @@ def test_coherent_trees(batch: int) -> None:
         limit = random.randint(0, 4)
         same_cut_sets(minimal(bdd, limit), {each for each in cut_sets if len(each) <= limit})
         shuffled = random.sample(sorted(tree.events), len(tree.events))
-        plain = Bdd.of(tree, shuffled)
-        same_probability(plain, brute)
-        same_birnbaum(plain, brute)
-        same_cut_sets(minimal(plain), cut_sets)
+        monolithic = Bdd.of(tree, shuffled)
+        same_probability(monolithic, brute)
+        same_birnbaum(monolithic, brute)
+        same_cut_sets(minimal(monolithic), cut_sets)
 
 
 @pytest.mark.parametrize("batch", range(BATCHES))
-def test_trees_in_which_a_failure_may_help(batch: int) -> None:
+def test_non_coherent_trees(batch: int) -> None:
     random = Random(batch)
-    for tree in trees(batch, OTHERS, coherent=False):
+    for tree in trees(batch, NON_COHERENT, coherent=False):
         brute = Brute.of(tree)
         cut_sets = brute.minimal()
         for bdd in (Bdd.of(tree), Bdd.of(tree, random.sample(sorted(tree.events), len(tree.events)))):

@@ -1,4 +1,4 @@
-"""Minimal cut sets: known answers, large numbers of them."""
+"""Minimal cut sets: known solutions and very large families."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def test_two_of_a_thousand() -> None:
     ]
 
 
-def test_half_of_a_hundred_are_counted_and_searched() -> None:
+def test_50_of_100_is_counted_and_searched_without_enumeration() -> None:
     found = cut_sets(k_of_n(50, 100))
     assert found.count == math.comb(100, 50)
     assert found.by_order == {50: math.comb(100, 50)}
@@ -36,7 +36,7 @@ def test_half_of_a_hundred_are_counted_and_searched() -> None:
     assert best.events == tuple(sorted(f"e{number}" for number in range(0, 100, 2)))
 
 
-def test_modules_multiply() -> None:
+def test_cut_set_counts_of_modules_multiply() -> None:
     found = cut_sets(racks(2, 250, 80, 10))
     assert found.by_order == {1: 20, 2: 250 * 249 // 2 * 80 * 80}
     assert found.singles() == sorted(f"{side}{number}" for side in "ab" for number in range(10))
@@ -44,24 +44,24 @@ def test_modules_multiply() -> None:
     assert cut_sets(racks(2, 250, 80, 10), 1).by_order == {1: 20}
 
 
-def test_a_limit_leaves_out_what_is_larger() -> None:
+def test_order_limit_drops_larger_cut_sets() -> None:
     tree = racks(3, 12, 5, 4)
-    whole, limited = cut_sets(tree), cut_sets(tree, 2)
-    assert set(limited) == {each for each in whole if len(each) <= 2}
-    assert 0 < limited.count < whole.count
-    assert limited.rare_event() < whole.rare_event()
+    complete, limited = cut_sets(tree), cut_sets(tree, 2)
+    assert set(limited) == {each for each in complete if len(each) <= 2}
+    assert 0 < limited.count < complete.count
+    assert limited.rare_event() < complete.rare_event()
 
 
-def test_a_failure_that_helps_is_left_out() -> None:
-    # a without b, or b without a: either alone fails it, and that both do not is not told.
+def test_negated_events_are_dropped_from_cut_sets() -> None:
+    # Either event alone causes the top event. The negated literals are dropped from the cut sets.
     tree = FaultTree("top", {"top": Gate("xor", ("a", "b"))}, {"a": 0.1, "b": 0.1})
     assert sorted(cut_sets(tree)) == [("a",), ("b",)]
-    nothing_needed = FaultTree("top", {"top": Gate("not", ("a",))}, {"a": 0.1})
-    assert list(cut_sets(nothing_needed)) == [()]
-    assert cut_sets(nothing_needed).rare_event() == cut_sets(nothing_needed).upper_bound() == 1.0
+    initially_true = FaultTree("top", {"top": Gate("not", ("a",))}, {"a": 0.1})
+    assert list(cut_sets(initially_true)) == [()]
+    assert cut_sets(initially_true).rare_event() == cut_sets(initially_true).upper_bound() == 1.0
 
 
-def test_what_never_fails_has_none() -> None:
+def test_constant_false_has_no_cut_sets() -> None:
     found = cut_sets(FaultTree("top", {"top": Gate("constant", (), 0)}, {"a": 0.1}))
     assert (found.count, found.by_order, found.likeliest(3), list(found), found.rare_event()) == (0, {}, [], [], 0.0)
     assert found.upper_bound() == 0.0

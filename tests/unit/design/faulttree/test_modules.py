@@ -1,4 +1,4 @@
-"""Parts of a tree that share nothing with the rest."""
+"""Detection of independent modules."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def test_a_module_shares_nothing_with_the_rest() -> None:
     assert modules(TREE) == {"top", "alone"}
 
 
-def test_what_one_gate_alone_asks_is_put_together() -> None:
+def test_unshared_inputs_are_grouped_into_a_module() -> None:
     parts = split(TREE)
     assert {part.top: set(part.events) for part in parts} == {
         "left\0own": {"a", "b"},
@@ -34,7 +34,7 @@ def test_what_one_gate_alone_asks_is_put_together() -> None:
     assert order.index("alone") < order.index("right\0own")
 
 
-def test_a_gate_that_two_ask_is_one_event_to_both() -> None:
+def test_shared_gate_can_be_a_module() -> None:
     gates = {
         "top": Gate("and", ("x", "y")),
         "x": Gate("or", ("m", "a")),
@@ -44,7 +44,7 @@ def test_a_gate_that_two_ask_is_one_event_to_both() -> None:
     assert modules(FaultTree("top", gates, dict.fromkeys("abcd", 0.1))) == {"top", "m"}
 
 
-def test_gates_of_one_kind_are_one_gate_where_nothing_else_asks_them() -> None:
+def test_unshared_gates_of_the_same_kind_are_coalesced() -> None:
     gates = {
         "top": Gate("and", ("p", "q")),
         "p": Gate("nor", ("x", "y", "z")),
@@ -54,7 +54,7 @@ def test_gates_of_one_kind_are_one_gate_where_nothing_else_asks_them() -> None:
         "z": Gate("nor", ("d", "d")),
     }
     top = split(FaultTree("top", gates, dict.fromkeys("abcde", 0.1)))[-1]
-    # x went into p; y is asked twice; z is the opposite of an or; a and z belong to p alone.
+    # x is merged into p; y is shared; z is a `nor` and cannot be merged; a and z are inputs of p only.
     assert top.gates["p"] == Gate("nor", ("p\0own", "y"))
 
 

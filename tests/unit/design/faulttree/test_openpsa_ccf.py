@@ -1,8 +1,9 @@
-"""Common-cause groups, against probabilities that are summed over all combinations of events."""
+"""Common-cause failure groups, compared with exhaustive enumeration."""
 
 from __future__ import annotations
 
 import math
+from fnmatch import fnmatchcase
 from itertools import product
 from pathlib import Path
 
@@ -15,7 +16,7 @@ from fournines.errors import SpecError
 
 
 def brute(tree: FaultTree) -> float:
-    """The top's probability, from each combination of events; `and`, `or` and `atleast` only."""
+    """The top-event probability by enumeration. Supports only `and`, `or` and `atleast`."""
     names = list(tree.events)
     total = 0.0
     for states in product((False, True), repeat=len(names)):
@@ -40,8 +41,8 @@ def group(model: str, members: str, total: float, factors: str, name: str = "c")
 
 
 def factor(level: int | None, value: float) -> str:
-    said = "" if level is None else f' level="{level}"'
-    return f'<factor{said}><float value="{value}"/></factor>'
+    attribute = "" if level is None else f' level="{level}"'
+    return f'<factor{attribute}><float value="{value}"/></factor>'
 
 
 def factors(*values: float, lowest: int) -> str:
@@ -68,7 +69,7 @@ def test_beta_factor_of_two_of_three(tmp_path: Path, beta: float, expected: floa
     )
 
 
-def test_mgl_of_four_as_the_standard_writes_it_out() -> None:
+def test_mgl_of_four_matches_the_standard() -> None:
     found = levels("MGL", 4, 0.5, {2: 0.1, 3: 0.2, 4: 0.3})
     expected = {1: 0.9, 2: 0.1 * 0.8 / 3, 3: 0.1 * 0.2 * 0.7 / 3, 4: 0.1 * 0.2 * 0.3}
     assert found == pytest.approx({k: share * 0.5 for k, share in expected.items()})
@@ -84,9 +85,9 @@ def test_mgl_of_four_as_the_standard_writes_it_out() -> None:
         ("alpha-factor", {1: 0.9, 2: 0.1}),
     ],
 )
-def test_the_events_of_a_member_have_its_probability_together(model: CcfModel, given: dict[int, float]) -> None:
+def test_events_of_a_member_sum_to_its_total_probability(model: CcfModel, given: dict[int, float]) -> None:
     found = levels(model, 4, 0.25, given)
-    assert sum(math.comb(3, k - 1) * chance for k, chance in found.items()) == pytest.approx(0.25)
+    assert sum(math.comb(3, k - 1) * probability for k, probability in found.items()) == pytest.approx(0.25)
 
 
 TRAINS = """<define-gate name="top"><and><event name="t1"/><event name="t2"/><event name="t3"/></and></define-gate>
@@ -105,7 +106,7 @@ TRAINS = """<define-gate name="top"><and><event name="t1"/><event name="t2"/><ev
     ],
 )
 def test_three_trains_of_pumps_and_valves(tmp_path: Path, model: CcfModel, given: str, known: float | None) -> None:
-    """`known`: what SCRAM has for the same system."""
+    """`known` is SCRAM's result for the same system."""
     path = tmp_path / "m.xml"
     groups = group(model, "p1 p2 p3", 0.1, given) + group(model, "v1 v2 v3", 0.1, given, "d")
     path.write_text(f'<opsa-mef><define-fault-tree name="ft">{TRAINS}</define-fault-tree>{groups}</opsa-mef>')
@@ -122,7 +123,7 @@ def test_members_may_be_defined_without_a_probability_and_be_private(tmp_path: P
     assert brute(found) == pytest.approx(1.02e-4, rel=5e-3)
 
 
-def test_an_event_of_that_name_is_no_obstacle(tmp_path: Path) -> None:
+def test_generated_event_names_avoid_collisions(tmp_path: Path) -> None:
     text = '<define-basic-event name="[a]"><float value="0.5"/></define-basic-event>'
     found = two_of_three(tmp_path, group("beta-factor", "a b c", 1e-3, factor(3, 0.1)) + text)
     assert found.gates["a"].inputs == ("[a]-2", "[a b c]")
@@ -136,19 +137,16 @@ GATE = '<define-gate name="d"><event name="a"/></define-gate>'
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        (
-            group("beta-factor", "a b c", 1e-3, factor(2, 0.1)),
-            "level '2': 3 members have levels 3 alone in the",
-        ),
-        (group("MGL", "a b c", 1e-3, factor(1, 0.1)), "level '1': 3 members have levels from 2 to 3 in the MGL model"),
-        (group("alpha-factor", "a b c", 1e-3, factor(4, 0.1)), "level '4': 3 members have levels from 1 to 3"),
-        (group("alpha-factor", "a b c", 1e-3, factor(2, 0.1)), "group 'c' lacks the factor of level 1"),
-        (group("alpha-factor", "a b c", 1e-3, factor(1, 0)), "the factors of 'c' are all 0"),
-        (group("alpha-factor", "a b c", 1e-3, factor(1, 1) * 2), "level 1 has a factor already"),
-        (group("phi-factor", "a b c", 1e-3, factor(1, 0.5)), "the factors of 'c' sum to 0.5, not to 1"),
-        (group("beta-factor", "a b c", 1e-3, factor(3, 2)), "the factor of level 3 is 2.0, not between 0 and 1"),
-        (group("beta-factor", "a b c", -1, factor(3, 0)), "the probability of a member is -1.0, not between 0 and 1"),
-        (group("beta-factor", "a b c", 1e-3, ""), "group 'c' lacks the factor of level 3"),
+        (group("beta-factor", "a b c", 1e-3, factor(2, 0.1)), "level '2': *3 members*only level 3"),
+        (group("MGL", "a b c", 1e-3, factor(1, 0.1)), "level '1': *MGL*3 members*2 to 3"),
+        (group("alpha-factor", "a b c", 1e-3, factor(4, 0.1)), "level '4': *3 members*1 to 3"),
+        (group("alpha-factor", "a b c", 1e-3, factor(2, 0.1)), "'c' *no factor*level 1"),
+        (group("alpha-factor", "a b c", 1e-3, factor(1, 0)), "'c' *all 0"),
+        (group("alpha-factor", "a b c", 1e-3, factor(1, 1) * 2), "duplicate*level 1"),
+        (group("phi-factor", "a b c", 1e-3, factor(1, 0.5)), "'c' sum to 0.5"),
+        (group("beta-factor", "a b c", 1e-3, factor(3, 2)), "level 3 is 2.0"),
+        (group("beta-factor", "a b c", -1, factor(3, 0)), "member is -1.0"),
+        (group("beta-factor", "a b c", 1e-3, ""), "'c' *no factor*level 3"),
         (group("beta-factor", "a b c", 1e-3, "<factor/>"), "<factor> has 0 expressions, not 1"),
         (
             group("beta-factor", "a b c", 1e-3, "<factors><f/></factors>"),
@@ -156,21 +154,22 @@ GATE = '<define-gate name="d"><event name="a"/></define-gate>'
         ),
         (group("beta-factor", "a b c", 1e-3, factor(3, 0) + "<x/>"), "<x> is unknown in <define-CCF-group>"),
         (group("gamma", "a b c", 1e-3, ""), "model='gamma' is unknown"),
-        (group("beta-factor", "a", 1e-3, factor(1, 0)), "group 'c' has 1 good members, not 2 or more"),
-        (group("beta-factor", "a a b c", 1e-3, factor(3, 0)), "'a' is a member already, at 2:"),
-        (group("beta-factor", "a b c", 1e-3, factor(3, 0)) + ONE, "'a' has a probability of its own, at 3:"),
+        (group("beta-factor", "a", 1e-3, factor(1, 0)), "'c' has 1 valid members"),
+        (group("beta-factor", "a a b c", 1e-3, factor(3, 0)), "'a' *already*group, at 2:"),
+        (group("beta-factor", "a b c", 1e-3, factor(3, 0)) + ONE, "'a' *own probability, at 3:"),
         (group("beta-factor", "a b c d", 1e-3, factor(3, 0)) + GATE, "'d' is a gate, at 3:"),
-        (group("beta-factor", "a b c x.d", 1e-3, factor(3, 0)), "no gate or event 'x.d' is defined"),
-        (group("beta-factor", "a b c", 1e-3, factor(3, 0)) * 2, "'ft.c' is defined already, at 2:1"),
+        (group("beta-factor", "a b c x.d", 1e-3, factor(3, 0)), "undefined*'x.d'"),
+        (group("beta-factor", "a b c", 1e-3, factor(3, 0)) * 2, "'ft.c' *already defined at 2:1"),
         (
             group("alpha-factor", f"a b c {MANY}", 1e-3, factors(0.9, 0.1, 0, 0, lowest=1)),
-            "group 'c' would be more than 20,000 events",
+            "'c' *20,000 events",
         ),
         (group("beta-factor", "a b c", 1e-3, factor(3, 0)).replace("distribution", "x"), "needs one <distribution>"),
     ],
 )
-def test_each_fault_of_a_group(tmp_path: Path, text: str, expected: str) -> None:
-    with pytest.raises(SpecError) as wrong:
+def test_invalid_group_is_reported(tmp_path: Path, text: str, expected: str) -> None:
+    with pytest.raises(SpecError) as caught:
         two_of_three(tmp_path, text)
-    assert expected in str(wrong.value)
-    assert len(str(wrong.value).splitlines()) <= 6
+    assert caught.value.code == "OPENPSA-INVALID"
+    assert any(fnmatchcase(line, f"*{expected}*") for line in caught.value.message.splitlines())
+    assert len(str(caught.value).splitlines()) <= 6

@@ -1,4 +1,4 @@
-"""A tree that many papers have, through our own files: cut sets and probability as they are known."""
+"""The published "Chinese" benchmark tree keeps its known cut sets and probability after export and import."""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
-"""Probabilities from expressions, against the formulas of the standard and against simulation by small steps."""
+"""Expressions, compared with the standard's formulas and with numerical integration."""
 
 from __future__ import annotations
 
 import math
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 import numpy as np
@@ -106,7 +107,7 @@ def test_each_expression(tmp_path: Path, expression: str, expected: float) -> No
     assert probability(tmp_path, expression) == pytest.approx(expected, rel=1e-12)
 
 
-def test_parameters_are_used_before_they_are_defined_and_by_each_other(tmp_path: Path) -> None:
+def test_parameters_allow_forward_and_nested_references(tmp_path: Path) -> None:
     twice = call("mul", '<parameter name="f"/>', 2)
     parameters = f"""<define-parameter name="rate" unit="hours-1">{twice}</define-parameter>
         <define-parameter name="f">{number(5e-5)}</define-parameter>"""
@@ -122,11 +123,11 @@ def test_a_chain_of_3000_parameters(tmp_path: Path) -> None:
     assert probability(tmp_path, '<parameter name="p0"/>', chain) == 0.5
 
 
-def test_periodic_test_repaired_at_once_is_exponential_since_the_last_test() -> None:
+def test_periodic_test_with_instant_repair_is_exponential_since_the_last_test() -> None:
     assert periodic_test(1e-3, 100, 50, 40) == pytest.approx(1 - math.exp(-0.04))
     assert periodic_test(1e-3, 100, 50, 60) == pytest.approx(1 - math.exp(-0.01))
     assert periodic_test(1e-3, 100, 50, 340) == pytest.approx(1 - math.exp(-0.09))
-    # At a test's moment: what it finds.
+    # At the instant of a test, the value is that just before it.
     assert periodic_test(1e-3, 100, 50, 350) == pytest.approx(1 - math.exp(-0.1))
 
 
@@ -135,7 +136,7 @@ def test_periodic_test_repaired_at_once_is_exponential_since_the_last_test() -> 
     [(4e-4, 4020, 0.817508), (4e-4, 2010, 0.736611), (4e-4, 120, 0.645377), (7e-4, 120, 0.511579), (0, 120, 0.997828)],
 )
 def test_periodic_test_with_repairs(repairing: float, between: float, known: float) -> None:
-    """`known`: what SCRAM's own tests have. And a Markov chain in steps of a tenth of an hour says the same."""
+    """`known` comes from SCRAM's own tests. The Markov chain, integrated in steps of 0.1 h, must agree too."""
     found = periodic_test(7e-4, repairing, between, 4740, 8760)
     assert found == pytest.approx(known, abs=1e-5)
     works, failed, repair = 1.0, 0.0, 0.0
@@ -151,7 +152,7 @@ def test_periodic_test_with_repairs(repairing: float, between: float, known: flo
 @pytest.mark.parametrize(
     ("expression", "text"),
     [
-        (number(1.5), "the probability of 'e' is 1.5, not between 0 and 1"),
+        (number(1.5), "'e' is 1.5, not between 0 and 1"),
         (number(-1e-9), "not between 0 and 1"),
         (number("NaN"), "'NaN' is not a number"),
         (number("INF"), "'INF' is not a number"),
@@ -160,64 +161,65 @@ def test_periodic_test_with_repairs(repairing: float, between: float, known: flo
         (number("٣"), "is not a number"),
         ('<int value="0.5"/>', "'0.5' is not an integer"),
         (f'<int value="{"9" * 5000}"/>', "is too large"),
-        ('<bool value="maybe"/>', "'maybe' is neither true nor false"),
-        ("<float/>", "<float> needs the attribute value"),
-        ('<float value="1" unti="x"/>', "<float> has no attribute 'unti'; there is value"),
-        ('<float value=""/>', "value of <float> is empty"),
-        (call("exponential", -1, 1), "<exponential>: the failure rate is negative: -1.0"),
-        (call("exponential", 1, -1), "<exponential>: the time is negative"),
+        ('<bool value="maybe"/>', "'maybe' *true nor false"),
+        ("<float/>", "<float> needs*value"),
+        ('<float value="1" unti="x"/>', "<float> *no attribute 'unti'; *value"),
+        ('<float value=""/>', "value *<float> *empty"),
+        (call("exponential", -1, 1), "<exponential>: *failure rate*negative: -1.0"),
+        (call("exponential", 1, -1), "<exponential>: *time*negative"),
         (call("exponential", 1), "<exponential> has 1 arguments, not 2"),
-        (call("GLM", 2, 1, 1, 1), "<GLM>: the probability to fail on demand is not between 0 and 1: 2.0"),
-        (call("GLM", 0, 1, -1, 1), "<GLM>: the repair rate is negative"),
-        (call("Weibull", 0, 1, 1, 1), "<Weibull>: the scale is not above 0: 0.0"),
+        (call("GLM", 2, 1, 1, 1), "<GLM>: *on demand*0 and 1: 2.0"),
+        (call("GLM", 0, 1, -1, 1), "<GLM>: *repair rate*negative"),
+        (call("Weibull", 0, 1, 1, 1), "<Weibull>: *scale*positive: 0.0"),
         (call("Weibull", 1, 1, 1), "<Weibull> has 3 arguments, not 4"),
         (call("periodic-test", 1, 1, 1), "<periodic-test> has 3 arguments, not 4 to 11"),
-        (call("periodic-test", *[1] * 11), "only the forms with 4 and with 5 arguments are supported"),
-        (call("periodic-test", 1, 0, 1, 1), "the time between tests is not above 0"),
-        (call("periodic-test", 1, 1e-300, 1, 1e300), "the value is too large"),
-        (call("periodic-test", 1, 1, 1, 1e7), "more than 1,000,000 tests"),
-        (call("uniform-deviate", 1, 0), "the lower bound is not below the upper one"),
-        (call("normal-deviate", 0.5, 0), "the standard deviation is not above 0"),
-        (call("lognormal-deviate", 0.5, 1, 0.95), "the error factor must be above 1"),
-        (call("lognormal-deviate", 0.5, 2, 95), "the confidence level must be between 0 and 1"),
-        (call("histogram", 0), "<histogram> needs a lower bound and at least one <bin>"),
-        (call("histogram", 1, call("bin", 1, 0.5)), "the upper bounds of bins must rise"),
-        (call("histogram", 0, number(1)), "<float> where a <bin> should be"),
+        (call("periodic-test", *[1] * 11), "only*4*5 arguments"),
+        (call("periodic-test", 1, 0, 1, 1), "test interval*positive"),
+        (call("periodic-test", 1, 1e-300, 1, 1e300), "too large"),
+        (call("periodic-test", 1, 1, 1, 1e7), "1,000,000 tests"),
+        (call("uniform-deviate", 1, 0), "lower bound*upper bound"),
+        (call("normal-deviate", 0.5, 0), "standard deviation*positive"),
+        (call("lognormal-deviate", 0.5, 1, 0.95), "error factor"),
+        (call("lognormal-deviate", 0.5, 2, 95), "confidence level"),
+        (call("histogram", 0), "<histogram> needs*<bin>"),
+        (call("histogram", 1, call("bin", 1, 0.5)), "upper bounds*increase"),
+        (call("histogram", 0, number(1)), "expected <bin>*<float>"),
         (call("histogram", 0, call("bin", 1)), "<bin> has 1 expressions, not 2"),
-        (call("switch", call("case", 1, 0.5)), "<switch> needs an expression after its cases"),
-        (call("div", 1, 0), "<div>: a division by 0"),
+        (call("switch", call("case", 1, 0.5)), "<switch> *default"),
+        (call("div", 1, 0), "<div>: division by zero"),
         (call("log", 0), "<log>: "),
-        (call("exp", 1000), "<exp>: the value is too large"),
-        (call("pow", 1e300, 2), "<pow>: the value is too large"),
-        (call("mul", 1e300, 1e300), "<mul>: the value is not a finite number"),
+        (call("exp", 1000), "<exp>: *too large"),
+        (call("pow", 1e300, 2), "<pow>: *too large"),
+        (call("mul", 1e300, 1e300), "<mul>: *finite"),
         (call("add"), "<add> has 0 arguments, not 1 or more"),
-        (call("ad", 1), "<ad> is unknown in an expression; did you mean "),
-        ('<parameter name="rat"/>', "no parameter 'rat' is defined; did you mean rate?"),
-        ('<parameter name="rate" unit="years"/>', "parameter 'rate' is in hours-1, not in years"),
-        ('<parameter name="bare" unit="years"/>', "parameter 'bare' is without a unit, not in years"),
+        (call("ad", 1), "<ad> *unknown*expression; did you mean "),
+        ('<parameter name="rat"/>', "undefined parameter 'rat'; did you mean rate"),
+        ('<parameter name="rate" unit="years"/>', "'rate' *hours-1*years"),
+        ('<parameter name="bare" unit="years"/>', "'bare' *without a unit*years"),
         ('<parameter name="bare" unit="days"/>', "unit='days' is unknown"),
-        ('<system-mission-time unit="years"/>', "the mission time is in hours, not years"),
-        ('<test-initiating-event name="i"/>', "has no meaning without an event tree"),
-        ('<extern-function name="f"><float value="1"/></extern-function>', "external libraries are not supported"),
+        ('<system-mission-time unit="years"/>', "mission time*hours*years"),
+        ('<test-initiating-event name="i"/>', "event tree"),
+        ('<extern-function name="f"><float value="1"/></extern-function>', "external libraries"),
         (number(0.1) * 2, "basic event 'e' has 2 expressions"),
-        ("", "the probability of 'e' is not given"),
+        ("", "'e' is missing"),
     ],
 )
-def test_each_wrong_expression(tmp_path: Path, expression: str, text: str) -> None:
+def test_invalid_expression_is_reported(tmp_path: Path, expression: str, text: str) -> None:
     more = f"""<define-parameter name="rate" unit="hours-1">{number(1e-4)}</define-parameter>
         <define-parameter name="bare">{number(1e-4)}</define-parameter>"""
-    with pytest.raises(SpecError) as told:
+    with pytest.raises(SpecError) as caught:
         probability(tmp_path, expression, more)
-    (line,) = str(told.value).splitlines()
-    assert text in line
+    (line,) = str(caught.value).splitlines()
+    assert caught.value.code == "OPENPSA-INVALID"
+    assert fnmatchcase(line, f"*{text}*")
     assert line.startswith(f"{tmp_path}/m.xml:2:")
 
 
-def test_parameters_in_a_circle(tmp_path: Path) -> None:
-    circle = """<define-parameter name="p"><parameter name="q"/></define-parameter>
+def test_parameter_cycle_is_reported(tmp_path: Path) -> None:
+    cycle = """<define-parameter name="p"><parameter name="q"/></define-parameter>
         <define-parameter name="q"><neg><parameter name="p"/></neg></define-parameter>"""
-    with pytest.raises(SpecError, match=r"^[^\n]*:2:\d+: parameter 'p' is defined by itself: p -> q -> p$"):
-        probability(tmp_path, '<parameter name="p"/>', circle)
+    with pytest.raises(SpecError, match=r"^[^\n]*:2:\d+: parameter 'p' .*cycle: p -> q -> p$"):
+        probability(tmp_path, '<parameter name="p"/>', cycle)
 
 
 def test_a_parameter_without_an_expression(tmp_path: Path) -> None:
@@ -226,6 +228,6 @@ def test_a_parameter_without_an_expression(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("mission_time", [-1.0, math.nan, math.inf])
-def test_an_impossible_mission_time(tmp_path: Path, mission_time: float) -> None:
+def test_invalid_mission_time_is_rejected(tmp_path: Path, mission_time: float) -> None:
     with pytest.raises(ValueError, match="mission time"):
         probability(tmp_path, number(0.1), mission_time=mission_time)

@@ -1,4 +1,4 @@
-"""Whatever the bytes: a fault tree, or a SpecError whose lines have places."""
+"""Any input yields either a valid fault tree or a SpecError with a source location on every line."""
 
 from __future__ import annotations
 
@@ -40,18 +40,18 @@ MODEL = """<?xml version="1.0"?>
     </periodic-test></define-parameter>
   </model-data>
 </opsa-mef>
-"""  # noqa: E501 - as files are
+"""  # noqa: E501 - real files have long lines
 ELEMENTS = [found.span() for found in re.finditer(r"</?[^!?][^>]*>", MODEL)]
 WORDS = [found.span() for found in re.finditer(r"[A-Za-z0-9.-]+", MODEL)]
 OTHERS = sorted({MODEL[start:end] for start, end in WORDS} | {"1e999", "-1", "0", "99", "..", "c.c.c", "NaN"})
 
 
 @pytest.fixture(scope="module")
-def ask(tmp_path_factory: pytest.TempPathFactory) -> Callable[[bytes], bool]:
+def accepts(tmp_path_factory: pytest.TempPathFactory) -> Callable[[bytes], bool]:
     path: Path = tmp_path_factory.mktemp("fuzz") / "m.xml"
 
-    def ask(data: bytes) -> bool:
-        """Was it read?"""
+    def accepts(data: bytes) -> bool:
+        """Check the invariants for this input, and return whether it was accepted."""
         path.write_bytes(data)
         try:
             tree = read(path)
@@ -66,45 +66,45 @@ def ask(tmp_path_factory: pytest.TempPathFactory) -> Callable[[bytes], bool]:
         assert read(path) == tree
         return True
 
-    return ask
+    return accepts
 
 
 FUZZ = settings(max_examples=150, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 
 
-def test_the_model_itself_is_good(ask: Callable[[bytes], bool]) -> None:
-    assert ask(MODEL.encode())
+def test_the_seed_model_is_valid(accepts: Callable[[bytes], bool]) -> None:
+    assert accepts(MODEL.encode())
 
 
 @FUZZ
 @given(data=st.binary())
-def test_any_bytes(ask: Callable[[bytes], bool], data: bytes) -> None:
-    assert not ask(data)
+def test_any_bytes(accepts: Callable[[bytes], bool], data: bytes) -> None:
+    assert not accepts(data)
 
 
 @FUZZ
 @given(places=st.lists(st.tuples(st.integers(0, len(MODEL) - 1), st.integers(0, 255)), min_size=1, max_size=4))
-def test_other_bytes_in_a_good_file(ask: Callable[[bytes], bool], places: list[tuple[int, int]]) -> None:
+def test_mutated_bytes(accepts: Callable[[bytes], bool], places: list[tuple[int, int]]) -> None:
     data = bytearray(MODEL.encode())
     for place, byte in places:
         data[place] = byte
-    ask(bytes(data))
+    accepts(bytes(data))
 
 
 @FUZZ
 @given(changes=st.lists(st.tuples(st.sampled_from(WORDS), st.sampled_from(OTHERS)), min_size=1, max_size=3))
-def test_other_words_in_a_good_file(ask: Callable[[bytes], bool], changes: list[tuple[tuple[int, int], str]]) -> None:
+def test_mutated_tokens(accepts: Callable[[bytes], bool], changes: list[tuple[tuple[int, int], str]]) -> None:
     text = MODEL
     for (start, end), word in sorted(changes, reverse=True):
         text = text[:start] + word + text[end:]
-    ask(text.encode())
+    accepts(text.encode())
 
 
 @FUZZ
 @given(data=st.data())
-def test_elements_removed_doubled_and_moved(ask: Callable[[bytes], bool], data: st.DataObject) -> None:
-    def whole(start: int) -> int:
-        """The end of the element that begins there."""
+def test_elements_removed_doubled_and_moved(accepts: Callable[[bytes], bool], data: st.DataObject) -> None:
+    def element_end(start: int) -> int:
+        """The end offset of the element that begins at `start`."""
         depth = 0
         for begin, end in ELEMENTS:
             if begin >= start:
@@ -116,12 +116,12 @@ def test_elements_removed_doubled_and_moved(ask: Callable[[bytes], bool], data: 
 
     starts = [begin for begin, _ in ELEMENTS if MODEL[begin + 1] != "/"]
     start = data.draw(st.sampled_from(starts))
-    end = whole(start)
+    end = element_end(start)
     element = MODEL[start:end]
     without = MODEL[:start] + MODEL[end:]
     places = [found.start() for found in re.finditer("<", without)]
     place = data.draw(st.sampled_from(places)) if places else 0
     how = data.draw(st.sampled_from(["remove", "double", "move", "copy"]))
     moved = without[:place] + element + without[place:]
-    made = {"remove": without, "double": MODEL[:end] + element + MODEL[end:], "move": moved, "copy": moved + element}
-    ask(made[how].encode())
+    mutants = {"remove": without, "double": MODEL[:end] + element + MODEL[end:], "move": moved, "copy": moved + element}
+    accepts(mutants[how].encode())

@@ -1,4 +1,4 @@
-"""What files of the Model Exchange Format mean: each element, names and scopes, the top, several files."""
+"""Reading the Model Exchange Format: elements, name scopes, the top gate, and multi-file models."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def test_each_formula(file: Path, formula: str, expected: Gate) -> None:
     assert tree == FaultTree("g", {"g": expected}, {"a": 0.5, "b": 0.5, "c": 0.5})
 
 
-def test_formulas_within_formulas_get_names_that_nothing_else_has(file: Path) -> None:
+def test_nested_formulas_get_unique_names(file: Path) -> None:
     inner = '<or><not><event name="a"/></not><not><event name="b"/></not></or>'
     tree = read_text(file, one_tree(gate("g", f'<and>{inner}<event name="g/not"/></and>') + EVENTS + event("g/not")))
     assert tree.gates["g"] == Gate("and", ("g/or", "g/not"))
@@ -72,7 +72,7 @@ def test_formulas_within_formulas_get_names_that_nothing_else_has(file: Path) ->
     assert tree.gates["g/not-3"] == Gate("not", ("b",))
 
 
-def test_house_events_are_constants_and_false_unless_they_say_true(file: Path) -> None:
+def test_house_events_are_constants_that_default_to_false(file: Path) -> None:
     text = """<define-house-event name="h"><constant value="true"/></define-house-event>
         <define-house-event name="i"/>"""
     tree = read_text(file, one_tree(gate("g", '<or><house-event name="h"/><event name="i"/></or>') + text))
@@ -80,7 +80,7 @@ def test_house_events_are_constants_and_false_unless_they_say_true(file: Path) -
     assert tree == FaultTree("g", {"g": Gate("or", ("h", "i")), **constants}, {})
 
 
-def test_labels_attributes_and_what_does_not_matter_are_passed_over(file: Path) -> None:
+def test_labels_attributes_and_unrelated_elements_are_ignored(file: Path) -> None:
     notes = '<label>L <b/></label><attributes><attribute name="flavor" value="inhibit"/></attributes>'
     beside = """<define-event-tree name="e"><initial-state><anything/></initial-state></define-event-tree>
         <define-initiating-event name="i"/><define-rule name="r"/><define-extern-library name="l" path="x"/>
@@ -105,9 +105,10 @@ def test_a_model_in_several_files(tmp_path: Path) -> None:
     assert read(gates, events).events == {"a": 0.5}
     events.write_text(model("<model-data>" + event("a", 2) + "</model-data>"))
     gates.write_text(one_tree(gate("g", '<event name="a"/><event name="a"/>')))
-    with pytest.raises(SpecError) as told:
+    with pytest.raises(SpecError) as caught:
         read(gates, events)
-    assert str(told.value).splitlines() == [
+    assert caught.value.code == "OPENPSA-INVALID"
+    assert str(caught.value).splitlines() == [
         f"{gates}:1:40: gate 'g' needs one formula, not 2",
         f"{events}:1:52: the probability of 'a' is 2.0, not between 0 and 1",
     ]
@@ -125,7 +126,7 @@ COMPONENTS = f"""
 """
 
 
-def test_names_are_looked_up_from_inside_outwards_and_paths_from_anywhere(file: Path) -> None:
+def test_names_resolve_from_the_innermost_scope_and_paths_from_anywhere(file: Path) -> None:
     tree = read_text(file, one_tree(COMPONENTS))
     assert tree.gates["top"].inputs == ("x", "ft.p.x", "ft.p.q.x", "open")
     assert tree.gates["open"].inputs == ("ft.p.x", "ft.p.q.x", "ft.p.outer")
@@ -134,12 +135,12 @@ def test_names_are_looked_up_from_inside_outwards_and_paths_from_anywhere(file: 
     assert tree.events["ft.p.q.x"] == 0.3
 
 
-def test_what_is_private_is_not_found_from_outside(file: Path) -> None:
-    with pytest.raises(SpecError, match="no gate or event 'hidden' is defined"):
+def test_private_names_are_invisible_from_outside(file: Path) -> None:
+    with pytest.raises(SpecError, match=r"undefined .* 'hidden'"):
         read_text(file, one_tree(COMPONENTS.replace('<event name="open"/>', '<event name="hidden"/>')))
 
 
-def test_what_is_public_is_found_by_its_name_alone(file: Path) -> None:
+def test_public_names_resolve_without_a_path(file: Path) -> None:
     inside = f'<define-component name="c"><define-component name="d">{event("a")}</define-component></define-component>'
     tree = read_text(file, one_tree(gate("g", '<or><event name="a"/><event name="ft.c.d.a"/></or>') + inside))
     assert tree == FaultTree("g", {"g": Gate("or", ("a", "a"))}, {"a": 0.5})
@@ -148,22 +149,22 @@ def test_what_is_public_is_found_by_its_name_alone(file: Path) -> None:
 TWO_TOPS = one_tree(gate("x", '<event name="a"/>') + gate("y", '<event name="b"/>') + EVENTS)
 
 
-def test_several_tops_are_named_and_one_can_be_chosen(file: Path) -> None:
-    with pytest.raises(SpecError, match=r"m.xml:1:1: 2 gates are below no other one: x \(1:40\), y \(1:93\); name one"):
+def test_ambiguous_top_is_reported_and_can_be_selected(file: Path) -> None:
+    with pytest.raises(SpecError, match=r"m.xml:1:1: 2 .*top gates: x \(1:40\), y \(1:93\); .*--top"):
         read_text(file, TWO_TOPS)
     assert read_text(file, TWO_TOPS, top="y").top == "y"
     assert read_text(file, TWO_TOPS, top="ft.x").top == "x"
-    with pytest.raises(SpecError, match="no gate 'xx' is defined; did you mean x"):
+    with pytest.raises(SpecError, match="undefined gate 'xx'; did you mean x"):
         read_text(file, TWO_TOPS, top="xx")
 
 
-def test_a_gate_inside_another_tree_may_be_chosen_too(file: Path) -> None:
+def test_an_inner_gate_can_be_selected_as_top(file: Path) -> None:
     text = one_tree(gate("x", '<gate name="y"/>') + gate("y", '<event name="b"/>') + EVENTS)
     assert read_text(file, text).top == "x"
     assert read_text(file, text, top="y").top == "y"
 
 
-def test_an_event_that_nothing_uses_needs_no_probability(file: Path) -> None:
+def test_an_unused_event_needs_no_probability(file: Path) -> None:
     text = gate("g", '<event name="a"/>') + event("a") + '<define-basic-event name="library"/>'
     assert read_text(file, one_tree(text)).events == {"a": 0.5}
 

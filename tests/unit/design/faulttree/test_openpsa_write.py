@@ -1,4 +1,4 @@
-"""What `write` writes, and that `read` makes the same tree of it: any names, any gates, to the last bit."""
+"""The output of `write`, and its lossless round trip through `read` for any names and gates."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fournines.design.faulttree.openpsa import names, read, write
-from fournines.design.faulttree.openpsa.shape import plain
+from fournines.design.faulttree.openpsa.shape import portable_form
 from fournines.design.faulttree.tree import FaultTree, Gate, Kind
 
 IDENTIFIER = re.compile("[A-Za-z_][A-Za-z0-9_]*(-[A-Za-z0-9_]+)*")
-ODD = (
+UNUSUAL_NAMES = (
     "",
     " ",
     "a b",
@@ -39,8 +39,8 @@ ODD = (
 
 @st.composite
 def trees(draw: st.DrawFn) -> FaultTree:
-    """Any tree that `graph.check` takes; also with gates and events that the top does not need."""
-    texts = st.text(max_size=6) | st.sampled_from(ODD)
+    """Any tree that `graph.check` accepts, including gates and events that are unreachable from the top."""
+    texts = st.text(max_size=6) | st.sampled_from(UNUSUAL_NAMES)
     wanted = draw(st.lists(texts, min_size=1, max_size=12, unique=True))
     split = draw(st.integers(1, len(wanted)))
     events = {name: draw(st.floats(0, 1)) for name in wanted[:split]}
@@ -68,19 +68,19 @@ def some_gate(draw: st.DrawFn, below: list[str]) -> Gate:
 
 @settings(max_examples=150)
 @given(tree=trees(), label=st.text(), name=st.text())
-def test_read_gives_back_what_was_written(
+def test_round_trip_is_lossless(
     tmp_path_factory: pytest.TempPathFactory, tree: FaultTree, label: str, name: str
 ) -> None:
     path = tmp_path_factory.getbasetemp() / "round.xml"
     path.write_text(write(tree, name, {tree.top: label}), encoding="utf-8")
-    again = read(path)
-    assert again == tree
-    assert (list(again.gates), list(again.events)) == (list(tree.gates), list(tree.events))
+    restored = read(path)
+    assert restored == tree
+    assert (list(restored.gates), list(restored.events)) == (list(tree.gates), list(tree.events))
 
 
 @settings(max_examples=80)
 @given(tree=trees(), label=st.text())
-def test_what_is_written_is_in_the_order_and_with_the_names_that_scram_demands(tree: FaultTree, label: str) -> None:
+def test_output_has_the_element_order_and_identifiers_that_scram_requires(tree: FaultTree, label: str) -> None:
     root = ElementTree.fromstring(write(tree, labels=dict.fromkeys(tree.events, label)))
     assert [child.tag for child in root] == ["define-fault-tree", "model-data"]
     defined = [each.get("name", "") for each in root.iter() if each.tag in ("define-gate", "define-basic-event")]
@@ -101,7 +101,7 @@ def test_what_is_written_is_in_the_order_and_with_the_names_that_scram_demands(t
             assert tags == [tag for tag in ("label", "attributes") if tag in tags] + tags[-1:]
 
 
-def test_a_small_tree_as_it_is_written() -> None:
+def test_exact_output_for_a_small_tree() -> None:
     tree = FaultTree("top", {"top": Gate("and", ("c1 dies", "b"))}, {"c1 dies": 0.1, "b": 1e-300})
     text = write(tree, "small", {"b": "the <other> one", "c1 dies": "host c1"})
     assert (
@@ -137,7 +137,7 @@ def test_a_small_tree_as_it_is_written() -> None:
     )
 
 
-def test_names_that_would_become_the_same_stay_apart() -> None:
+def test_colliding_identifiers_are_made_unique() -> None:
     found = names.identifiers(["a.b", "a b", "a-b", "a/b", "1", "_1", "", "."])
     assert found["a-b"] == "a-b"
     assert found["_1"] == "_1"
@@ -160,11 +160,11 @@ def test_names_that_would_become_the_same_stay_apart() -> None:
         (Gate("atleast", ("a", "b", "c"), 2), Gate("atleast", ("a", "b", "c"), 2)),
     ],
 )
-def test_gates_in_the_form_that_others_accept(gate: Gate, expected: Gate) -> None:
-    assert plain(gate) == expected
+def test_portable_form_of_gates(gate: Gate, expected: Gate) -> None:
+    assert portable_form(gate) == expected
 
 
-def test_a_formula_that_was_changed_by_hand_is_believed(tmp_path: Path) -> None:
+def test_an_edited_formula_overrides_the_recorded_original(tmp_path: Path) -> None:
     path = tmp_path / "m.xml"
     text = write(FaultTree("g", {"g": Gate("atleast", ("a", "b"), 2)}, {"a": 0.1, "b": 0.2}))
     assert 'value="atleast 2 0"' in text
@@ -174,11 +174,11 @@ def test_a_formula_that_was_changed_by_hand_is_believed(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("probability", [-0.1, 1.1, math.nan, math.inf])
-def test_a_probability_that_is_none(probability: float) -> None:
+def test_invalid_probability_is_rejected(probability: float) -> None:
     with pytest.raises(ValueError, match="event a: probability"):
         write(FaultTree("a", {}, {"a": probability}))
 
 
-def test_what_is_no_fault_tree() -> None:
+def test_invalid_tree_is_rejected() -> None:
     with pytest.raises(ValueError, match="at least 3 of 1"):
         write(FaultTree("g", {"g": Gate("atleast", ("a",), 3)}, {"a": 0.1}))

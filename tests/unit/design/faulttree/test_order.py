@@ -1,4 +1,4 @@
-"""Orders of variables: a bad one explodes, ours do not."""
+"""Variable orders: a bad order makes the BDD exponential, and the heuristics avoid that."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from trees import random_tree
 
 from fournines.design.faulttree.bdd import Bdd
 from fournines.design.faulttree.nodes import TooManyNodesError
-from fournines.design.faulttree.order import CANDIDATES, gathered, light_first, shared_first
+from fournines.design.faulttree.order import CANDIDATES, force_refined, light_first, shared_first
 from fournines.design.faulttree.tree import FaultTree, Gate
 
 
@@ -20,7 +20,7 @@ def pairs(count: int) -> FaultTree:
     return FaultTree("top", gates, {f"{side}{number}": 0.1 for side in "ab" for number in range(count)})
 
 
-def test_an_order_that_parts_pairs_explodes() -> None:
+def test_order_that_separates_pairs_is_exponential() -> None:
     tree = pairs(12)
     apart = [f"{side}{number}" for side in "ab" for number in range(12)]
     assert Bdd.of(tree, apart).size == 2**13 - 2
@@ -30,7 +30,7 @@ def test_an_order_that_parts_pairs_explodes() -> None:
 
 
 def ring(count: int) -> FaultTree:
-    """Neighbours that fail together; listed so that neighbours are far apart."""
+    """A ring that fails when two adjacent events occur. Adjacent pairs are listed far apart."""
     stride = 7  # coprime to count
     gates = {
         f"g{number}": Gate("and", (f"e{number * stride % count:03}", f"e{(number * stride + 1) % count:03}"))
@@ -40,27 +40,27 @@ def ring(count: int) -> FaultTree:
     return FaultTree("top", gates, {f"e{number:03}": 0.1 for number in range(count)})
 
 
-def test_what_is_listed_far_apart_is_gathered() -> None:
+def test_force_brings_related_events_together() -> None:
     tree = ring(60)
-    near = gathered(light_first)(tree)
+    near = force_refined(light_first)(tree)
     assert Bdd.of(tree, near).size < 1_000
     with pytest.raises(TooManyNodesError):
         Bdd.of(tree, light_first(tree), most=30_000)
-    # The next order is tried when one has taken too much.
+    # The next candidate is tried when one exceeds its node limit.
     assert Bdd.of(tree).size < 1_000
 
 
-def test_each_order_has_each_event_that_the_top_stands_on_once() -> None:
+def test_each_order_lists_every_reachable_event_once() -> None:
     random = Random(7)
     for _ in range(100):
         tree = random_tree(random, 10, coherent=False)
-        asked = {frozenset(order(tree)) for order in CANDIDATES}
+        event_sets = {frozenset(order(tree)) for order in CANDIDATES}
         assert all(len(order(tree)) == len(frozenset(order(tree))) for order in CANDIDATES)
-        assert len(asked) == 1
-        assert set(Bdd.of(tree).order) == next(iter(asked))
+        assert len(event_sets) == 1
+        assert set(Bdd.of(tree).order) == next(iter(event_sets))
 
 
-def test_what_many_ask_comes_first() -> None:
+def test_shared_events_come_first() -> None:
     gates = {
         "top": Gate("atleast", ("r0", "r1", "r2"), 2),
         **{f"r{number}": Gate("or", (f"own{number}", "feed")) for number in range(3)},

@@ -23,7 +23,7 @@ def unavailable(part: Part) -> float:
     return part.mttr / (part.mttf + part.mttr)
 
 
-def test_a_series_is_as_published() -> None:
+def test_series_system_matches_published_figures() -> None:
     availability = math.prod(1 - unavailable(part) for part in SERIES)
     rate = sum(1 / part.mttf for part in SERIES)
     assert availability == pytest.approx(0.994667, abs=5e-7)
@@ -32,7 +32,7 @@ def test_a_series_is_as_published() -> None:
     got = simulate(SERIES, bool, 2_000_000, seed=1)
     low, high = got.interval_95
     assert low <= 1 - availability <= high
-    # A series begins to be down at the rate of its parts whenever it is up; the count is all but Poisson.
+    # While up, a series system fails at the sum of its components' rates, so the count is nearly Poisson.
     error = 4 / math.sqrt(got.outages)
     assert got.mean_up == pytest.approx(1 / rate, rel=error)
     assert got.frequency == pytest.approx(availability * rate, rel=error)
@@ -52,23 +52,23 @@ def test_two_of_three_hosts() -> None:
     assert high - low < 0.4 * exact
     assert not low <= 1.5 * exact <= high
     assert not low <= exact / 1.5 <= high
-    # With two down, either repair ends it.
+    # With two hosts down, either repair ends the outage.
     assert got.mean_outage == pytest.approx(1, rel=4 / math.sqrt(got.outages))
 
 
-def test_a_tree_and_a_function_say_the_same() -> None:
+def test_tree_and_structure_function_agree() -> None:
     gates = {"top": Gate("or", ("quorum", "power")), "quorum": Gate("atleast", ("h1", "h2", "h3"), least=2)}
     tree = FaultTree("top", gates, dict.fromkeys(("h1", "h2", "h3"), 0.1) | {"power": 0.0})
     parts = tuple(Part(part.name, 20, 2) for part in HOSTS)
     assert simulate(parts, tree, 50_000, seed=3) == simulate(parts, lambda failed: len(failed) >= 2, 50_000, seed=3)
-    dark = FaultTree("top", gates, {**tree.events, "power": 1.0})
-    assert simulate(parts, dark, 50_000).unavailability == pytest.approx(1)
-    with pytest.raises(ValueError, match="events without a part: power"):
+    unpowered = FaultTree("top", gates, {**tree.events, "power": 1.0})
+    assert simulate(parts, unpowered, 50_000).unavailability == pytest.approx(1)
+    with pytest.raises(ValueError, match="without a component: power"):
         simulate(parts, FaultTree("top", gates, {**tree.events, "power": 0.5}), 50_000)
 
 
 def test_the_start_is_the_steady_state() -> None:
-    """Runs that last three repairs, so that a wrong start would show."""
+    """Each run lasts only three mean repair times, so that a wrong initial state would bias the result."""
     parts = [Part("other", 1000, 100), Part("slow", 1000, 100)]
     runs = [simulate(parts, lambda failed: "slow" in failed, 300, seed=seed) for seed in range(1500)]
     down = sum(run.unavailability for run in runs) / len(runs)
@@ -83,7 +83,7 @@ def test_nothing_fails() -> None:
     assert math.isnan(got.mean_up)
 
 
-def test_what_means_nothing_is_refused() -> None:
+def test_invalid_parameters_are_rejected() -> None:
     with pytest.raises(ValueError, match="MTTF 0"):
         Part("broken", 0, 1)
     with pytest.raises(ValueError, match="h1, h1"):
@@ -93,7 +93,7 @@ def test_what_means_nothing_is_refused() -> None:
 
 
 def value(tree: FaultTree, name: str, true: Mapping[str, bool]) -> bool:
-    """By the definition of each kind, from the bottom."""
+    """A recursive reference evaluation from each gate kind's definition."""
     if name in true:
         return true[name]
     gate = tree.gates[name]
@@ -114,8 +114,8 @@ def value(tree: FaultTree, name: str, true: Mapping[str, bool]) -> bool:
     return meaning[gate.kind]
 
 
-def test_a_live_tree_is_what_its_gates_mean() -> None:
-    dice = random.Random(4)
+def test_live_tree_matches_the_reference_evaluation() -> None:
+    rng = random.Random(4)
     kinds: list[Kind] = ["and", "or", "atleast", "not", "xor", "nand", "nor", "iff", "imply", "cardinality", "constant"]
     arity = {"not": 1, "iff": 2, "imply": 2, "xor": 3, "constant": 0}
     tops: list[bool] = []
@@ -123,17 +123,17 @@ def test_a_live_tree_is_what_its_gates_mean() -> None:
         names = [f"e{number}" for number in range(6)]
         gates: dict[str, Gate] = {}
         for number in range(12):
-            kind = dice.choice(kinds)
-            inputs = tuple(dice.choices(names, k=arity.get(kind, 4)))  # An input may come twice.
+            kind = rng.choice(kinds)
+            inputs = tuple(rng.choices(names, k=arity.get(kind, 4)))  # An input may be repeated.
             gates[f"g{number}"] = Gate(kind, inputs, least=1 if kind == "constant" else 2, most=3)
             names.append(f"g{number}")
-        # Handed over from the top down: the order of gates must not matter.
+        # Parents are listed first, because the order of the gates must not matter.
         tree = FaultTree("g11", dict(reversed(gates.items())), dict.fromkeys(names[:6], 0.5))
-        state = {name: dice.random() < 0.5 for name in names[:6]}
+        state = {name: rng.random() < 0.5 for name in names[:6]}
         live = LiveTree(tree, [name for name, true in state.items() if true])
         assert live.failed == value(tree, "g11", state)
         for _ in range(30):
-            event = dice.choice(names[:6])
+            event = rng.choice(names[:6])
             state[event] = not state[event]
             tops.append(live.flip(event))
             assert tops[-1] == value(tree, "g11", state)

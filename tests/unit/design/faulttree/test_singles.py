@@ -1,4 +1,4 @@
-"""Events that are the end alone: by hand; that they are so of random trees is in `test_against_brute_force.py`."""
+"""Single points of failure in small examples. `test_against_brute_force.py` covers random trees."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ PAIR = {"top": Gate("or", ("a", "both")), "both": Gate("and", ("b", "c", "either
 EVENTS = dict.fromkeys("abcd", 0.1)
 
 
-def test_by_hand() -> None:
+def test_small_example() -> None:
     assert [*singles(FaultTree("top", PAIR, EVENTS))] == ["a"]
     assert [*singles(FaultTree("a", {}, EVENTS))] == ["a"]
     assert sorted(singles(k_of_n(1, 3))) == ["e0", "e1", "e2"]
@@ -20,26 +20,26 @@ def test_by_hand() -> None:
     assert not singles(FaultTree("never", {"never": Gate("constant")}, {}))
 
 
-def test_an_input_that_is_there_twice_counts_twice() -> None:
+def test_repeated_input_counts_twice() -> None:
     assert [*singles(FaultTree("top", {"top": Gate("atleast", ("a", "a", "b"), 2)}, EVENTS))] == ["a"]
 
 
-def test_a_tree_as_deep_as_it_likes() -> None:
+def test_deep_chain() -> None:
     assert [*singles(chain(20_001))] == ["e20000"]
 
 
-def test_what_is_known_of_a_gate_is_not_looked_for_again() -> None:
+def test_cached_gates_are_not_recomputed() -> None:
     known: Known = {}
     singles(FaultTree("both", PAIR, EVENTS), known)
     assert {*known} == {"both", "either"}
-    known["both"] = ("believed",)
-    assert sorted(singles(FaultTree("top", PAIR, EVENTS), known)) == ["a", "believed"]
+    known["both"] = ("cached",)
+    assert sorted(singles(FaultTree("top", PAIR, EVENTS), known)) == ["a", "cached"]
 
 
 @pytest.mark.parametrize(
     ("kind", "inputs", "least"), [("not", "a", 0), ("xor", "ab", 0), ("constant", "", 1), ("atleast", "ab", 0)]
 )
-def test_a_tree_that_is_not_coherent_is_refused(kind: Kind, inputs: str, least: int) -> None:
+def test_non_coherent_tree_is_rejected(kind: Kind, inputs: str, least: int) -> None:
     gates = {"top": Gate("or", ("odd", "a")), "odd": Gate(kind, tuple(inputs), least)}
     with pytest.raises(ValueError, match="gate odd"):
         singles(FaultTree("top", gates, EVENTS))

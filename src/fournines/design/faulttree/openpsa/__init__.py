@@ -1,11 +1,11 @@
-"""Fault trees as files of the Open-PSA Model Exchange Format 2.0d, which PRA tools such as SCRAM and XFTA read.
+"""Import and export in the Open-PSA Model Exchange Format (MEF) 2.0d, used by PRA tools such as SCRAM and XFTA.
 
     read(path, *more, top=None, mission_time=8760.0) -> FaultTree
     write(tree, name="fournines", labels={}) -> str
 
-read -> definitions (what names mean) -> formulas, expressions, groups (gates, probabilities, common causes)
--> nodes (XML with places). Not supported: event trees, phases, substitutions, other files, external functions; they
-are refused where a fault tree would depend on them.
+read -> definitions (name resolution) -> formulas, expressions, groups (gates, probabilities, common-cause failures)
+-> nodes (XML with source locations). Event trees, phases, substitutions, includes and external functions are not
+supported; they are rejected where a fault tree would depend on them.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Probabilities of parts over time, and the means of random deviates. Times are in hours, rates per hour.
+"""Time-dependent failure probabilities, and the means of random deviates. Times are in hours, rates per hour.
 
-A wrong argument raises ValueError with a sentence; other ArithmeticErrors mean what they say. Source: Open-PSA Model
+An invalid argument raises ValueError with a message for the user; ArithmeticErrors propagate. Source: Open-PSA Model
 Exchange Format 2.0d, stochastic layer.
 """
 
@@ -12,34 +12,34 @@ from itertools import pairwise
 import numpy as np
 
 MAX_TESTS = 1_000_000
-"""With more, rounding would show."""
+"""With more periodic tests, rounding errors become visible."""
 
 
 def exponential(rate: float, time: float) -> float:
-    """P(a part that fails at `rate` has failed by `time`)."""
+    """The probability that a component with a constant failure rate has failed by `time`."""
     _not_negative(rate, "the failure rate")
     _not_negative(time, "the time")
     return -math.expm1(-rate * time)
 
 
-def glm(demand: float, failing: float, repairing: float, time: float) -> float:
-    """Unavailability at `time` of a part that fails at once with P = `demand`, then fails and is repaired at rates."""
-    _probability(demand, "the probability to fail on demand")
-    _not_negative(failing, "the failure rate")
-    _not_negative(repairing, "the repair rate")
+def glm(demand: float, failure_rate: float, repair_rate: float, time: float) -> float:
+    """The unavailability at `time` of a repairable component that fails on demand with probability `demand`."""
+    _probability(demand, "the probability of failure on demand")
+    _not_negative(failure_rate, "the failure rate")
+    _not_negative(repair_rate, "the repair rate")
     _not_negative(time, "the time")
-    both = failing + repairing
+    both = failure_rate + repair_rate
     if both == 0:
         return demand
-    limit = failing / both
+    limit = failure_rate / both
     return limit - (limit - demand) * math.exp(-both * time)
 
 
 def weibull(scale: float, shape: float, shift: float, time: float) -> float:
-    """P(failed by `time`); nothing fails before `shift`."""
+    """The probability of failure by `time`; 0 before `shift`."""
     _positive(scale, "the scale")
     _positive(shape, "the shape")
-    _not_negative(shift, "the shift of time")
+    _not_negative(shift, "the time shift")
     _not_negative(time, "the time")
     if time <= shift:
         return 0.0
@@ -50,52 +50,54 @@ def weibull(scale: float, shape: float, shift: float, time: float) -> float:
 
 
 def periodic_test(*arguments: float) -> float:
-    """Unavailability at a time of a part whose failures only tests show.
+    """The unavailability of a component whose failures are detected only by periodic tests.
 
-    (failure rate, between tests, first test, time), repaired at once; (failure rate, repair rate, between tests,
-    first test, time), where tests take no time. At a test's very moment: just before it. The form with 11 arguments
-    is not supported: the standard calls it tentative and leaves its states to a picture.
+    With (failure rate, test interval, first test, time), repair is instantaneous. With (failure rate, repair rate,
+    test interval, first test, time), only tests are. At the instant of a test, the value is that just before it. The
+    11-argument form is not supported: the standard calls it tentative and defines its states only in a figure.
     """
     if len(arguments) not in (4, 5):
         raise ValueError("only the forms with 4 and with 5 arguments are supported")
-    failing, *repair, between, first, time = arguments
-    _not_negative(failing, "the failure rate")
-    _positive(between, "the time between tests")
+    failure_rate, *repair, interval, first, time = arguments
+    _not_negative(failure_rate, "the failure rate")
+    _positive(interval, "the test interval")
     _not_negative(first, "the time of the first test")
     _not_negative(time, "the time")
     if time <= first:
-        return exponential(failing, time)
-    tests = math.ceil((time - first) / between)
+        return exponential(failure_rate, time)
+    tests = math.ceil((time - first) / interval)
     if tests > MAX_TESTS:
         raise ValueError(f"more than {MAX_TESTS:,} tests")
-    since = min(max(time - first - (tests - 1) * between, 0.0), between)
+    since = min(max(time - first - (tests - 1) * interval, 0.0), interval)
     if not repair:
-        return exponential(failing, since)
+        return exponential(failure_rate, since)
     _not_negative(repair[0], "the repair rate")
-    # States: works, failed unseen, in repair. A test finds what has failed; between tests a Markov chain runs.
-    found = np.array([[1.0, 0, 0], [0, 0, 1], [0, 0, 1]])
-    start = np.array([math.exp(-failing * first), exponential(failing, first), 0.0])
-    cycles = np.linalg.matrix_power(found @ _between_tests(failing, repair[0], between), tests - 1)
-    state = start @ cycles @ found @ _between_tests(failing, repair[0], since)
+    # A Markov chain over the states working, failed undetected, in repair. A test moves failed to in repair.
+    detection = np.array([[1.0, 0, 0], [0, 0, 1], [0, 0, 1]])
+    start = np.array([math.exp(-failure_rate * first), exponential(failure_rate, first), 0.0])
+    cycles = np.linalg.matrix_power(detection @ _transitions(failure_rate, repair[0], interval), tests - 1)
+    state = start @ cycles @ detection @ _transitions(failure_rate, repair[0], since)
     return min(float(state[1] + state[2]), 1.0)
 
 
-def _between_tests(failing: float, repairing: float, time: float) -> np.ndarray[tuple[int, int], np.dtype[np.float64]]:
-    """Rows: the state at first (works, failed, in repair); columns: that after `time`."""
-    works, repaired = math.exp(-failing * time), -math.expm1(-repairing * time)
-    if math.isclose(failing, repairing, rel_tol=1e-9):
-        again = repairing * time * works
+def _transitions(
+    failure_rate: float, repair_rate: float, time: float
+) -> np.ndarray[tuple[int, int], np.dtype[np.float64]]:
+    """The transition matrix over `time`. Rows are initial states (working, failed, in repair), columns final ones."""
+    works, repaired = math.exp(-failure_rate * time), -math.expm1(-repair_rate * time)
+    if math.isclose(failure_rate, repair_rate, rel_tol=1e-9):
+        restored = repair_rate * time * works
     else:
-        # exp(-a t) - exp(-b t), without the loss of digits when a and b are near.
-        slow, fast = sorted((failing, repairing))
+        # exp(-a t) - exp(-b t), without cancellation when a and b are close.
+        slow, fast = sorted((failure_rate, repair_rate))
         difference = math.exp(-slow * time) * -math.expm1(-(fast - slow) * time)
-        again = repairing / (fast - slow) * difference
-    return np.array([[works, 1 - works, 0], [0, 1, 0], [again, max(repaired - again, 0.0), 1 - repaired]])
+        restored = repair_rate / (fast - slow) * difference
+    return np.array([[works, 1 - works, 0], [0, 1, 0], [restored, max(repaired - restored, 0.0), 1 - repaired]])
 
 
 def uniform(low: float, high: float) -> float:
     if low >= high:
-        raise ValueError("the lower bound is not below the upper one")
+        raise ValueError("the lower bound must be below the upper bound")
     return low / 2 + high / 2
 
 
@@ -105,7 +107,7 @@ def normal(mean: float, deviation: float) -> float:
 
 
 def lognormal(*arguments: float) -> float:
-    """(mean, error factor, confidence level of that), or (mean, standard deviation) of the logarithm."""
+    """The arguments are (mean, error factor, confidence level), or (mean, standard deviation) of the logarithm."""
     if len(arguments) == 3:
         mean, factor, level = arguments
         _positive(mean, "the mean")
@@ -132,14 +134,14 @@ def beta(first: float, second: float) -> float:
 
 
 def histogram(lower: float, *bins: float) -> float:
-    """Bins: upper bound, value, upper bound, value...; the mean of the values by the widths of their bins.
+    """The mean of the bins' values, weighted by bin width. `bins` alternates upper bound and value.
 
-    That is the standard; SCRAM 0.16 takes the values for weights of their bins instead.
+    This follows the standard. SCRAM 0.16 instead treats the values as the weights of their bins.
     """
     bounds, values = (lower, *bins[0::2]), bins[1::2]
     widths = [above - below for below, above in pairwise(bounds)]
     if min(widths) <= 0:
-        raise ValueError("the upper bounds of bins must rise")
+        raise ValueError("the upper bounds of the bins must increase")
     return math.fsum(width * value for width, value in zip(widths, values, strict=True)) / (bounds[-1] - lower)
 
 
@@ -150,7 +152,7 @@ def _not_negative(value: float, what: str) -> None:
 
 def _positive(value: float, what: str) -> None:
     if value <= 0:
-        raise ValueError(f"{what} is not above 0: {value!r}")
+        raise ValueError(f"{what} must be positive: {value!r}")
 
 
 def _probability(value: float, what: str) -> None:

@@ -1,17 +1,17 @@
-"""Which elements the format has, and which attributes each must and may have."""
+"""The elements of the format, with their required and optional attributes."""
 
 from __future__ import annotations
 
-from fournines.design.faulttree.openpsa.nodes import Node, Wrongs
+from fournines.design.faulttree.openpsa.nodes import ErrorList, Node
 from fournines.model.spec.problems import show
 
 FORMULAS = ("and", "or", "atleast", "cardinality", "not", "xor", "nand", "nor", "iff", "imply", "constant")
 REFERENCES = ("event", "gate", "basic-event", "house-event")
 DEFINITIONS = ("define-gate", "define-basic-event", "define-house-event", "define-parameter")
 CONTAINED = (*DEFINITIONS, "define-component", "define-CCF-group")
-TOPMOST = ("define-fault-tree", "model-data", "define-CCF-group")
+TOP_LEVEL = ("define-fault-tree", "model-data", "define-CCF-group")
 INCLUDES = ("include", "xi:include")
-PASSED = (
+IGNORED = (
     "define-event-tree",
     "define-rule",
     "define-initiating-event",
@@ -21,7 +21,7 @@ PASSED = (
     "define-extern-library",
     "define-extern-function",
 )
-"""What cannot change a fault tree that does not mention it."""
+"""Elements that cannot affect a fault tree that does not refer to them."""
 PHASED = ("define-alignment", "define-mission")
 
 _NAMED = (("name",), ("role",))
@@ -48,7 +48,7 @@ ATTRIBUTES: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
     "system-mission-time": ((), ("unit",)),
     "factor": ((), ("level",)),
 }
-"""Element -> attributes that it must, and may, have; others have none."""
+"""Element -> (required, optional) attributes. Other elements have none."""
 
 VALUES = {
     "role": ("public", "private"),
@@ -58,39 +58,39 @@ VALUES = {
 }
 
 
-def attributes(node: Node, wrongs: Wrongs) -> dict[str, str] | None:
-    """An element's attributes without spaces around their values, or None when they are wrong, which is then told."""
-    must, may = ATTRIBUTES.get(node.tag, ((), ()))
-    before = wrongs.count
+def attributes(node: Node, errors: ErrorList) -> dict[str, str] | None:
+    """An element's attributes with their values stripped, or None after reporting an error in them."""
+    required, optional = ATTRIBUTES.get(node.tag, ((), ()))
+    before = errors.count
     found: dict[str, str] = {}
     for name, value in node.attributes.items():
         found[name] = value.strip()
         if ":" in name or name == "xmlns":
             continue
-        if name not in must and name not in may:
-            wrongs.add(node.place, f"<{node.tag}> has no attribute {show(name)}", name, (*must, *may))
+        if name not in required and name not in optional:
+            errors.add(node.location, f"<{node.tag}> has no attribute {show(name)}", name, (*required, *optional))
         elif name in VALUES and found[name] not in VALUES[name]:
-            wrongs.add(node.place, f"{name}={show(found[name])} is unknown", found[name], VALUES[name])
+            errors.add(node.location, f"{name}={show(found[name])} is unknown", found[name], VALUES[name])
         elif not found[name]:
-            wrongs.add(node.place, f"{name} of <{node.tag}> is empty")
-    for name in must:
+            errors.add(node.location, f"{name} of <{node.tag}> is empty")
+    for name in required:
         if name not in found:
-            wrongs.add(node.place, f"<{node.tag}> needs the attribute {name}")
-    return found if wrongs.count == before else None
+            errors.add(node.location, f"<{node.tag}> needs the attribute {name}")
+    return found if errors.count == before else None
 
 
-def unknown(node: Node, inside: str, known: tuple[str, ...], wrongs: Wrongs) -> None:
-    """Tells that an element may not be where it is."""
+def unknown(node: Node, inside: str, known: tuple[str, ...], errors: ErrorList) -> None:
+    """Report an element that is not allowed in this position."""
     if node.tag in INCLUDES:
-        wrongs.add(node.place, "other files are not included: name them beside this one when it is read")
+        errors.add(node.location, "includes are not supported: pass all of the model's files together")
     elif node.tag == "define-substitution":
-        wrongs.add(node.place, "substitutions are not supported, and would change the cut sets")
+        errors.add(node.location, "substitutions are not supported, and would change the cut sets")
     else:
-        wrongs.add(node.place, f"<{node.tag[:60]}> is unknown in {inside}", node.tag, known)
+        errors.add(node.location, f"<{node.tag[:60]}> is unknown in {inside}", node.tag, known)
 
 
-def boolean(node: Node, value: str, wrongs: Wrongs) -> bool | None:
+def boolean(node: Node, value: str, errors: ErrorList) -> bool | None:
     if value in ("true", "1", "false", "0"):
         return value in ("true", "1")
-    wrongs.add(node.place, f"{show(value)} is neither true nor false")
+    errors.add(node.location, f"{show(value)} is neither true nor false")
     return None

@@ -1,4 +1,4 @@
-"""Common-cause groups of a file: read, checked, and put in the place of their members."""
+"""Reads and validates common-cause failure (CCF) groups, and replaces their members by gates."""
 
 from __future__ import annotations
 
@@ -17,67 +17,69 @@ PARTS = ("members", "distribution", "factors", "factor")
 
 
 def members(group: Group, model: Model) -> list[Definition]:
-    """Of a group. Those that nothing defines are hereby defined, where the group is. To be called before formulas."""
+    """A group's valid members. Undefined ones are defined in the group's container. Call before reading formulas."""
     found: list[Definition] = []
     for part in _parts(group, "members"):
         for node in part.children:
-            said = grammar.attributes(node, model.wrongs) if node.tag == "basic-event" else None
+            attributes = grammar.attributes(node, model.errors) if node.tag == "basic-event" else None
             if node.tag != "basic-event":
-                grammar.unknown(node, "<members>", ("basic-event",), model.wrongs)
-            if not said:
+                grammar.unknown(node, "<members>", ("basic-event",), model.errors)
+            if not attributes:
                 continue
-            one = model.find(False, said["name"], group.container)
-            if not one and "." in said["name"]:
-                model.lacks(False, said["name"], node.place)
+            one = model.find(False, attributes["name"], group.container)
+            if not one and "." in attributes["name"]:
+                model.report_undefined(False, attributes["name"], node.location)
                 continue
             if not one:
-                one = Definition("basic-event", said["name"], group.container, node.place, None)
-                model.add(said["name"], group.private, one)
-            at = model.wrongs.say(one.place, node.place)
+                one = Definition("basic-event", attributes["name"], group.container, node.location, None)
+                model.add(attributes["name"], group.private, one)
+            at = model.errors.format_location(one.location, node.location)
             if one.kind != "basic-event":
-                model.wrongs.add(node.place, f"{show(said['name'])} is a {one.kind}, at {at}")
+                model.errors.add(node.location, f"{show(attributes['name'])} is a {one.kind}, at {at}")
             elif one.group:
-                other = model.wrongs.say(one.group, node.place)
-                model.wrongs.add(node.place, f"{show(said['name'])} is a member already, at {other}")
+                other = model.errors.format_location(one.group, node.location)
+                model.errors.add(node.location, f"{show(attributes['name'])} is already in a CCF group, at {other}")
             elif one.node and one.node.content:
-                model.wrongs.add(node.place, f"{show(said['name'])} has a probability of its own, at {at}")
+                model.errors.add(node.location, f"{show(attributes['name'])} has its own probability, at {at}")
             else:
-                one.group = node.place
+                one.group = node.location
                 found.append(one)
     return found
 
 
 def expand(group: Group, found: list[Definition], expressions: Expressions, formulas: Formulas) -> dict[str, float]:
-    """The events that a group becomes; its members become gates of them."""
+    """Return the group's common-cause events, and turn each member into an `or` gate of its events."""
     model = expressions.model
-    before = model.wrongs.count
+    before = model.errors.count
     for node in group.node.content:
         if node.tag not in PARTS:
-            grammar.unknown(node, f"<{group.node.tag}>", PARTS, model.wrongs)
+            grammar.unknown(node, f"<{group.node.tag}>", PARTS, model.errors)
     if len(found) < 2:
-        model.wrongs.add(group.node.place, f"group {show(group.name)} has {len(found)} good members, not 2 or more")
+        model.errors.add(
+            group.node.location, f"group {show(group.name)} has {len(found)} valid members, needs 2 or more"
+        )
         return {}
     total = _total(group, expressions)
     kind = cast("ccf.CcfModel", group.model)
     factors = _factors(group, kind, len(found), expressions)
-    if model.wrongs.count > before or total is None:
+    if model.errors.count > before or total is None:
         return {}
     if ccf.too_many(kind, len(found), factors):
-        text = f"group {show(group.name)} would be more than {ccf.MAX_EVENTS:,} events"
-        model.wrongs.add(group.node.place, text)
+        text = f"group {show(group.name)} would expand to more than {ccf.MAX_EVENTS:,} events"
+        model.errors.add(group.node.location, text)
         return {}
     by_size = ccf.levels(kind, len(found), total, factors)
-    made: dict[str, float] = {}
+    events: dict[str, float] = {}
     inputs: dict[str, list[str]] = {one.name: [] for one in found}
-    for some, chance in ccf.expand(list(inputs), by_size):
-        name = formulas.name("[", *[part for each in some for part in (each, " ")][:-1], "]")
-        made[name] = chance
-        for one in some:
+    for subset, probability in ccf.expand(list(inputs), by_size):
+        name = formulas.name("[", *[part for each in subset for part in (each, " ")][:-1], "]")
+        events[name] = probability
+        for one in subset:
             inputs[one].append(name)
     for one in found:
         formulas.gates[one.name] = Gate("or", tuple(inputs[one.name]))
         formulas.owners[one.name] = one
-    return made
+    return events
 
 
 def _parts(group: Group, *tags: str) -> list[Node]:
@@ -85,46 +87,46 @@ def _parts(group: Group, *tags: str) -> list[Node]:
 
 
 def _total(group: Group, expressions: Expressions) -> float | None:
-    """A member's probability to fail."""
-    wrongs = expressions.model.wrongs
+    """The total failure probability of one member."""
+    errors = expressions.model.errors
     found = _parts(group, "distribution")
     if len(found) != 1 or len(found[0].children) != 1:
-        wrongs.add(group.node.place, f"group {show(group.name)} needs one <distribution> with one expression")
+        errors.add(group.node.location, f"group {show(group.name)} needs one <distribution> with one expression")
         return None
     return expressions.probability(found[0].children[0], group.container, "the probability of a member")
 
 
 def _factors(group: Group, kind: ccf.CcfModel, count: int, expressions: Expressions) -> dict[int, float]:
-    """Level -> factor. What is wrong with them is told."""
-    wrongs = expressions.model.wrongs
+    """Level -> factor. Reports invalid factors."""
+    errors = expressions.model.errors
     nodes: list[Node] = []
     for part in _parts(group, "factors", "factor"):
         for node in part.children if part.tag == "factors" else [part]:
             if node.tag == "factor":
                 nodes.append(node)
             else:
-                grammar.unknown(node, "<factors>", ("factor",), wrongs)
+                grammar.unknown(node, "<factors>", ("factor",), errors)
     lowest = ccf.lowest(kind, count)
     level = lowest - 1
     factors: dict[int, float] = {}
     for node in nodes:
-        said = (grammar.attributes(node, wrongs) or {}).get("level", str(level + 1))
-        level = int(said) if INTEGER.fullmatch(said) and len(said) < 10 else -1
+        text = (grammar.attributes(node, errors) or {}).get("level", str(level + 1))
+        level = int(text) if INTEGER.fullmatch(text) and len(text) < 10 else -1
         if not lowest <= level <= count:
-            levels = f"from {lowest} to {count}" if lowest < count else f"{count} alone"
-            wrongs.add(node.place, f"level {show(said)}: {count} members have levels {levels} in the {kind} model")
+            levels = f"levels {lowest} to {count}" if lowest < count else f"only level {count}"
+            errors.add(node.location, f"level {show(text)}: the {kind} model with {count} members has {levels}")
         elif level in factors:
-            wrongs.add(node.place, f"level {level} has a factor already")
+            errors.add(node.location, f"duplicate factor for level {level}")
         elif len(node.children) != 1:
-            wrongs.add(node.place, f"<factor> has {len(node.children)} expressions, not 1")
+            errors.add(node.location, f"<factor> has {len(node.children)} expressions, not 1")
         else:
-            value = expressions.probability(node.children[0], group.container, f"the factor of level {level}")
+            value = expressions.probability(node.children[0], group.container, f"the factor for level {level}")
             factors[level] = math.nan if value is None else value
     if missing := [level for level in range(lowest, max(factors, default=lowest) + 1) if level not in factors]:
-        wrongs.add(group.node.place, f"group {show(group.name)} lacks the factor of level {missing[0]}")
-    whole = math.fsum(factors.values())
-    if kind == "phi-factor" and factors and not math.isnan(whole) and abs(whole - 1) > 1e-4:
-        wrongs.add(group.node.place, f"the factors of {show(group.name)} sum to {whole!r}, not to 1")
-    if kind == "alpha-factor" and factors and whole == 0:
-        wrongs.add(group.node.place, f"the factors of {show(group.name)} are all 0")
+        errors.add(group.node.location, f"group {show(group.name)} has no factor for level {missing[0]}")
+    total = math.fsum(factors.values())
+    if kind == "phi-factor" and factors and not math.isnan(total) and abs(total - 1) > 1e-4:
+        errors.add(group.node.location, f"the factors of {show(group.name)} sum to {total!r}, not to 1")
+    if kind == "alpha-factor" and factors and total == 0:
+        errors.add(group.node.location, f"the factors of {show(group.name)} are all 0")
     return factors

@@ -1,7 +1,7 @@
-"""Names that other tools accept for ours, and how a file keeps what they would refuse.
+"""Maps fournines names to portable identifiers, and preserves in attributes what other tools would reject.
 
-The standard recommends names of letters, digits, `_` and single `-` between them; SCRAM demands them. What ours have
-beyond that is kept in attributes, which other tools pass over: a name of its own, a gate's own formula, the top.
+The standard recommends identifiers of letters, digits and `_`, joined by single `-`; SCRAM requires them. The original
+name, a gate's original formula and the top gate are stored in MEF attributes, which other tools ignore.
 """
 
 from __future__ import annotations
@@ -13,24 +13,24 @@ from collections.abc import Iterable
 from fournines.design.faulttree.openpsa.nodes import Node
 
 NAME = "fournines-name"
-"""Of a gate or event: its name here, as in JSON without the quotes."""
+"""On a gate or event: its original name, as a JSON string without the quotes."""
 FORMULA = "fournines-formula"
-"""Of a gate: kind, least and most; or `event`, where it only stands for a top that is a basic event."""
+"""On a gate: its kind, least and most; or `event` if the gate only wraps a top event that is a basic event."""
 TOP = "fournines-top"
-"""Of a fault tree: the top gate's name in the file."""
+"""On a fault tree: the identifier of the top gate."""
 
-_GOOD = re.compile("[A-Za-z_][A-Za-z0-9_]*(-[A-Za-z0-9_]+)*")
+_IDENTIFIER = re.compile("[A-Za-z_][A-Za-z0-9_]*(-[A-Za-z0-9_]+)*")
 
 
-class Free:
-    """Names that are not taken yet."""
+class NameAllocator:
+    """Hands out unique names."""
 
     def __init__(self, taken: Iterable[str]) -> None:
         self._taken = set(taken)
         self._last: dict[str, int] = {}
 
     def take(self, base: str) -> str:
-        """`base`, or the first of base-2, base-3, ... that is free; from now on it is taken."""
+        """Reserve and return the first unused name among `base`, base-2, base-3, ..."""
         name, number = base, self._last.get(base, 1)
         while name in self._taken:
             number += 1
@@ -41,19 +41,19 @@ class Free:
 
 
 def identifiers(names: Iterable[str]) -> dict[str, str]:
-    """Name -> one that every tool accepts. Good ones stay; others come as near as they can; no two are the same."""
+    """Name -> unique portable identifier. Valid names are unchanged; others stay as close as possible."""
     wanted = list(dict.fromkeys(names))
-    found = {name: name for name in wanted if _GOOD.fullmatch(name)}
-    free = Free(found)
+    found = {name: name for name in wanted if _IDENTIFIER.fullmatch(name)}
+    allocator = NameAllocator(found)
     for name in wanted:
         if name not in found:
             base = "-".join(re.findall("[A-Za-z0-9_]+", name)) or "_"
-            found[name] = free.take(base if _GOOD.fullmatch(base) else f"_{base}")
+            found[name] = allocator.take(base if _IDENTIFIER.fullmatch(base) else f"_{base}")
     return found
 
 
 def encode(name: str) -> str:
-    """Any text as printable ASCII, not empty, without spaces at its ends: those may be trimmed."""
+    """Encode any text as non-empty printable ASCII without leading or trailing spaces, which tools may trim."""
     text = json.dumps(name)[1:-1].replace("\x7f", "\\u007f")
     if text.strip(" ") != text:
         text = text.replace(" ", "\\u0020")
@@ -61,7 +61,7 @@ def encode(name: str) -> str:
 
 
 def decode(text: str) -> str | None:
-    """What `encode` made, or None where it did not make that."""
+    """The inverse of `encode`; None for text that `encode` cannot produce."""
     try:
         name: object = json.loads(text if text == '""' else f'"{text}"')
     except ValueError:
@@ -69,8 +69,8 @@ def decode(text: str) -> str | None:
     return name if isinstance(name, str) and encode(name) == text else None
 
 
-def kept(node: Node, attribute: str) -> str | None:
-    """The value of one of a definition's attributes (not XML's, the standard's)."""
+def attribute_value(node: Node, attribute: str) -> str | None:
+    """The value of a definition's MEF attribute (an <attribute> element, not an XML attribute)."""
     for child in node.children:
         if child.tag == "attributes":
             for entry in child.children:

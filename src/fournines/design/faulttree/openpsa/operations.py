@@ -1,4 +1,4 @@
-"""What each of the standard's operations makes of its arguments. Source: MEF 2.0d, stochastic layer."""
+"""The numeric operators and built-ins of the standard. Source: MEF 2.0d, stochastic layer."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from collections.abc import Callable, Sequence
 
 from fournines.design.faulttree.openpsa import distributions
 
-ANY = 1 << 30
+UNLIMITED = 1 << 30
 
-ONE: dict[str, Callable[[float], float]] = {
+UNARY: dict[str, Callable[[float], float]] = {
     "neg": operator.neg,
     "abs": math.fabs,
     "acos": math.acos,
@@ -30,7 +30,7 @@ ONE: dict[str, Callable[[float], float]] = {
     "floor": math.floor,
     "not": operator.not_,
 }
-TWO: dict[str, Callable[[float, float], float]] = {
+BINARY: dict[str, Callable[[float, float], float]] = {
     "mod": math.fmod,
     "pow": math.pow,
     "eq": operator.eq,
@@ -40,7 +40,7 @@ TWO: dict[str, Callable[[float, float], float]] = {
     "leq": operator.le,
     "geq": operator.ge,
 }
-MANY: dict[str, Callable[[Sequence[float]], float]] = {
+VARIADIC: dict[str, Callable[[Sequence[float]], float]] = {
     "add": math.fsum,
     "sub": lambda numbers: math.fsum([numbers[0], *(-each for each in numbers[1:])]),
     "mul": math.prod,
@@ -62,36 +62,36 @@ BUILT_IN: dict[str, tuple[int, int, Callable[..., float]]] = {
     "lognormal-deviate": (2, 3, distributions.lognormal),
     "gamma-deviate": (2, 2, distributions.gamma),
     "beta-deviate": (2, 2, distributions.beta),
-    "histogram": (3, ANY, distributions.histogram),
+    "histogram": (3, UNLIMITED, distributions.histogram),
 }
-"""The least and the most number of arguments; random deviates have their means."""
+"""(minimum arguments, maximum arguments, function). Random deviates evaluate to their means."""
 
 ARITIES = {
-    **dict.fromkeys(ONE, (1, 1)),
-    **dict.fromkeys(TWO, (2, 2)),
-    **dict.fromkeys(MANY, (1, ANY)),
+    **dict.fromkeys(UNARY, (1, 1)),
+    **dict.fromkeys(BINARY, (2, 2)),
+    **dict.fromkeys(VARIADIC, (1, UNLIMITED)),
     **{name: (least, most) for name, (least, most, _) in BUILT_IN.items()},
 }
 
 
 def evaluate(operation: str, arguments: Sequence[float]) -> float:
-    """Raises ValueError with a sentence for whatever has no finite value."""
+    """Raises ValueError, with a message for the user, if the result is not a finite number."""
     try:
         value = float(_evaluate(operation, arguments))
     except OverflowError:
         raise ValueError("the value is too large") from None
     except ZeroDivisionError:
-        raise ValueError("a division by 0") from None
+        raise ValueError("division by zero") from None
     if not math.isfinite(value):
         raise ValueError("the value is not a finite number")
     return value
 
 
 def _evaluate(operation: str, arguments: Sequence[float]) -> float:
-    if one := ONE.get(operation):
-        return one(arguments[0])
-    if two := TWO.get(operation):
-        return two(arguments[0], arguments[1])
-    if many := MANY.get(operation):
-        return many(arguments)
+    if unary := UNARY.get(operation):
+        return unary(arguments[0])
+    if binary := BINARY.get(operation):
+        return binary(arguments[0], arguments[1])
+    if variadic := VARIADIC.get(operation):
+        return variadic(arguments)
     return BUILT_IN[operation][2](*arguments)

@@ -1,14 +1,14 @@
-"""Gates as other tools accept them: SCRAM 0.16 refuses gates that need not be gates, such as an `and` of one input."""
+"""Normalises gates for other tools. SCRAM 0.16 rejects degenerate gates, such as an `and` with one input."""
 
 from __future__ import annotations
 
 from fournines.design.faulttree.tree import Gate
 
 
-def plain(gate: Gate) -> Gate:
-    """The same gate in the form that most tools accept, with the same inputs. An `or` of one input is that input.
+def portable_form(gate: Gate) -> Gate:
+    """An equivalent gate with the same inputs, in the form that most tools accept. A one-input `or` is a pass-through.
 
-    What has no such form stays: an `xor` of three inputs and more, `atleast` 0 of some.
+    Gates without such a form are unchanged: an `xor` with three or more inputs, and `atleast` 0 with inputs.
     """
     inputs, count = gate.inputs, len(gate.inputs)
     match gate.kind:

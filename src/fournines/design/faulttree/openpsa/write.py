@@ -1,4 +1,4 @@
-"""A fault tree as a file of the Open-PSA Model Exchange Format 2.0d, for other tools and for `read`."""
+"""Writes a fault tree in the Open-PSA Model Exchange Format 2.0d."""
 
 from __future__ import annotations
 
@@ -8,43 +8,43 @@ from html import escape
 
 from fournines.design.faulttree.graph import check
 from fournines.design.faulttree.openpsa import names
-from fournines.design.faulttree.openpsa.shape import plain
+from fournines.design.faulttree.openpsa.shape import portable_form
 from fournines.design.faulttree.tree import FaultTree, Gate
 
 _NOT_XML = re.compile("[^\x20-\x7e\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
 def write(tree: FaultTree, name: str = "fournines", labels: Mapping[str, str] = {}) -> str:
-    """The text of a file, to be encoded as UTF-8. `name`: of the fault tree; `labels`: gate or event -> what it is.
+    """The XML text, to be encoded as UTF-8. `name` names the fault tree; `labels` describes gates and events.
 
-    `read` makes the same tree of it, whatever names and gates it has. SCRAM 0.16 accepts it but for what it has no gate
-    for: an input that is twice in one gate, `atleast` 0 of some, an `xor` of more than two.
-    Raises ValueError for what is no fault tree (`graph.check`), or no probability.
+    `read` restores the same tree, whatever its names and gates. SCRAM 0.16 accepts the file unless it has a duplicate
+    input in one gate, `atleast` 0 with inputs, or an `xor` with more than two inputs.
+    Raises ValueError for an invalid tree (`graph.check`) or probability.
     """
     _check(tree)
     ids = names.identifiers([*tree.gates, *tree.events])
     lines = ['<?xml version="1.0" encoding="UTF-8"?>', "<opsa-mef>"]
-    known = names.identifiers([name])[name]
-    lines.append(f'  <define-fault-tree name="{known}">')
-    standing = "" if tree.top in tree.gates else names.Free(ids.values()).take("top")
-    lines += _notes("", {names.TOP: standing or ids[tree.top]}, "    ")
-    if standing:
-        lines.append(f'    <define-gate name="{standing}">')
-        lines += [*_notes("", {names.FORMULA: "event"}, "      "), f"      {_input(tree.top, tree, ids)}"]
+    tree_id = names.identifiers([name])[name]
+    lines.append(f'  <define-fault-tree name="{tree_id}">')
+    wrapper = "" if tree.top in tree.gates else names.NameAllocator(ids.values()).take("top")
+    lines += _annotations("", {names.TOP: wrapper or ids[tree.top]}, "    ")
+    if wrapper:
+        lines.append(f'    <define-gate name="{wrapper}">')
+        lines += [*_annotations("", {names.FORMULA: "event"}, "      "), f"      {_input(tree.top, tree, ids)}"]
         lines.append("    </define-gate>")
     for gate_name, gate in tree.gates.items():
-        said = plain(gate)
+        portable = portable_form(gate)
         notes = _name(gate_name, ids)
-        if said != gate or (gate.kind == "xor" and len(gate.inputs) > 2):
+        if portable != gate or (gate.kind == "xor" and len(gate.inputs) > 2):
             notes[names.FORMULA] = f"{gate.kind} {gate.least} {gate.most}"
         lines.append(f'    <define-gate name="{ids[gate_name]}">')
-        lines += _notes(labels.get(gate_name, gate_name if notes.get(names.NAME) else ""), notes, "      ")
-        lines += [*_formula(said, tree, ids), "    </define-gate>"]
+        lines += _annotations(labels.get(gate_name, gate_name if notes.get(names.NAME) else ""), notes, "      ")
+        lines += [*_formula(portable, tree, ids), "    </define-gate>"]
     lines += ["  </define-fault-tree>", "  <model-data>"]
     for event, probability in tree.events.items():
         notes = _name(event, ids)
         lines.append(f'    <define-basic-event name="{ids[event]}">')
-        lines += _notes(labels.get(event, event if notes else ""), notes, "      ")
+        lines += _annotations(labels.get(event, event if notes else ""), notes, "      ")
         lines += [f'      <float value="{float(probability)!r}"/>', "    </define-basic-event>"]
     return "\n".join([*lines, "  </model-data>", "</opsa-mef>", ""])
 
@@ -53,15 +53,15 @@ def _check(tree: FaultTree) -> None:
     check(tree)
     for name, probability in tree.events.items():
         if not 0 <= probability <= 1:
-            raise ValueError(f"event {name}: probability {probability!r}")
+            raise ValueError(f"event {name}: probability {probability!r} is not between 0 and 1")
 
 
 def _name(name: str, ids: Mapping[str, str]) -> dict[str, str]:
     return {} if ids[name] == name else {names.NAME: names.encode(name)}
 
 
-def _notes(label: str, notes: Mapping[str, str], indent: str) -> list[str]:
-    """Label and attributes, in the order that the standard has."""
+def _annotations(label: str, notes: Mapping[str, str], indent: str) -> list[str]:
+    """The <label> and <attributes> elements, in the order that the standard requires."""
     text = " ".join(_NOT_XML.sub(" ", label).split())
     lines = [f"{indent}<label>{escape(text)}</label>"] if text else []
     if notes:
