@@ -1,8 +1,8 @@
-"""How long fault trees take: `nice .venv/bin/python scripts/bench_availability.py [FILE.xml ...]`.
+"""Fault-tree benchmarks: `nice .venv/bin/python scripts/bench_availability.py [FILE.xml ...]`.
 
-One row a tree: events, what was asked, what was measured, processor seconds, nodes; then the load average. Files are
-Open-PSA, say those of the Aralia set (github.com/rakhimov/scram, input/Aralia). Beside ours, in the same run: SCRAM's
-figures where it is installed (Debian's package scram), and those of dd where Python finds it.
+Each row shows the tree, its events, the operation, the result, CPU seconds, BDD nodes and the load average. The files
+are Open-PSA models, such as the Aralia set (github.com/rakhimov/scram, input/Aralia). SCRAM (Debian package scram) and
+the Python package dd are measured in the same run, if installed.
 """
 
 from __future__ import annotations
@@ -28,8 +28,8 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests/unit/design/faulttree"
 
 from trees import k_of_n, racks
 
-PEER_S = 60
-"""Given to others for one tree."""
+PEER_TIMEOUT_S = 60
+"""The time limit for SCRAM or dd on one tree."""
 
 
 def trees() -> Iterator[tuple[str, FaultTree]]:
@@ -38,51 +38,53 @@ def trees() -> Iterator[tuple[str, FaultTree]]:
     yield "2 of 1000", k_of_n(2, 1_000)
     yield "501 of 1001", k_of_n(501, 1_001)
     for path in sys.argv[1:]:
-        # Here, so that the rest runs without it.
+        # Imported lazily: the built-in trees do not need it.
         from fournines.design.faulttree import openpsa
 
         yield Path(path).name, openpsa.read(Path(path))
 
 
 def row(
-    tree: str, events: int, asked: str, ask: Callable[[], tuple[object, int]], whose: int = resource.RUSAGE_SELF
+    tree: str, events: int, operation: str, run: Callable[[], tuple[object, int]], who: int = resource.RUSAGE_SELF
 ) -> None:
-    start = _cpu(whose)
+    start = _cpu(who)
     try:
-        measured, nodes = ask()
+        measured, nodes = run()
     except TooManyNodesError as error:
         measured, nodes = f"- ({error})", 0
-    seconds = _cpu(whose) - start
-    print(f"{tree:<20} {events:>6} {asked:<12} {measured!s:>24} {seconds:>8.3f} {nodes:>8} {os.getloadavg()[0]:>6.1f}")
+    seconds = _cpu(who) - start
+    print(
+        f"{tree:<20} {events:>6} {operation:<12} {measured!s:>24} {seconds:>8.3f} {nodes:>8} {os.getloadavg()[0]:>6.1f}"
+    )
 
 
-def _cpu(whose: int) -> float:
-    used = resource.getrusage(whose)
+def _cpu(who: int) -> float:
+    used = resource.getrusage(who)
     return used.ru_utime + used.ru_stime
 
 
 def bench(name: str, tree: FaultTree) -> None:
-    made: list[Bdd] = []
+    built: list[Bdd] = []
 
     def build() -> tuple[object, int]:
-        made.append(Bdd.of(tree))
-        return "", made[0].size
+        built.append(Bdd.of(tree))
+        return "", built[0].size
 
     def cut_sets() -> tuple[object, int]:
-        found = minimal(made[0])
+        found = minimal(built[0])
         count = found.count
         return count if count < 10**20 else f"{float(count):.6g}", found.diagram.size
 
     events = len(tree.events)
     row(name, events, "build", build)
-    if made:
-        row(name, events, "probability", lambda: (f"{made[0].probability():.7g}", made[0].size))
-        row(name, events, "birnbaum", lambda: (f"{max(made[0].birnbaum().values()):.7g} at most", made[0].size))
+    if built:
+        row(name, events, "probability", lambda: (f"{built[0].probability():.7g}", built[0].size))
+        row(name, events, "birnbaum", lambda: (f"max {max(built[0].birnbaum().values()):.7g}", built[0].size))
         row(name, events, "cut sets", cut_sets)
 
 
 def peers(name: str, tree: FaultTree) -> None:
-    """The same tree by others. dd makes the diagram in our order, so that its own search for one is not charged."""
+    """Solve the same tree with SCRAM and dd. dd gets our variable order, so it is not charged for finding one."""
     if shutil.which("scram"):
         from fournines.design.faulttree import openpsa
 
@@ -95,49 +97,54 @@ def peers(name: str, tree: FaultTree) -> None:
 
 
 def _scram(file: Path) -> str:
-    """Exact probability and number of minimal cut sets; bounded, for it lists all of them."""
+    """SCRAM's exact probability and minimal cut set count. Needs a timeout, because SCRAM lists every cut set."""
     try:
         done = subprocess.run(
-            ["scram", "--bdd", "--probability", "1", file], capture_output=True, text=True, check=False, timeout=PEER_S
+            ["scram", "--bdd", "--probability", "1", file],
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=PEER_TIMEOUT_S,
         )
     except subprocess.TimeoutExpired:
-        return f"more than {PEER_S} s"
+        return f"more than {PEER_TIMEOUT_S} s"
     found = re.search(r'products="(\d+)" probability="([^"]+)"', done.stdout)
     return f"{found[2]}, {found[1]} sets" if found else (done.stderr.strip().splitlines() or ["?"])[-1][:24]
 
 
 def _dd(tree: FaultTree, order: Sequence[str]) -> tuple[object, int]:
-    """Its diagram in pure Python (dd.autoref), gate by gate."""
+    """Build the BDD gate by gate with dd's pure-Python backend (dd.autoref)."""
     from dd.autoref import BDD  # type: ignore[import-not-found]
 
     from fournines.design.faulttree.graph import children_first
 
-    sys.setrecursionlimit(1_000_000)  # It recurses, once a variable.
+    sys.setrecursionlimit(1_000_000)  # dd recurses once per variable.
     diagram = BDD()
     names = {name: f"v{number}" for number, name in enumerate(order)}
     diagram.declare(*names.values())
-    made = {name: diagram.var(names[name]) for name in order}
+    built = {name: diagram.var(names[name]) for name in order}
     began = time.monotonic()
     for name in children_first(tree):
         gate = tree.gates[name]
-        inputs = sorted((made[each] for each in gate.inputs), key=lambda node: node.level, reverse=True)
+        inputs = sorted((built[each] for each in gate.inputs), key=lambda node: node.level, reverse=True)
         count = gate.least if gate.kind == "atleast" else len(inputs) if gate.kind == "and" else 1
         rest = [diagram.true, *[diagram.false] * count]
         for each in inputs:
             for wanted in range(count, 0, -1):
                 rest[wanted] = diagram.ite(each, rest[wanted - 1], rest[wanted])
-            if time.monotonic() - began > PEER_S:
-                return f"more than {PEER_S} s", 0
-        made[name] = rest[count]
-    return "", len(made[tree.top])
+            if time.monotonic() - began > PEER_TIMEOUT_S:
+                return f"more than {PEER_TIMEOUT_S} s", 0
+        built[name] = rest[count]
+    return "", len(built[tree.top])
 
 
 def main() -> None:
-    print(f"{'tree':<20} {'events':>6} {'asked':<12} {'measured':>24} {'seconds':>8} {'nodes':>8} {'load':>6}")
+    print(f"{'tree':<20} {'events':>6} {'operation':<12} {'result':>24} {'seconds':>8} {'nodes':>8} {'load':>6}")
     for name, tree in trees():
         bench(name, tree)
         peers(name, tree)
-    print(f"{resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024:.0f} MB of memory at most")
+    print(f"peak memory: {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024:.0f} MB")
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -1,5 +1,6 @@
-"""See scripts/bench. Of guests, asked by nobody but this: one row a figure, asked, measured, and the load average when
-it was taken. All probes of a drill beside ten hosts are more than two cores give.
+"""Guest downtime benchmarks (see scripts/bench). Each row shows target, measurement and load average.
+
+Faults are injected directly and only the guest is probed: a drill's full probe set and ten hosts overload two cores.
 """
 
 from __future__ import annotations
@@ -30,51 +31,53 @@ from fournines.model import Cloud, load
 from fournines.services import catalogue
 from fournines.state import State
 
-BOUND_S = 300
+TIMEOUT_S = 300
 TIMES = int(sys.argv[1]) if len(sys.argv) > 1 else 3
-HELD_S = 20
-"""So long a fault that a guest outlives is left before it is healed, and so long its return is watched."""
+WINDOW_S = 20
+"""The length of each observation window: before the fault, during it, and after healing."""
 
 
-class Answers:
-    """Of the demo's guest, asked ten times a second."""
+class GuestPoller:
+    """Polls the demo guest over HTTP ten times per second."""
 
     def __init__(self, address: IPv4Address) -> None:
         self.address = address
-        self.heard: list[tuple[float, float]] = []
-        """(asked, answered)."""
+        self.responses: list[tuple[float, float]] = []
+        """(request time, response time) of each successful request."""
         self.failed: list[float] = []
-        """When what had no answer was asked."""
-        self._over = threading.Event()
-        self._thread = threading.Thread(target=self._ask, daemon=True)
+        """The start times of the failed requests."""
+        self._stop = threading.Event()
+        self._thread = threading.Thread(target=self._poll, daemon=True)
 
-    def _ask(self) -> None:
-        while not self._over.wait(0.1):
-            asked = time.monotonic()
+    def _poll(self) -> None:
+        while not self._stop.wait(0.1):
+            sent = time.monotonic()
             try:
                 ask(self.address, timeout=1)
             except (OSError, NinesError):
-                self.failed.append(asked)
+                self.failed.append(sent)
             else:
-                self.heard.append((asked, time.monotonic()))
+                self.responses.append((sent, time.monotonic()))
 
     @contextlib.contextmanager
-    def listening(self) -> Generator[None]:
+    def running(self) -> Generator[None]:
         ask(self.address, timeout=10)
         self._thread.start()
         try:
             time.sleep(2)
             yield
         finally:
-            self._over.set()
+            self._stop.set()
             self._thread.join()
 
     def gap(self, since: float = 0, until: float = float("inf")) -> str:
-        """The longest time without an answer that began between these, to the next answer, and how many requests had
-        none: a machine that is busy answers late."""
-        gaps = [end - began for (began, _), (_, end) in itertools.pairwise(self.heard) if end > since and began < until]
-        lost = sum(since <= asked < until for asked in self.failed)
-        return f"{max(gaps):.2f} s, {lost} lost" if gaps else "no answer any more"
+        """The longest gap between responses that overlaps this window, and the number of failed requests. Both are
+        shown because a busy machine also causes gaps without failures."""
+        gaps = [
+            end - began for (began, _), (_, end) in itertools.pairwise(self.responses) if end > since and began < until
+        ]
+        lost = sum(since <= sent < until for sent in self.failed)
+        return f"{max(gaps):.2f} s, {lost} lost" if gaps else "no further response"
 
 
 class Bench:
@@ -90,90 +93,90 @@ class Bench:
         (name,) = resolve(word, inspect(self.cloud, self.fleet), self.cloud)
         return self.fleet[name]
 
-    def well(self) -> None:
-        end = time.monotonic() + BOUND_S
+    def wait_healthy(self) -> None:
+        end = time.monotonic() + TIMEOUT_S
         while (done := self._status()).returncode:
             if time.monotonic() > end:
                 raise SystemExit(done.stdout)
             time.sleep(2)
 
     def _status(self) -> subprocess.CompletedProcess[str]:
-        words = [NINES, "status", "--cloud", str(self.file)]
-        return subprocess.run(words, capture_output=True, text=True, check=False)
+        args = [NINES, "status", "--cloud", str(self.file)]
+        return subprocess.run(args, capture_output=True, text=True, check=False)
 
-    def reached(self, fault: str, asked: str, back: str | None) -> None:
-        """A fault on the way to the guest, which goes on."""
-        answers = Answers(IPv4Address(self.demo()["address"]))
+    def network_fault(self, fault: str, goal: str, failback_goal: str | None) -> None:
+        """Measure a network-path fault, during which the guest keeps running."""
+        poller = GuestPoller(IPv4Address(self.demo()["address"]))
         host = self.target(named(fault).target)
-        with answers.listening():
+        with poller.running():
             began = time.monotonic()
-            time.sleep(HELD_S)
-            struck = time.monotonic()
+            time.sleep(WINDOW_S)
+            injected = time.monotonic()
             named(fault).inject([host])
-            time.sleep(HELD_S)
+            time.sleep(WINDOW_S)
             healed = time.monotonic()
             named(fault).heal([host])
-            self.well()
-            time.sleep(HELD_S)
+            self.wait_healthy()
+            time.sleep(WINDOW_S)
             end = time.monotonic()
-        row(f"{fault}, guest's HTTP", asked, answers.gap(struck, healed))
-        if back is not None:
-            row("  at its return", back, answers.gap(healed, end))
-        # What the fault cost begins with the last answer before it.
-        row("  before it, quiet", "-", answers.gap(began, struck - 1))
+        row(f"{fault}, guest's HTTP", goal, poller.gap(injected, healed))
+        if failback_goal is not None:
+            row("  at failback", failback_goal, poller.gap(healed, end))
+        # The fault's gap starts at the last response before injection, so end the baseline earlier.
+        row("  baseline", "-", poller.gap(began, injected - 1))
 
-    def revived(self, fault: str, asked: str) -> None:
-        """A fault of the guest's host: until it answers on another one, with its disk."""
+    def host_fault(self, fault: str, goal: str) -> None:
+        """Fail the guest's host, and time until the guest responds from another host with its disk intact."""
         demo = self.demo()
         address, host = IPv4Address(demo["address"]), self.fleet[demo["host"]]
         before = ask(address, timeout=10)
-        struck = time.monotonic()
+        injected = time.monotonic()
         named(fault).inject([host])
-        after = self._booted(address, before, struck)
-        seconds = time.monotonic() - struck
-        kept = before.counter is not None and after.counter is not None and after.counter >= before.counter
-        row(f"{fault}, guest answers elsewhere", asked, f"{seconds:.1f} s")
-        row("  its disk's counter", "goes on", f"{before.counter} -> {after.counter}" if kept else "LOST")
+        after = self._wait_for_reboot(address, before, injected)
+        seconds = time.monotonic() - injected
+        preserved = before.counter is not None and after.counter is not None and after.counter >= before.counter
+        row(f"{fault}, guest evacuated", goal, f"{seconds:.1f} s")
+        row("  on-disk counter", "preserved", f"{before.counter} -> {after.counter}" if preserved else "LOST")
         named(fault).heal([host])
-        self.well()
+        self.wait_healthy()
         if self.demo()["host"] == host.name:
-            raise SystemExit(f"{host.name} still has the guest")
+            raise SystemExit(f"the guest is still on {host.name}")
 
-    def _booted(self, address: IPv4Address, before: GuestStatus, struck: float) -> GuestStatus:
-        while time.monotonic() - struck < BOUND_S:
+    def _wait_for_reboot(self, address: IPv4Address, before: GuestStatus, injected: float) -> GuestStatus:
+        while time.monotonic() - injected < TIMEOUT_S:
             with contextlib.suppress(OSError, NinesError):
                 found = ask(address, timeout=1)
                 if found.uuid == before.uuid and found.boot_id != before.boot_id and found.counter is not None:
                     return found
             time.sleep(0.1)
-        raise SystemExit(f"the guest did not come back within {BOUND_S} s")
+        raise SystemExit(f"the guest did not recover within {TIMEOUT_S} s")
 
-    def migrated(self, asked: str) -> None:
+    def live_migration(self, goal: str) -> None:
         demo = self.demo()
-        answers = Answers(IPv4Address(demo["address"]))
-        with answers.listening():
+        poller = GuestPoller(IPv4Address(demo["address"]))
+        with poller.running():
             nines("maintain", demo["host"], "--cloud", str(self.file))
             time.sleep(2)
         nines("maintain", demo["host"], "--done", "--cloud", str(self.file))
-        row("live migration, guest's HTTP", asked, answers.gap())
+        row("live migration, guest's HTTP", goal, poller.gap())
 
 
 def main() -> None:
     with lab_file() as file:
-        row("up to the guest's answer", "300 s", f"{timed(lambda: nines('up', str(file)))[0]:.0f} s")
+        row("up, until the guest responds", "300 s", f"{timed(lambda: nines('up', str(file)))[0]:.0f} s")
         bench = Bench(file)
         for _ in range(TIMES):
-            bench.revived("compute-power-loss", "60 s")
+            bench.host_fault("compute-power-loss", "60 s")
         for _ in range(TIMES):
-            bench.revived("compute-isolate", "-")
+            bench.host_fault("compute-isolate", "-")
         for _ in range(TIMES):
-            bench.reached("network-node-power-loss", "5 s", "0 s")
+            bench.network_fault("network-node-power-loss", "5 s", "0 s")
         for _ in range(TIMES):
-            bench.reached("ovs-kill", "6 s", None)
-        bench.reached("l3-agent-kill", "0 s", None)
-        bench.reached("dhcp-agent-kill", "0 s", None)
+            bench.network_fault("ovs-kill", "6 s", None)
+        bench.network_fault("l3-agent-kill", "0 s", None)
+        bench.network_fault("dhcp-agent-kill", "0 s", None)
         for _ in range(TIMES):
-            bench.migrated("3 s")
+            bench.live_migration("3 s")
 
 
 if __name__ == "__main__":

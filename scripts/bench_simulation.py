@@ -1,4 +1,4 @@
-"""Simulated years: one row a figure, asked, measured, and the load average when it was taken."""
+"""Downtime simulation benchmarks. Each row shows target, measurement and load average."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ STREAMS = [
 
 
 def main() -> None:
-    print(f"{'figure':<44} {'asked':>10} {'measured':>22} {'load':>6}")
+    print(f"{'figure':<44} {'target':>10} {'measured':>22} {'load':>6}")
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     began, cpu = time.monotonic(), time.process_time()
     simulate(STREAMS, 3153.6, years=YEARS)
     wall, cpu = time.monotonic() - began, time.process_time() - cpu
     row(f"{YEARS:.0e} years of {len(STREAMS)} streams (CPU)", "120 s", f"{wall:.1f} s ({cpu:.1f} s)")
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    row("  memory at its peak (before)", "-", f"{peak / 1024:.0f} MB ({before / 1024:.0f} MB)")
+    row("  peak memory (before the run)", "-", f"{peak / 1024:.0f} MB ({before / 1024:.0f} MB)")
 
     hosts = [Part(f"h{at}", 2880, 2) for at in range(30)]
     hours = 1e5 * 8760 / len(hosts)

@@ -1,5 +1,5 @@
-"""See scripts/bench. Of storage: one row a figure, asked, measured, and the load average when it was taken. Arguments
-go to `nines drill`, such as `--speed 0.5` on a slow machine.
+"""Storage benchmarks (see scripts/bench). Each row shows target, measurement and load average. Arguments are passed to
+`nines drill`, such as `--speed 0.5` on a slow machine.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
-from bench import drilled, lab_file, nines, row, timed
+from bench import lab_file, nines, row, run_drill, timed
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
 
@@ -40,61 +40,61 @@ STALLS = (
 MIB = 1 << 20
 
 
-def alone(whole: Cloud) -> Cloud:
-    """The storage hosts with Ceph, without what uses it."""
-    hosts = whole.having("storage")
+def ceph_only(full: Cloud) -> Cloud:
+    """The cloud reduced to its storage hosts and Ceph, without Ceph's clients."""
+    hosts = full.having("storage")
     names = ("ceph", "ceph-mgr", "ceph-osd")
-    return replace(whole, hosts=hosts, services={name: whole.services[name] for name in names})
+    return replace(full, hosts=hosts, services={name: full.services[name] for name in names})
 
 
-def from_nothing(file: Path) -> None:
-    """Hosts are on; from the first file to every placement group active+clean, with the pools of the whole cloud."""
-    whole = load(file, catalogue())
-    cloud, state = alone(whole), State(whole.name)
+def deploy_ceph(file: Path) -> None:
+    """Time Ceph's deployment on running hosts, with the full cloud's pools, until all PGs are active+clean."""
+    full = load(file, catalogue())
+    cloud, state = ceph_only(full), State(full.name)
     with state.lock("bench"):
-        lab.up(cloud, packages(whole), masked(whole), state, silent)
+        lab.up(cloud, packages(full), masked(full), state, silent)
         hosts, vault = fleet(cloud, state), state.vault()
         names = {"images": 1, "volumes": 2, "vms": 2, "backups": 1}
         pools = [ceph.Pool(name, share=share) for name, share in names.items()]
-        made = Stage(
+        pool_stage = Stage(
             name="pools",
             after=("ceph-osd",),
             parts=(),
-            steps=(ceph.provide(whole, vault, "bench", pools=pools, users={}),),
+            steps=(ceph.provide(full, vault, "bench", pools=pools, users={}),),
         )
 
         def build() -> None:
-            apply((*stages(cloud, vault), made), hosts, silent, state.journal)
+            apply((*stages(cloud, vault), pool_stage), hosts, silent, state.journal)
             until(lambda: clean(hosts["s1"]))
 
-        row("Ceph from nothing to active+clean", "30 s", f"{timed(build)[0]:.1f} s")
+        row("Ceph deployment until active+clean", "30 s", f"{timed(build)[0]:.1f} s")
 
 
 def clean(host: Any) -> bool:
-    """Every placement group, of at least one pool of ours."""
+    """Whether the pools exist and every placement group is active+clean."""
     status = json.loads(run(host, ["ceph", "status", "--format", "json"]))["pgmap"]
     states = {each["state_name"]: each["count"] for each in status["pgs_by_state"]}
     return set(states) == {"active+clean"} and status["num_pools"] > 4
 
 
-def until(holds: Callable[[], bool], bound: float = 120) -> None:
-    end = time.monotonic() + bound
-    while not holds():
+def until(condition: Callable[[], bool], timeout: float = 120) -> None:
+    end = time.monotonic() + timeout
+    while not condition():
         if time.monotonic() > end:
-            raise SystemExit(f"not within {bound:g} s")
+            raise SystemExit(f"timed out after {timeout:g} s")
         time.sleep(0.1)
 
 
 def clone(file: Path) -> None:
-    """A bootable volume of a 200 MB image, each time from the request to `available`."""
+    """Time bootable volumes from a 200 MB image, each from the request until it is `available`."""
     name = load(file, catalogue()).name
     config = OpenStackConfig(config_files=[str(State(name).clouds_yaml)], load_envvars=False)
     sdk: Any = Connection(config=config.get_one(cloud=name))
     with tempfile.NamedTemporaryFile() as raw:
         raw.write(secrets.token_bytes(MIB) * 200)
         raw.flush()
-        words = {"disk_format": "raw", "container_format": "bare", "wait": True, "validate_checksum": False}
-        image = sdk.image.create_image(name="bench", filename=raw.name, **words)
+        options = {"disk_format": "raw", "container_format": "bare", "wait": True, "validate_checksum": False}
+        image = sdk.image.create_image(name="bench", filename=raw.name, **options)
 
     def make() -> None:
         volume = sdk.block_storage.create_volume(size=1, name="bench", image_id=image.id)
@@ -110,30 +110,30 @@ def clone(file: Path) -> None:
 
 
 def stall(report: dict[str, Any], probe: str) -> str:
-    seen = next(each for each in report["probes"] if each["name"] == probe)["outage"]
-    return f"{seen['lower_s']:.2f} - {seen['upper_s']:.2f} s"
+    outage = next(each for each in report["probes"] if each["name"] == probe)["outage"]
+    return f"{outage['lower_s']:.2f} - {outage['upper_s']:.2f} s"
 
 
-def kept(report: dict[str, Any]) -> str:
+def durability(report: dict[str, Any]) -> str:
     lost = next(audit for audit in report["audits"] if audit["name"] == "acknowledged-blocks")
-    return f"{lost['verdict']}: {lost['detail'].split(' of ')[0]}"
+    return f"{lost['verdict']}: {lost['detail'].split(' written by ')[0]}"
 
 
 def main() -> None:
     options = sys.argv[1:]
     with lab_file("cs") as file:
-        from_nothing(file)
+        deploy_ceph(file)
         nines("up", str(file))
-        for drill, asked in STALLS:
-            report = drilled(file, drill, *options)
-            row(f"{drill}, block writes", asked, stall(report, "block-write"))
-            row("  acknowledged blocks", "none lost", kept(report))
-        report = drilled(file, "two-storage-hosts", *options)
-        row("two-storage-hosts, acknowledged blocks", "none lost", kept(report))
-        report = drilled(file, "radosgw-kill", *options)
+        for drill, target in STALLS:
+            report = run_drill(file, drill, *options)
+            row(f"{drill}, block writes", target, stall(report, "block-write"))
+            row("  acknowledged blocks", "none lost", durability(report))
+        report = run_drill(file, "two-storage-hosts", *options)
+        row("two-storage-hosts, acknowledged blocks", "none lost", durability(report))
+        report = run_drill(file, "radosgw-kill", *options)
         row("radosgw-kill, S3 puts", "2 s", stall(report, "s3-put"))
         row("  S3 gets", "2 s", stall(report, "s3-get"))
-        # Not right after `up`, whose daemons are busy with themselves: it took twice as long then, and more.
+        # Run this last: right after `up` the daemons are still busy, and cloning takes at least twice as long.
         clone(file)
         hosts = [host for host in fleet(load(file, catalogue()), State("bench")).values() if isinstance(host, Nspawn)]
         used = sum(host.usage().pss_bytes for host in hosts if host.name.startswith("s"))
