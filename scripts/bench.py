@@ -18,7 +18,6 @@ from typing import Any
 
 from fournines.clients.probes import catalogue as catalogue_of_probes
 from fournines.deploy.stages import packages
-from fournines.drills.request_rate import default_rate
 from fournines.events import silent
 from fournines.hosts.fleet import fleet
 from fournines.hosts.lab.image import ensure, recipe

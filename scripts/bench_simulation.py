@@ -8,7 +8,7 @@ import time
 from bench import row
 
 from fournines.design.faulttree.downtime import simulate
-from fournines.design.faulttree.renewal import Part
+from fournines.design.faulttree.renewal import Component
 from fournines.design.faulttree.renewal import simulate as renew
 from fournines.design.faulttree.streams import Fixed, LogNormal, Stream
 
@@ -32,7 +32,7 @@ def main() -> None:
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     row("  peak memory (before the run)", "-", f"{peak / 1024:.0f} MB ({before / 1024:.0f} MB)")
 
-    hosts = [Part(f"h{at}", 2880, 2) for at in range(30)]
+    hosts = [Component(f"h{at}", 2880, 2) for at in range(30)]
     hours = 1e5 * 8760 / len(hosts)
     began, cpu = time.monotonic(), time.process_time()
     renew(hosts, lambda failed: len(failed) >= 2, hours)

@@ -81,7 +81,8 @@ def package(tmp_path):
 def test_imported_modules_travel_with_the_program(package):
     text = "'''\\n\"é"
     source = package(
-        main="from __future__ import annotations\nfrom pkg.sub import a\nfrom pkg.sub.b import NAME\nprint(a.NAME + NAME)",
+        main="from __future__ import annotations\nfrom pkg.sub import a\n"
+        "from pkg.sub.b import NAME\nprint(a.NAME + NAME)",
         a="from pkg.sub.b import NAME as B\nNAME = B * 2\nif __name__ == '__main__':\n    print('not the program')\n",
         b=f"NAME = {text!r}\n",
     )

@@ -101,7 +101,7 @@ def drill(
             target=target,
             api=api_of(cloud, vault),
             look=lambda: inspect(cloud, fleet, observer=observer),
-            glance=lambda hosts: check_health(cloud, fleet, hosts, observer),
+            check_health=lambda hosts: check_health(cloud, fleet, hosts, observer),
             # Like every recovery timeout, this one grows on slow CPUs.
             verify=lambda: verify(cloud, vault, observer, BOUND / now(cloud)),
             guest=lambda: find(cloud, vault),
@@ -378,7 +378,7 @@ class Run:
             limit=limit,
             pace=self.pace,
             follow=follow,
-            glance=self.glance,
+            check_health=self.check_health,
             suspects=names,
         )
         took = results.done("healthy" if not problems else "not healthy") - healed

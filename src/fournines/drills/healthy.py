@@ -21,13 +21,13 @@ def await_healthy(
     pace: Callable[[], float],
     follow: Callable[[], None] = lambda: None,
     seen: Views | None = None,
-    glance: Callable[[Collection[str]], Views] | None = None,
+    check_health: Callable[[Collection[str]], Views] | None = None,
     suspects: Collection[str] = (),
 ) -> tuple[Views, list[str]]:
     """Poll until the cloud is healthy or `limit` seconds have passed. Returns the last views and remaining problems.
 
     `limit` is divided by the relative CPU speed from `pace`. `emit` takes the fields of an `Event`. `follow` is called
-    before each inspection. `seen`: a fresh inspection of all hosts to start with. `glance`: inspects only the unhealthy
+    before each inspection. `seen`: a fresh inspection of all hosts to start with. `check_health`: inspects only the unhealthy
     hosts between full inspections. `suspects`: the hosts to inspect first.
     """
     began = time.monotonic()
@@ -39,7 +39,7 @@ def await_healthy(
         follow()
         poll_began = time.monotonic()
         if seen is None:
-            seen = glance(hosts) if glance else look()
+            seen = check_health(hosts) if check_health else look()
         views = {**views, **seen}
         unchecked -= {*hosts, *seen}
         found = [each for each in health_problems(views, cloud) if each.host not in unchecked]

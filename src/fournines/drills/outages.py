@@ -17,7 +17,7 @@ Samples show D only at the intended starts, so an outage is an interval known by
   queued requests when it recovers.
 * One good sample ends an outage, so flapping is many outages. `union` totals them.
 * Disk requests stall instead of failing. For them D is the set of instants at which I/O was stalled, and a request is
-  bad when it waited longer than a healthy disk ever takes (`mark_stalls`). A late response shows that nothing was served
+  bad when it waited longer than a healthy disk takes (`mark_stalls`). A late response shows that nothing was served
   between the request's start and that response. So *lower* is at least the longest such wait minus the baseline
   latency, and *upper* extends at least to the last such response.
 * An outage detected after the fault is charged to the fault, and counts no time before it (`caused`).

@@ -22,7 +22,7 @@ def awaited(suspects: Sequence[str], sick: Mapping[str, int], limit: float = 60)
     """The hosts of each inspection, and the final problems. `sick`: host -> inspections for which it is unhealthy."""
     inspected: list[list[str]] = []
 
-    def glance(hosts: Collection[str]) -> Views:
+    def check_health(hosts: Collection[str]) -> Views:
         inspected.append([*hosts])
         still = [name for name in hosts if sum(name in each for each in inspected) <= sick.get(name, 0)]
         ill = {
@@ -32,7 +32,13 @@ def awaited(suspects: Sequence[str], sick: Mapping[str, int], limit: float = 60)
         return {name: ill.get(name, healthy_views()[name]) for name in hosts}
 
     _, problems = healthy.await_healthy(
-        cloud(), healthy_views, lambda *_, **__: None, limit=limit, pace=lambda: 1, glance=glance, suspects=suspects
+        cloud(),
+        healthy_views,
+        lambda *_, **__: None,
+        limit=limit,
+        pace=lambda: 1,
+        check_health=check_health,
+        suspects=suspects,
     )
     return inspected, problems
 

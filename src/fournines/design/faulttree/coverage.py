@@ -26,7 +26,7 @@ class Coverage:
 
 
 @dataclass(frozen=True, slots=True)
-class Drilled:
+class FailoverClass:
     """A failover class and its drill results. Raises ValueError unless 0 <= failed <= drills and events >= 0."""
 
     events: int
@@ -48,7 +48,7 @@ def coverage(drills: int, failed: int = 0) -> Coverage:
     return Coverage(successes / (successes + failures), low, high)
 
 
-def year_met(classes: Sequence[Drilled], left_s: float, repair_s: float) -> float:
+def p_slo_met(classes: Sequence[FailoverClass], left_s: float, repair_s: float) -> float:
     """The exact probability that a year with exactly these failovers stays within its downtime budget.
 
     `left_s` is the budget that remains after charging every failover its cost when it succeeds. A failed failover also
@@ -76,7 +76,7 @@ def _posterior_shape(drills: int, failed: int) -> tuple[float, float]:
     return drills - failed + 0.5, failed + 0.5
 
 
-def _failure_count_pmf(each: Drilled) -> list[float]:
+def _failure_count_pmf(each: FailoverClass) -> list[float]:
     """P(k of a year's failovers fail) for k = 0 .. events."""
     successes, failures = _posterior_shape(each.drills, each.failed)
     total, prior = each.events, log_beta(successes, failures)

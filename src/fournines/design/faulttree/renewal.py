@@ -26,7 +26,7 @@ BLOCK = 1 << 14
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class Component:
     """A repairable component. MTTF and MTTR may be in any one unit. Raises ValueError unless both are positive."""
 
     name: str
@@ -60,7 +60,7 @@ StructureFunction = Callable[[AbstractSet[str]], bool]
 
 
 def simulate(
-    parts: Sequence[Part], structure: StructureFunction | FaultTree, duration: float, *, seed: int = 0
+    parts: Sequence[Component], structure: StructureFunction | FaultTree, duration: float, *, seed: int = 0
 ) -> Renewal:
     """Simulate for `duration`. Starts in the steady state (exponential times are memoryless), so needs no warm-up.
 

@@ -9,17 +9,17 @@ from itertools import chain
 
 from fournines.design.faulttree.tree import FaultTree, Gate
 
-Known = MutableMapping[str, Collection[str]]
+SinglesCache = MutableMapping[str, Collection[str]]
 """Gate -> the distinct events that each make it true alone. Tuples save memory: there are many, and they are short."""
 
 
-def singles(tree: FaultTree, known: Known | None = None) -> Collection[str]:
+def singles(tree: FaultTree, known: SinglesCache | None = None) -> Collection[str]:
     """The events that form minimal cut sets of order 1, each once.
 
     `known` is a cache that is read and extended; share it only between trees whose gates of the same name are equal.
     Raises ValueError for a gate that is always true or non-coherent (`not`, `xor`).
     """
-    found: Known = {} if known is None else known
+    found: SinglesCache = {} if known is None else known
     if tree.top not in tree.gates:
         return (tree.top,)
     path = [tree.top]

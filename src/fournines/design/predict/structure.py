@@ -20,7 +20,7 @@ from typing import Literal
 from fournines.design.faulttree.bdd import Bdd
 from fournines.design.faulttree.cut_sets import CutSets, minimal
 from fournines.design.faulttree.nodes import TooManyNodesError
-from fournines.design.faulttree.singles import Known, singles
+from fournines.design.faulttree.singles import SinglesCache, singles
 from fournines.design.faulttree.tree import FaultTree, Gate
 from fournines.design.faulttree.tree import Kind as GateKind
 from fournines.design.predict.parts import Part
@@ -47,7 +47,7 @@ class Structure:
     """Makes `order`."""
     membership: Callable[[], Mapping[str, Sequence[Sequence[str]]]]
     """Makes `members`."""
-    known: Known = field(default_factory=dict[str, Collection[str]])
+    known: SinglesCache = field(default_factory=dict[str, Collection[str]])
     """What is known of single points of failure below gates, which the trees of a cloud share."""
 
     @cached_property
@@ -99,7 +99,7 @@ class Structures:
     def __post_init__(self) -> None:
         self._gates: dict[str, Gate] = {}
         self._parts: dict[str, Part] = {}
-        self._known: Known = {}
+        self._known: SinglesCache = {}
         self._sizes: dict[str, int] = {}
         self._sites = {host.name: _site(host) for host in self.cloud.hosts}
         self._roles = {host.name: _role(host) for host in self.cloud.hosts}

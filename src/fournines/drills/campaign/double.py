@@ -14,7 +14,7 @@ def doubled(one: Aimed, other: Aimed) -> Aimed | None:
 
     A fault that silences its hosts goes second, since nothing can be injected on them afterwards.
     """
-    if NOWHERE in (one[1], other[1]):
+    if NO_TARGET in (one[1], other[1]):
         return None
     known = [recorded(*each) for each in (one, other)]
     silent = [bool(each and each.silences) for each in known]

@@ -220,7 +220,7 @@ class Site:
         self._emit("done", "rest")
 
     def _check_target(self, views: Views, fault: Fault, target: str) -> None:
-        if target == NOWHERE:
+        if target == NO_TARGET:
             return
         names: Sequence[str] = resolve(target, views, self.cloud)
         if target in LEADERS:

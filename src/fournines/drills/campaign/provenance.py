@@ -30,7 +30,7 @@ def configuration(stages: Iterable[Stage]) -> str:
     return digest.hexdigest()
 
 
-def versions(gathered: Mapping[str, HostLook]) -> dict[str, dict[str, str]]:
+def versions(gathered: Mapping[str, HostState]) -> dict[str, dict[str, str]]:
     """Host -> package -> version."""
     return {name: dict(sorted(look.versions.items())) for name, look in sorted(gathered.items())}
 

@@ -97,7 +97,7 @@ def observations(evidence: Evidence) -> tuple[Observation, ...]:
 
 def _observe(drill: Drill, campaign: CampaignFile | None) -> Iterator[Observation]:
     report = drill.result if isinstance(drill.result, ReportFile) else None
-    forecasts = drill.plan.predicted if drill.plan else {}
+    forecasts: Mapping[str, ForecastFile] = drill.plan.predicted if drill.plan else {}
     common = _common(drill, report, campaign)
     if report and not report.void:
         # A probe with no request in flight during the failover observed nothing.

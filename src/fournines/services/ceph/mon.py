@@ -95,10 +95,10 @@ class Ceph(Service):
             timeout=10,
         )
 
-    def quorum(self, reports: Said) -> tuple[int, str]:
-        """The size of the largest quorum that any monitor reports."""
-        size = max([len(facts.get("quorum") or ()) for facts in reports.values()], default=0)
-        return size, f"{size} of {len(reports)} mons"
+    def quorum(self, said: Said) -> tuple[int, str]:
+        """The size of the largest quorum that any monitor said."""
+        size = max([len(facts.get("quorum") or ()) for facts in said.values()], default=0)
+        return size, f"{size} of {len(said)} mons"
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
         """Health, health checks, capacity, dead disks and slow requests."""

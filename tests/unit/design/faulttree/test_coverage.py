@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from fournines.design.faulttree.beta import beta_cdf, beta_quantile
-from fournines.design.faulttree.coverage import Drilled, coverage, year_met
+from fournines.design.faulttree.coverage import FailoverClass, coverage, p_slo_met
 
 REFERENCE = {10: 0.43, 30: 0.70, 100: 0.89, 300: 0.96, 1000: 0.99}
 """Drills per class, none failed -> P(SLO met) for a year with 41 failovers and a budget of 52.56 min.
@@ -19,7 +19,7 @@ LEFT_S = 3153.6 - 41 * 30
 
 
 def year(drills: int, failed: int = 0) -> float:
-    return year_met([Drilled(events, drills, failed) for events in (24, 12, 5)], LEFT_S, 3600)
+    return p_slo_met([FailoverClass(events, drills, failed) for events in (24, 12, 5)], LEFT_S, 3600)
 
 
 @pytest.mark.parametrize("x", [1e-9, 0.01, 0.3, 0.5, 0.77, 0.999])
@@ -67,7 +67,7 @@ def test_fitted_model_matches_the_reference_figures(drills: int, met: float) -> 
 
 
 def test_simpler_models_miss_the_reference_figures() -> None:
-    strict = {drills: year_met([Drilled(41, drills)], 0, 3600) for drills in REFERENCE}
+    strict = {drills: p_slo_met([FailoverClass(41, drills)], 0, 3600) for drills in REFERENCE}
     point = {drills: coverage(drills).mean ** 41 for drills in REFERENCE}
     for model in (strict, point):
         assert max(abs(model[drills] - met) for drills, met in REFERENCE.items()) > 0.04
@@ -84,11 +84,11 @@ def test_p_slo_met_matches_monte_carlo() -> None:
 
 
 def test_p_slo_met_edge_cases() -> None:
-    drilled = [Drilled(41, 10)]
-    assert year_met(drilled, -1, 3600) == 0
-    assert year_met(drilled, 1e9, 3600) == pytest.approx(1)
-    assert year_met([], 0, 3600) == 1
-    assert year_met([Drilled(5000, 10)], 1e9, 3600) == pytest.approx(1)
+    drilled = [FailoverClass(41, 10)]
+    assert p_slo_met(drilled, -1, 3600) == 0
+    assert p_slo_met(drilled, 1e9, 3600) == pytest.approx(1)
+    assert p_slo_met([], 0, 3600) == 1
+    assert p_slo_met([FailoverClass(5000, 10)], 1e9, 3600) == pytest.approx(1)
     assert year(1000, 0) > year(1000, 1) > year(1000, 5)
 
 
@@ -97,4 +97,4 @@ def test_invalid_drill_counts_are_rejected() -> None:
         with pytest.raises(ValueError, match="of 10 drills failed"):
             coverage(10, failed)
     with pytest.raises(ValueError, match="-1 events"):
-        Drilled(-1, 10)
+        FailoverClass(-1, 10)

@@ -7,19 +7,19 @@ from collections.abc import Mapping
 import pytest
 
 from fournines.design.faulttree.live import LiveTree
-from fournines.design.faulttree.renewal import Part, simulate
+from fournines.design.faulttree.renewal import Component, simulate
 from fournines.design.faulttree.tree import FaultTree, Gate, Kind
 
 SERIES = (
-    Part("hardware", 8760, 100 / 60),
-    Part("os", 2893, 15 / 60),
-    *(Part(f"service{number}", 788.4, 1) for number in range(4)),
+    Component("hardware", 8760, 100 / 60),
+    Component("os", 2893, 15 / 60),
+    *(Component(f"service{number}", 788.4, 1) for number in range(4)),
 )
 """Published (Dantas 2012 and later), in hours: MTTF 180.72 h, A = 0.994667."""
-HOSTS = tuple(Part(name, 2880, 2) for name in ("h1", "h2", "h3"))
+HOSTS = tuple(Component(name, 2880, 2) for name in ("h1", "h2", "h3"))
 
 
-def unavailable(part: Part) -> float:
+def unavailable(part: Component) -> float:
     return part.mttr / (part.mttf + part.mttr)
 
 
@@ -59,7 +59,7 @@ def test_two_of_three_hosts() -> None:
 def test_tree_and_structure_function_agree() -> None:
     gates = {"top": Gate("or", ("quorum", "power")), "quorum": Gate("atleast", ("h1", "h2", "h3"), least=2)}
     tree = FaultTree("top", gates, dict.fromkeys(("h1", "h2", "h3"), 0.1) | {"power": 0.0})
-    parts = tuple(Part(part.name, 20, 2) for part in HOSTS)
+    parts = tuple(Component(part.name, 20, 2) for part in HOSTS)
     assert simulate(parts, tree, 50_000, seed=3) == simulate(parts, lambda failed: len(failed) >= 2, 50_000, seed=3)
     unpowered = FaultTree("top", gates, {**tree.events, "power": 1.0})
     assert simulate(parts, unpowered, 50_000).unavailability == pytest.approx(1)
@@ -69,7 +69,7 @@ def test_tree_and_structure_function_agree() -> None:
 
 def test_the_start_is_the_steady_state() -> None:
     """Each run lasts only three mean repair times, so that a wrong initial state would bias the result."""
-    parts = [Part("other", 1000, 100), Part("slow", 1000, 100)]
+    parts = [Component("other", 1000, 100), Component("slow", 1000, 100)]
     runs = [simulate(parts, lambda failed: "slow" in failed, 300, seed=seed) for seed in range(1500)]
     down = sum(run.unavailability for run in runs) / len(runs)
     assert down == pytest.approx(100 / 1100, abs=4 * 0.27 / math.sqrt(1500))
@@ -85,7 +85,7 @@ def test_nothing_fails() -> None:
 
 def test_invalid_parameters_are_rejected() -> None:
     with pytest.raises(ValueError, match="MTTF 0"):
-        Part("broken", 0, 1)
+        Component("broken", 0, 1)
     with pytest.raises(ValueError, match="h1, h1"):
         simulate([HOSTS[0], HOSTS[0]], bool, 1)
     with pytest.raises(ValueError, match="duration 0"):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from trees import chain, k_of_n
 
-from fournines.design.faulttree.singles import Known, singles
+from fournines.design.faulttree.singles import SinglesCache, singles
 from fournines.design.faulttree.tree import FaultTree, Gate, Kind
 
 PAIR = {"top": Gate("or", ("a", "both")), "both": Gate("and", ("b", "c", "either")), "either": Gate("or", ("b", "d"))}
@@ -29,7 +29,7 @@ def test_deep_chain() -> None:
 
 
 def test_cached_gates_are_not_recomputed() -> None:
-    known: Known = {}
+    known: SinglesCache = {}
     singles(FaultTree("both", PAIR, EVENTS), known)
     assert {*known} == {"both", "either"}
     known["both"] = ("cached",)

@@ -296,7 +296,7 @@ def inflated(kinds: Sequence[str]) -> list[str]:
 @pytest.mark.parametrize("service", ["token", "volume-io"])
 def test_parts_that_fail_and_are_repaired_on_a_clock_agree(service: str) -> None:
     found = analysed(service, "lab", *inflated([kind for kind in KINDS if kind != "system"]))
-    parts = [renewal.Part(name, (1 - u) / u, 1.0) for name, u in found.chances.items() if u]
+    parts = [renewal.Component(name, (1 - u) / u, 1.0) for name, u in found.chances.items() if u]
     hours = 150_000
     seen = renewal.simulate(parts, found.tree, hours, seed=5)
     low, high = seen.interval_95

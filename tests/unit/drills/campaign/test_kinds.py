@@ -84,7 +84,7 @@ def test_targets_in_the_lab() -> None:
     assert possible["two-storage-hosts"] == Kind("two-storage-hosts", (), ("s1", "s2", "s3"), 2)
     assert possible["dhcp-agent-kill"] == Kind("dhcp-agent-kill", ("router",), ("n1", "n2"))
     assert possible["ovs-kill"] == Kind("ovs-kill", ("router",)), "only the leader that the fault names"
-    assert possible["null"] == Kind("null", (NOWHERE,))
+    assert possible["null"] == Kind("null", (NO_TARGET,))
 
 
 def test_daemon_faults_have_one_kind_for_each_class() -> None:

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fournines.design.faulttree.coverage import Drilled, year_met
+from fournines.design.faulttree.coverage import FailoverClass, p_slo_met
 from fournines.design.faulttree.downtime import simulate
 from fournines.design.faulttree.streams import Exponential, Fixed, Stream
 from fournines.report.posterior.takeovers import beta
@@ -92,7 +92,7 @@ def test_no_failed_failover_in_41_is_a_closed_form(drills: int) -> None:
     closed = math.exp(
         math.lgamma(drills + 41.5) - math.lgamma(drills + 42) - math.lgamma(drills + 0.5) + math.lgamma(drills + 1)
     )
-    assert year_met([Drilled(41, drills)], 0, 3600) == pytest.approx(closed, rel=1e-9)
+    assert p_slo_met([FailoverClass(41, drills)], 0, 3600) == pytest.approx(closed, rel=1e-9)
     assert float(np.mean(beta(drills, 0, 20_000, 1, "a") ** 41)) == pytest.approx(closed, abs=0.01)
 
 

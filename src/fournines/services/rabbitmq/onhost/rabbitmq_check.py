@@ -38,7 +38,7 @@ try:
     for method, _, received in channel.consume(queue, inactivity_timeout=4):
         if method is None:
             sys.exit("a confirmed message was not delivered within 4 s")
-        channel.basic_ack(method.delivery_tag)
+        channel.basic_ack(method.delivery_tag or 0)
         if received == body:
             break
     connection.close()
