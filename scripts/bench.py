@@ -18,6 +18,7 @@ from typing import Any
 
 from fournines.clients.probes import catalogue as catalogue_of_probes
 from fournines.deploy.stages import packages
+from fournines.drills.request_rate import default_rate
 from fournines.events import silent
 from fournines.hosts.fleet import fleet
 from fournines.hosts.lab.image import ensure, recipe
@@ -82,9 +83,9 @@ def image(file: Path) -> None:
 
 
 def run_drill(file: Path, *args: str) -> dict[str, Any]:
-    """Run a drill (`words`: fault and options) and return its report. Prints a row for each audit that is not ok."""
+    """Run a drill (`args`: fault and options) and return its report. Prints a row for each audit that is not ok."""
     # Fix the request rate regardless of current CPU speed: results at different rates are not comparable.
-    speed = usual(load(file, catalogue()), os.cpu_count() or 1)
+    speed = default_rate(load(file, catalogue()), os.cpu_count() or 1)
     report = json.loads(nines("drill", "--speed", str(speed), *args, "--cloud", str(file), "--json", exits=(0, 1)))
     for audit in report["audits"]:
         if audit["verdict"] != "ok":

@@ -27,8 +27,8 @@ def await_healthy(
     """Poll until the cloud is healthy or `limit` seconds have passed. Returns the last views and remaining problems.
 
     `limit` is divided by the relative CPU speed from `pace`. `emit` takes the fields of an `Event`. `follow` is called
-    before each inspection. `seen`: a fresh inspection of all hosts to start with. `check_health`: inspects only the unhealthy
-    hosts between full inspections. `suspects`: the hosts to inspect first.
+    before each inspection. `seen`: a fresh inspection of all hosts to start with. `check_health`: inspects only the
+    unhealthy hosts between full inspections. `suspects`: the hosts to inspect first.
     """
     began = time.monotonic()
     all_hosts = [host.name for host in cloud.hosts]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fournines.drills.faults import AND, recorded
-from fournines.drills.targets import LEADERS
+from fournines.drills.targets import LEADERS, NO_TARGET
 
 Aimed = tuple[str, str]
 """(fault, target)"""

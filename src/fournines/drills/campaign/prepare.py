@@ -26,7 +26,7 @@ from fournines.drills.evidence import BrokenError
 from fournines.drills.faults import Fault, catalogue, named
 from fournines.drills.healthy import await_healthy
 from fournines.drills.request_rate import RecentRates, default_rate, now
-from fournines.drills.targets import LEADERS, means, resolve
+from fournines.drills.targets import LEADERS, NO_TARGET, means, resolve
 from fournines.drills.windows import Windows
 from fournines.errors import DrillError, LockedError
 from fournines.events import Event, Observer

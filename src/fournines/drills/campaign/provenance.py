@@ -7,6 +7,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from fournines.deploy.gather import HostState
 from fournines.model.cloud import Cloud
 from fournines.model.resources import File
 from fournines.model.steps import Stage

@@ -10,7 +10,7 @@ Durations come from the recorded reports of drills that are not void. Whether a 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import cast
 
