@@ -1,4 +1,4 @@
-# A good design on real hosts: three racks, two feeds, two switches, all fenced out of band. Checks find no error in it.
+# A sound design on real hosts: three racks, two feeds, two switches, out-of-band fencing. `nines check` finds no error.
 name: good
 sla: 99.9
 provider: {kind: ssh}

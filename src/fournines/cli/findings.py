@@ -1,4 +1,4 @@
-"""Findings of `nines check`: with their places and what was accepted, as JSON and as text, and what they keep from."""
+"""Findings for the command line: file locations, acceptance, JSON and text output, and the check before a build."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ _COLORS = {"error": typer.colors.RED, "warning": typer.colors.YELLOW, "note": ty
 
 
 @dataclass(frozen=True, slots=True)
-class Placed:
-    """A finding, where it stands in the cloud file, and why it is accepted."""
+class Located:
+    """A finding with its location in the cloud file and, if it is accepted, the reason."""
 
     finding: Finding
     place: str
     accepted: str | None
 
     @property
-    def refuses(self) -> bool:
+    def blocks_build(self) -> bool:
         return self.finding.severity == "error" and self.accepted is None
 
     def as_json(self) -> dict[str, Any]:
@@ -44,56 +44,57 @@ class Placed:
         }
 
 
-def placed(cloud: Cloud, places: Places, accept: Mapping[str, str] | None = None) -> Sequence[Placed]:
-    """What checks find, the worst first. `accept`: code -> why, besides those of the cloud file."""
+def locate(cloud: Cloud, places: Places, accept: Mapping[str, str] | None = None) -> Sequence[Located]:
+    """Run all checks; errors come first. `accept` maps codes to reasons, in addition to those in the cloud file."""
     accepted = {**cloud.accept, **(accept or {})}
-    return [Placed(found, places.of(found.loc), accepted.get(found.code)) for found in run(Design(cloud))]
+    return [Located(found, places.of(found.loc), accepted.get(found.code)) for found in run(Design(cloud))]
 
 
 def refuse(cloud: Cloud, places: Places, accept: Collection[str]) -> None:
-    """Raises NinesError where an error is found that nobody accepted, or a code is accepted that there is not."""
+    """Raise NinesError if the design has an error that is not accepted, or `accept` holds an unknown code."""
     wanted = [explain(code).code for code in accept]
-    found = [each for each in placed(cloud, places, dict.fromkeys(wanted, "--accept")) if each.refuses]
+    found = [each for each in locate(cloud, places, dict.fromkeys(wanted, "--accept")) if each.blocks_build]
     if found:
         codes = list(dict.fromkeys(each.finding.code for each in found))
-        told = "\n".join(f"{each.place}: {each.finding.code}: {each.finding.why}" for each in found)
+        message = "\n".join(f"{each.place}: {each.finding.code}: {each.finding.why}" for each in found)
         options = " ".join(f"--accept {code}" for code in codes)
-        never = [code for code in codes if not explain(code).builds]
+        unsupported = [code for code in codes if not explain(code).builds]
         raise NinesError(
-            f"the design of {cloud.name} is not built as it is:\n{told}",
-            f"see nines check; nothing here builds a cloud with {', '.join(never)}"
-            if never
-            else f"see nines check; to build it all the same: {options}, or `accept:` in the cloud file",
+            f"cannot build {cloud.name}, its design has errors:\n{message}",
+            f"see nines check; nines cannot build a cloud with {', '.join(unsupported)}"
+            if unsupported
+            else f"see nines check; to build anyway: {options}, or `accept:` in the cloud file",
+            code="DESIGN-UNSUPPORTED" if unsupported else "DESIGN-REJECTED",
         )
 
 
-def of_spec(error: SpecError) -> Sequence[Placed]:
-    """A cloud file that is wrong as findings: one a place."""
-    found: list[Placed] = []
+def from_spec_error(error: SpecError) -> Sequence[Located]:
+    """Convert an invalid cloud file's error into one finding for each location."""
+    found: list[Located] = []
     for line in error.message.splitlines():
-        place, _, told = line.partition(": ")
-        finding = Finding("SPEC", "error", "the cloud file", told or line, error.remedy or "correct it there", ())
-        found.append(Placed(finding, place if told else "", None))
+        place, _, message = line.partition(": ")
+        finding = Finding("SPEC", "error", "the cloud file", message or line, error.remedy or "correct the file", ())
+        found.append(Located(finding, place if message else "", None))
     return found
 
 
-def text(name: str, found: Iterable[Placed], width: int, *, colored: bool) -> list[str]:
-    """A block a finding, and how many there are."""
+def text(name: str, found: Iterable[Located], width: int, *, colored: bool) -> list[str]:
+    """One block for each finding, then a summary line."""
     found = list(found)
     lines: list[str] = []
     for each in found:
-        said, accepted = each.finding, each.accepted is not None
-        word = "accepted" if accepted else said.severity
-        shown = typer.style(word, fg=_COLORS[said.severity], bold=not accepted) if colored else word
-        lines.append(f"{shown} {said.code} {said.subject}")
-        lines += wrap(said.why, width, initial_indent="  ", subsequent_indent="  ")
-        what = f"accepted: {each.accepted}" if accepted else f"do: {said.fix}"
+        finding, accepted = each.finding, each.accepted is not None
+        word = "accepted" if accepted else finding.severity
+        shown = typer.style(word, fg=_COLORS[finding.severity], bold=not accepted) if colored else word
+        lines.append(f"{shown} {finding.code} {finding.subject}")
+        lines += wrap(finding.why, width, initial_indent="  ", subsequent_indent="  ")
+        what = f"accepted: {each.accepted}" if accepted else f"fix: {finding.fix}"
         lines += [*wrap(what, width, initial_indent="  ", subsequent_indent="      "), f"  at {each.place}", ""]
-    open_ones = Counter(each.finding.severity for each in found if each.accepted is None)
+    unaccepted = Counter(each.finding.severity for each in found if each.accepted is None)
     counts = [
-        f"{open_ones[severity]} {severity}{'s' if open_ones[severity] != 1 else ''}"
+        f"{unaccepted[severity]} {severity}{'s' if unaccepted[severity] != 1 else ''}"
         for severity in SEVERITIES
-        if open_ones[severity] or severity == "error"
+        if unaccepted[severity] or severity == "error"
     ]
     accepted = sum(each.accepted is not None for each in found)
     return [*lines, f"{name}: {', '.join(counts)}" + (f", {accepted} accepted" if accepted else "")]

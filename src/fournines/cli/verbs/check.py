@@ -16,9 +16,9 @@ def check(
     changes: SetOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Find the weak points of a design before it is built.
+    """Check a design for weaknesses before it is built.
 
-    Reads only the cloud file. Exit 0: no error. 1: there is one that nobody accepted. 2: the cloud file is wrong.
+    Reads only the cloud file. Exit status: 0 if there is no unaccepted error, 1 if there is, 2 if the file is invalid.
     """
     from fournines.cli import gc_tuning
 
@@ -31,14 +31,14 @@ def check(
         resolved, places = load_placed(either(cloud, cloud_option), changes or ())
     except SpecError as error:
         if as_json:
-            typer.echo(json.dumps([each.as_json() for each in findings.of_spec(error)], indent=1))
+            typer.echo(json.dumps([each.as_json() for each in findings.from_spec_error(error)], indent=1))
             raise typer.Exit(error.exit_code) from None
         raise
-    found = findings.placed(resolved, places)
+    found = findings.locate(resolved, places)
     if as_json:
         typer.echo(json.dumps([each.as_json() for each in found], indent=1))
     else:
         colored = sys.stdout.isatty() and not os.environ.get("NO_COLOR")
         width = min(shutil.get_terminal_size().columns, 120)
         typer.echo("\n".join(findings.text(resolved.name, found, width, colored=colored)), color=colored)
-    raise typer.Exit(int(any(each.refuses for each in found)))
+    raise typer.Exit(int(any(each.blocks_build for each in found)))

@@ -1,8 +1,8 @@
-"""Checks of a design, before anything is built. One family of checks a file, found by module name.
+"""Design checks, run before anything is built. Each module holds one family of checks and is discovered by name.
 
     Design -> Check.check -> Finding
 
-Checks are pure and fast: they see the resolved cloud, never a host.
+Checks are pure and fast: they read the resolved cloud and never contact a host.
 """
 
 from __future__ import annotations
@@ -23,26 +23,26 @@ __all__ = ["Check", "Code", "Design", "Finding", "Severity", "catalogue", "codes
 
 
 class Check(ABC):
-    """One family of weak points. Instances hold no state."""
+    """One family of design checks. Instances are stateless."""
 
     name: ClassVar[str]
     codes: ClassVar[tuple[Code, ...]]
-    """Every kind of finding that it can make."""
+    """Every finding code that this family can report."""
 
     @abstractmethod
     def check(self, design: Design) -> Iterable[Finding]:
-        """What it finds, in any order."""
+        """The findings for this design, in any order."""
 
 
 @cache
 def catalogue() -> Mapping[str, Check]:
-    """Every family of this folder by name, sorted. Raises TypeError when two modules claim one name."""
+    """Every family in this package by name, sorted. Raises TypeError when two modules use the same name."""
     return instances(sys.modules[__name__], Check)
 
 
 @cache
 def codes() -> Mapping[str, Code]:
-    """Every kind of finding by its code, sorted. Raises TypeError when two families claim one."""
+    """Every finding code, sorted. Raises TypeError when two families define the same one."""
     found: dict[str, Code] = {}
     for check in catalogue().values():
         for code in check.codes:
@@ -53,14 +53,18 @@ def codes() -> Mapping[str, Code]:
 
 
 def explain(code: str) -> Code:
-    """The kind of finding with that code. Raises NinesError naming the near ones."""
+    """Look up a finding code, ignoring case. Raises NinesError with a suggestion when it is unknown."""
     wanted = code.upper()
     if wanted not in codes():
-        raise NinesError(f"there is no finding {code[:60]!r}{suggest(wanted, list(codes()))}", "see nines explain")
+        raise NinesError(
+            f"unknown finding code {code[:60]!r}{suggest(wanted, list(codes()))}",
+            "`nines explain` lists all codes",
+            code="FINDING-UNKNOWN",
+        )
     return codes()[wanted]
 
 
 def run(design: Design) -> tuple[Finding, ...]:
-    """Every finding, the worst first, then by code and subject."""
+    """Every finding, sorted by severity (errors first), then by code and subject."""
     found = {finding: None for check in catalogue().values() for finding in check.check(design)}
     return tuple(sorted(found, key=lambda each: (SEVERITIES.index(each.severity), each.code, each.subject, each.why)))

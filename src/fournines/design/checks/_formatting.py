@@ -1,16 +1,16 @@
-"""How findings name many things in few words."""
+"""Compact lists of names for findings."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
 
-_MOST = 4
-"""So many names are written out."""
+_MAX_NAMES = 4
+"""Longer lists are abbreviated."""
 
 
-def listed(names: Iterable[str], most: int = _MOST) -> str:
-    """`a, b and c`; more than `most` as ranges of the cloud file, `cmp[1-100]`, and what is left over as a number."""
+def listed(names: Iterable[str], most: int = _MAX_NAMES) -> str:
+    """`a, b and c`. More than `most` names collapse into ranges (`cmp[1-100]`), then into `... and 7 more`."""
     words = list(dict.fromkeys(names))
     if len(words) > most:
         ranges = _ranges(words)
@@ -23,12 +23,12 @@ def listed(names: Iterable[str], most: int = _MOST) -> str:
 
 
 def verb(names: Sequence[object], one: str, many: str) -> str:
-    """The word that suits one or several."""
+    """The singular or plural form that agrees with `names`."""
     return one if len(names) == 1 else many
 
 
 def _ranges(names: Sequence[str]) -> list[tuple[str, int]]:
-    """Neighbours that count on are one range. (text, how many names it stands for)."""
+    """Collapse three or more consecutively numbered names into a range. Returns (text, number of names) pairs."""
     runs: list[list[str]] = []
     for name in names:
         if runs and _next(runs[-1][-1]) == name:
@@ -52,6 +52,6 @@ def _split(name: str) -> tuple[str, str]:
 
 
 def _next(name: str) -> str | None:
-    """The name with the next number at its end, written as a range would; None where it ends in none."""
+    """The name with its trailing number incremented, keeping leading zeros; None if it has no such number."""
     stem, number = _split(name)
     return f"{stem}{int(number) + 1:0{len(number)}d}" if number else None

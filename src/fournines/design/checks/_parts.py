@@ -1,4 +1,4 @@
-"""Racks, power feeds and switches that hosts are lost with, and what clients then miss."""
+"""Shared failure domains (racks, power feeds, switches), and the user-visible effect of a service outage."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from fournines.model.cloud import Cloud, Host, Needs
 
 Kind = Literal["rack", "feed", "switch"]
 KEYS: Mapping[Kind, str] = {"rack": "rack", "feed": "feeds", "switch": "switches"}
-"""The key of a host that says it."""
+"""The cloud-file key under a host for each kind."""
 
 
 class Part(NamedTuple):
-    """Something that stands outside of hosts and takes them along when it fails."""
+    """A component outside the hosts whose failure takes hosts down."""
 
     kind: Kind
     name: str
@@ -23,17 +23,17 @@ class Part(NamedTuple):
         return f"{self.kind} {self.name}"
 
 
-def lost_with(hosts: Iterable[Host]) -> Mapping[Part, list[Host]]:
-    """Part -> those of the hosts that are lost with it: its rack, a feed or switch that is their only one."""
+def hosts_by_dependency(hosts: Iterable[Host]) -> Mapping[Part, list[Host]]:
+    """Part -> the hosts that fail with it: those in the rack, or with no other feed or switch."""
     found: dict[Part, list[Host]] = {}
     for host in hosts:
-        for part in hanging_on(host):
+        for part in single_dependencies(host):
             found.setdefault(part, []).append(host)
     return found
 
 
-def hanging_on(host: Host) -> Iterable[Part]:
-    """Each part without which the host is lost."""
+def single_dependencies(host: Host) -> Iterable[Part]:
+    """The host's rack, and its feed or switch if it has only one."""
     if host.rack is not None:
         yield Part("rack", host.rack)
     if len(host.feeds) == 1:
@@ -42,24 +42,24 @@ def hanging_on(host: Host) -> Iterable[Part]:
         yield Part("switch", host.switches[0])
 
 
-def missed(cloud: Cloud, services: Iterable[str]) -> tuple[str, ...]:
-    """What clients miss while all of these services are down: titles, in the usual order."""
+def affected(cloud: Cloud, services: Iterable[str]) -> tuple[str, ...]:
+    """Labels of the user-visible services that are down while these services are, in display order."""
     down = set(services)
     return tuple(
-        each.title
+        each.label
         for each in offered(cloud)
-        if not down.isdisjoint(_stands_on(cloud, each.needs, changes=each.changes))
+        if not down.isdisjoint(_hard_dependencies(cloud, each.needs, changes=each.changes))
     )
 
 
-def _stands_on(cloud: Cloud, needs: tuple[Needs, ...], *, changes: bool) -> set[str]:
-    """Every service that these hard needs lead to."""
+def _hard_dependencies(cloud: Cloud, needs: tuple[Needs, ...], *, changes: bool) -> set[str]:
+    """The transitive closure of these needs, without the soft ones."""
     seen: set[str] = set()
-    waiting = [*needs]
-    while waiting:
-        need = waiting.pop()
+    pending = [*needs]
+    while pending:
+        need = pending.pop()
         if need.soft or (need.changes and not changes) or need.target in seen or need.target not in cloud.services:
             continue
         seen.add(need.target)
-        waiting += cloud.services[need.target].needs
+        pending += cloud.services[need.target].needs
     return seen

@@ -1,4 +1,4 @@
-"""Codes that the operator accepts, of findings that there cannot be."""
+"""Unknown finding codes under `accept`."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from fournines.model.spec.problems import suggest
 UNKNOWN = Code(
     "ACCEPT-UNKNOWN",
     "warning",
-    "an accepted finding that does not exist",
-    "The cloud file accepts a code that no check has: a misspelt one accepts nothing, and another one is not known.",
-    "Correct the code under `accept`, or take it out; nines explain lists them all.",
+    "unknown finding code under `accept`",
+    "The cloud file accepts a code that no check reports, usually a typo. The entry has no effect.",
+    "Correct or remove the code under `accept`. `nines explain` lists all codes.",
 )
 
 
@@ -25,5 +25,5 @@ class Accepted(Check):
     def check(self, design: Design) -> Iterable[Finding]:
         for code in design.cloud.accept:
             if code not in codes():
-                why = f"The cloud file accepts {code}, which no check can find{suggest(code, list(codes()))}."
+                why = f"The cloud file accepts the unknown finding code {code}{suggest(code, list(codes()))}."
                 yield UNKNOWN.found(code, why, ("accept", code))

@@ -1,4 +1,4 @@
-"""Room for guests: whether those of a compute host, or of a rack of them, have somewhere to go. And for daemons."""
+"""Capacity: headroom to evacuate a failed compute host or rack, and memory for the controllers' daemons."""
 
 from __future__ import annotations
 
@@ -17,56 +17,56 @@ _SERVICE = "nova-compute"
 GUESTS = Code(
     "CAPACITY-GUESTS",
     "error",
-    "guests do not fit when a part of the compute hosts is lost",
-    "Nova places guests by processors times `cpu_allocation_ratio` and by memory less what the host keeps for itself. "
-    "When a host or a rack is lost, its guests can be evacuated only to where there is room by that count. What does "
-    "not fit stays down until the hardware is back, which takes hours to days. Room for the loss of the largest part "
-    "must be kept free; that all fits together is necessary, not enough, for large guests need it on one host. Where "
-    "all fit when any one host is lost, and only a rack is too much, it is a warning: racks fail far more rarely.",
-    "Add compute hosts, spread them evenly over the racks, or have fewer guests (load.guest_vcpus, "
-    "load.guest_memory_gigabytes). A higher cpu_allocation_ratio under services.nova-compute makes room for vCPUs by "
-    "making all of them slower.",
+    "not enough capacity to evacuate a host or rack",
+    "Nova schedules guests by cores times `cpu_allocation_ratio`, and by memory minus the host's reserved memory. "
+    "Guests of a failed host or rack can be evacuated only to hosts with free capacity by that measure. The rest stay "
+    "down until the hardware is repaired, which takes hours to days. Reserve enough headroom for the largest host or "
+    "rack. Enough total capacity is necessary but not sufficient, since a large guest needs it on a single host. If "
+    "any one host can be evacuated but a whole rack cannot, this is a warning: racks fail far less often.",
+    "Add compute hosts, spread them evenly over the racks, or run fewer guests (load.guest_vcpus, "
+    "load.guest_memory_gigabytes). Raising services.nova-compute.cpu_allocation_ratio fits more vCPUs, but slows all "
+    "of them.",
 )
 ONE_COMPUTE = Code(
     "CAPACITY-ONE-COMPUTE",
     "warning",
-    "one compute host",
-    "Guests of a lost compute host run again elsewhere or not at all. With one host, or one in the availability zone "
-    "that their users chose, it is not at all: each failure and each maintenance of it is an outage of every guest. A "
-    "host's hardware fails about once a year, for 100 minutes to days (Nguyen 2014).",
-    "Give a second host the role compute, in another rack.",
+    "only one compute host",
+    "Guests of a failed compute host can only restart on another one. With a single compute host in the cloud, or in "
+    "the availability zone that a user chose, every failure and every maintenance is an outage for all its guests. A "
+    "host's hardware fails about once a year, and repair takes from 100 minutes to days (Nguyen 2014).",
+    "Give the compute role to a second host, in another rack.",
 )
 DAEMONS = Code(
     "CAPACITY-DAEMONS",
     "error",
-    "a controller's daemons take more memory than it has",
-    "The database fills the buffer pool that it is given within days or weeks. A host that has less then runs out of "
-    "memory, mostly at the worst time, and the kernel ends the largest process: the database. All controllers have "
-    "the same settings, so all are near it at the same time. OSDs on storage hosts: see DISK-MEMORY.",
-    "Give the host more memory, or the database less: buffer_pool_megabytes under services.galera.",
+    "a controller's daemons exceed its memory",
+    "The database fills its buffer pool within days or weeks. A host with too little memory then runs out, typically "
+    "under peak load, and the OOM killer kills the largest process: the database. All controllers have the same "
+    "settings, so they reach that point at about the same time. For OSDs on storage hosts, see DISK-MEMORY.",
+    "Add memory to the host, or lower services.galera.buffer_pool_megabytes.",
 )
 UNKNOWN = Code(
     "CAPACITY-UNKNOWN",
     "note",
-    "room for evacuation is not known",
-    "How many guests there are to be, or what the compute hosts have, is not in the cloud file. So it was not checked "
-    "whether guests of a lost host or rack fit on the others.",
-    "Give load.guest_vcpus and load.guest_memory_gigabytes, and `cores` and `memory_gigabytes` of compute hosts.",
+    "evacuation capacity was not checked",
+    "The cloud file gives no expected guest load, or no size for the compute hosts. So it is unknown whether the "
+    "guests of a failed host or rack fit on the remaining hosts.",
+    "Set load.guest_vcpus and load.guest_memory_gigabytes, and `cores` and `memory_gigabytes` on each compute host.",
 )
 
 
 @dataclass(frozen=True, slots=True)
-class _Kind:
-    """One thing that guests take of a host."""
+class _Resource:
+    """One host resource that guests consume."""
 
     key: str
-    """Under `load`."""
-    of_host: str
-    """Key of a host."""
+    """The key under `load`."""
+    host_key: str
+    """The key under a host."""
     noun: str
     wanted: int | None
-    room: Callable[[Host], float | None]
-    """For guests on that host, as Nova counts."""
+    capacity: Callable[[Host], float | None]
+    """The host's capacity for guests, as Nova counts it; None if unknown."""
 
 
 class CapacityCheck(Check):
@@ -81,35 +81,35 @@ class CapacityCheck(Check):
         if len(hosts) == 1:
             yield ONE_COMPUTE.found(
                 f"host {hosts[0].name}",
-                f"{hosts[0].name} is the only compute host: while it is down every guest is, and none can be moved off "
-                "it for maintenance",
+                f"{hosts[0].name} is the only compute host: all guests are down while it is, and none can be migrated "
+                "for maintenance",
                 ("hosts", hosts[0].name, "roles"),
             )
-        yield from _alone_in_zone(hosts)
-        kinds = _kinds(design)
+        yield from _single_host_zones(hosts)
+        kinds = _resources(design)
         yield from _unknown(kinds, hosts)
-        yield from _too_many(kinds, hosts)
+        yield from _overcommitted(kinds, hosts)
 
 
-def _alone_in_zone(hosts: tuple[Host, ...]) -> Iterable[Finding]:
-    """Guests that were put into an availability zone start again in that zone only."""
+def _single_host_zones(hosts: tuple[Host, ...]) -> Iterable[Finding]:
+    """A guest that was created in an availability zone is evacuated only within that zone."""
     zones: dict[str, list[Host]] = {}
     for host in hosts:
         zones.setdefault(host.zone, []).append(host)
-    for zone, there in zones.items():
-        # Nobody chooses Nova's own zone: its guests go anywhere.
-        if len(there) == 1 and len(hosts) > 1 and zone != "nova":
+    for zone, members in zones.items():
+        # `nova` is the default zone, which users do not request: its guests can move anywhere.
+        if len(members) == 1 and len(hosts) > 1 and zone != "nova":
             yield ONE_COMPUTE.found(
                 f"zone {zone}",
-                f"{there[0].name} is the only compute host of the availability zone {zone}: guests that users put "
-                "there start on no other one while it is down",
-                ("racks", there[0].rack, "zone") if there[0].rack else ("hosts", there[0].name),
-                fix=f"Give a second host of the zone {zone} the role compute, or put its rack into another zone.",
+                f"{members[0].name} is the only compute host in availability zone {zone}: guests pinned to that zone "
+                "cannot be evacuated while it is down",
+                ("racks", members[0].rack, "zone") if members[0].rack else ("hosts", members[0].name),
+                fix=f"Give the compute role to a second host in zone {zone}, or move its rack to another zone.",
             )
 
 
 def _daemons(cloud: Cloud) -> Iterable[Finding]:
-    """On real controllers whose memory is said; those alike are one finding."""
+    """Checks real controllers whose memory is declared. Hosts with the same figures share one finding."""
     small: dict[tuple[int, int], list[str]] = {}
     for host in cloud.having("control") if cloud.profile.production_checks else ():
         needs = taken(cloud, host)
@@ -118,13 +118,13 @@ def _daemons(cloud: Cloud) -> Iterable[Finding]:
     for (needs, has), names in small.items():
         yield DAEMONS.found(
             listed(names),
-            f"the daemons of {listed(names)} take about {number(needs / 1024)} GB by their settings, and there are "
-            f"{has}: the kernel then ends the largest of them",
+            f"the daemons on {listed(names)} need about {number(needs / 1024)} GB as configured, but each host has "
+            f"{has} GB: the OOM killer will kill the largest",
             ("hosts", names[0], "memory_gigabytes"),
         )
 
 
-def _kinds(design: Design) -> tuple[_Kind, ...]:
+def _resources(design: Design) -> tuple[_Resource, ...]:
     options = NovaComputeOptions.model_validate(design.cloud.services[_SERVICE].options)
     load = design.cloud.load
 
@@ -137,62 +137,62 @@ def _kinds(design: Design) -> tuple[_Kind, ...]:
         return max(0.0, host.memory_gigabytes - kept_memory(design.cloud, host) / 1024) * options.ram_allocation_ratio
 
     return (
-        _Kind("guest_vcpus", "cores", "vCPUs", load.guest_vcpus, vcpus),
-        _Kind("guest_memory_gigabytes", "memory_gigabytes", "GB of memory", load.guest_memory_gigabytes, memory),
+        _Resource("guest_vcpus", "cores", "vCPUs", load.guest_vcpus, vcpus),
+        _Resource("guest_memory_gigabytes", "memory_gigabytes", "GB of memory", load.guest_memory_gigabytes, memory),
     )
 
 
-def _unknown(kinds: Iterable[_Kind], hosts: Iterable[Host]) -> Iterable[Finding]:
-    lacks: list[str] = []
+def _unknown(kinds: Iterable[_Resource], hosts: Iterable[Host]) -> Iterable[Finding]:
+    missing: list[str] = []
     loc: tuple[str, ...] = ()
     for kind in kinds:
         if kind.wanted is None:
-            lacks.append(f"load.{kind.key}")
+            missing.append(f"load.{kind.key}")
             loc = loc or ("load",)
-        if unsaid := [host.name for host in hosts if kind.room(host) is None]:
-            lacks.append(f"{kind.of_host} of {listed(unsaid)}")
-            loc = loc or ("hosts", unsaid[0])
-    if lacks:
-        told = f"it was not checked whether guests of a lost host fit on the others; not given: {'; '.join(lacks)}"
-        yield UNKNOWN.found("compute hosts", told, loc)
+        if undeclared := [host.name for host in hosts if kind.capacity(host) is None]:
+            missing.append(f"{kind.host_key} of {listed(undeclared)}")
+            loc = loc or ("hosts", undeclared[0])
+    if missing:
+        text = f"could not check whether the guests of a failed host fit on the others; missing: {'; '.join(missing)}"
+        yield UNKNOWN.found("compute hosts", text, loc)
 
 
-def _too_many(kinds: Iterable[_Kind], hosts: tuple[Host, ...]) -> Iterable[Finding]:
-    """One finding for each part whose loss is too much; what does not even fit into all is about all of them."""
-    parts = _parts(hosts)
-    told: dict[str, list[str]] = {}
+def _overcommitted(kinds: Iterable[_Resource], hosts: tuple[Host, ...]) -> Iterable[Finding]:
+    """One finding for each host or rack that cannot be evacuated, or for all hosts if even they are too small."""
+    parts = _failure_domains(hosts)
+    problems: dict[str, list[str]] = {}
     keys: dict[str, str] = {}
     serious: set[str] = set()
     for kind in kinds:
-        rooms = {name: [kind.room(host) for host in part] for name, part in parts.items()}
-        if kind.wanted is None or any(room is None for part in rooms.values() for room in part):
+        capacities = {name: [kind.capacity(host) for host in part] for name, part in parts.items()}
+        if kind.wanted is None or any(capacity is None for part in capacities.values() for capacity in part):
             continue
-        sizes = {name: sum(room or 0 for room in part) for name, part in rooms.items()}
+        sizes = {name: sum(capacity or 0 for capacity in part) for name, part in capacities.items()}
         total, largest = sum(sizes.values()), max(sizes, key=lambda name: sizes[name])
-        # One host, or one that is lost besides: CAPACITY-ONE-COMPUTE says it.
+        # A single host has no evacuation target: CAPACITY-ONE-COMPUTE reports that.
         left = total - sizes[largest] if len(parts) > 1 else total
         if kind.wanted > total:
-            subject, room = "compute hosts", f"all {len(hosts)} together have room for {number(total)}"
+            subject, capacity = "compute hosts", f"the {len(hosts)} hosts together provide {number(total)}"
         elif kind.wanted > left:
-            subject, room = largest, f"without {largest} there is room for {number(left)} of {number(total)}"
+            subject, capacity = largest, f"without {largest} only {number(left)} of {number(total)} remain"
         else:
             continue
-        told.setdefault(subject, []).append(f"guests take {kind.wanted} {kind.noun}, and {room}")
+        problems.setdefault(subject, []).append(f"guests need {kind.wanted} {kind.noun}, but {capacity}")
         keys.setdefault(subject, kind.key)
-        if kind.wanted > total - max(room or 0 for part in rooms.values() for room in part):
+        if kind.wanted > total - max(capacity or 0 for part in capacities.values() for capacity in part):
             serious.add(subject)
-    for subject, texts in told.items():
-        then = "what does not fit cannot be started" if subject == "compute hosts" else "the rest stays down with it"
+    for subject, texts in problems.items():
+        effect = "some guests cannot start" if subject == "compute hosts" else "some guests cannot be evacuated"
         yield GUESTS.found(
             subject,
-            f"{'; '.join(texts)}: {then}",
+            f"{'; '.join(texts)}: {effect}",
             ("load", keys[subject]),
             severity=None if subject in serious else "warning",
         )
 
 
-def _parts(hosts: tuple[Host, ...]) -> Mapping[str, list[Host]]:
-    """What may be lost at a time: racks where there are several, else hosts."""
+def _failure_domains(hosts: tuple[Host, ...]) -> Mapping[str, list[Host]]:
+    """The failure domains: racks if there are several, otherwise hosts."""
     racks = len({host.rack for host in hosts if host.rack}) > 1
     found: dict[str, list[Host]] = {}
     for host in hosts:

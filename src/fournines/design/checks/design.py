@@ -1,4 +1,4 @@
-"""What a check looks at."""
+"""The input of every check."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fournines.services import Service, catalogue
 
 @dataclass(frozen=True)
 class Design:
-    """A resolved cloud, with what follows from it, computed once and only when asked for."""
+    """A resolved cloud, with derived data that is computed lazily and cached."""
 
     cloud: Cloud
 
@@ -24,15 +24,15 @@ class Design:
 
     @property
     def services(self) -> Mapping[str, Service]:
-        """Every service there is, by name; those of the cloud are in `cloud.services`."""
+        """The whole service catalogue by name. The services that this cloud runs are in `cloud.services`."""
         return catalogue()
 
     @cached_property
     def analyses(self) -> Mapping[str, Analysis]:
-        """User-visible service -> its fault tree, solved."""
+        """User-visible service -> the analysis of its fault tree."""
         return {each.visible.name: each for each in analyse(self.cloud)}
 
     def hosts_of(self, service: str) -> tuple[Host, ...]:
-        """Hosts that run it; none where the cloud does not have it."""
+        """The hosts that run the service; empty if the cloud does not have it."""
         placement = self.cloud.services.get(service)
         return placement.hosts if placement else ()

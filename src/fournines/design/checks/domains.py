@@ -1,4 +1,4 @@
-"""Failure domains: whether it is known what fails together, and whether zones are apart."""
+"""Failure domains: whether they are declared, and whether availability zones are independent."""
 
 from __future__ import annotations
 
@@ -6,26 +6,26 @@ from collections.abc import Iterable, Mapping
 
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed, verb
-from fournines.design.checks._parts import KEYS, Part, lost_with
+from fournines.design.checks._parts import KEYS, Part, hosts_by_dependency
 from fournines.model.cloud import Cloud, Host
 
 UNKNOWN = Code(
     "DOMAIN-UNKNOWN",
     "warning",
-    "it is not said what hosts hang on",
-    "Checks and predictions take a host without rack, feeds and switches for one that never fails together with "
-    "another. In truth every host has them, so single points of failure there are only unseen, and the prediction is "
-    "too good. A rack's or feed's fault strikes all its hosts at once, which is what redundant hosts do not survive. "
-    "In Gill et al. (2011) redundancy of the network masked only 40 % of a failure's impact.",
+    "failure domains are not declared",
+    "Checks and predictions treat a host without rack, feeds and switches as failing independently of all others. "
+    "Every real host has them, so single points of failure there go undetected and the prediction is optimistic. A "
+    "rack or feed failure hits all its hosts at once, which defeats redundancy between them. In Gill et al. (2011), "
+    "network redundancy masked only 40 % of the impact of failures.",
     "Declare `feeds`, `switches` and `racks`, and give each host its `rack`.",
 )
 ZONE = Code(
     "DOMAIN-ZONE",
     "warning",
     "availability zones share a feed or switch",
-    "Users put two guests in two availability zones so that one always lives. Hosts of two zones with the same only "
-    "feed or switch die together, and both guests with them: the zone's name promises what its wiring does not hold.",
-    "Give hosts of different zones different feeds and switches, or each host two of them.",
+    "Users place two guests in different availability zones so that one survives any failure. If hosts in two zones "
+    "depend on the same single feed or switch, they fail together, and so do both guests.",
+    "Use separate feeds and switches for each zone, or give each host two of each.",
 )
 
 
@@ -39,19 +39,19 @@ class Domains(Check):
 
 
 def _unknown(cloud: Cloud) -> Iterable[Finding]:
-    """Hosts that lack the same are one finding."""
+    """Hosts that lack the same keys share one finding."""
     lacking: dict[tuple[str, ...], list[Host]] = {}
     for host in cloud.hosts:
-        said = {"rack": host.rack, "feeds": host.feeds, "switches": host.switches}
-        if keys := tuple(key for key, value in said.items() if not value):
+        declared = {"rack": host.rack, "feeds": host.feeds, "switches": host.switches}
+        if keys := tuple(key for key, value in declared.items() if not value):
             lacking.setdefault(keys, []).append(host)
     for keys, hosts in lacking.items():
         names = listed(host.name for host in hosts)
         yield UNKNOWN.found(
             names,
-            f"{names} {verb(hosts, 'has', 'have')} no {' and no '.join(keys)}: what fails together with "
-            f"{verb(hosts, 'it', 'them')} is not known, so single points of failure there are not seen, and "
-            "predictions are too good.",
+            f"{names} {verb(hosts, 'has', 'have')} no {' and no '.join(keys)}: "
+            f"{verb(hosts, 'its', 'their')} failure domains are unknown, so single points of failure there go "
+            "undetected and predictions are optimistic.",
             ("hosts", hosts[0].name, keys[0]),
             fix=_declare(keys, hosts[0].name),
         )
@@ -59,24 +59,24 @@ def _unknown(cloud: Cloud) -> Iterable[Finding]:
 
 def _declare(keys: tuple[str, ...], host: str) -> str:
     if "rack" in keys:
-        return f"declare `racks` with their `feeds` and `switches`, and name each host's: hosts.{host}.rack"
-    return f"name the {' and '.join(keys)} of each host's rack under `racks`, or its own: hosts.{host}.{keys[0]}"
+        return f"declare `racks` with their `feeds` and `switches`, and set each host's rack: hosts.{host}.rack"
+    return f"set {' and '.join(keys)} on each rack under `racks`, or on each host: hosts.{host}.{keys[0]}"
 
 
 def _zones(cloud: Cloud) -> Iterable[Finding]:
-    for part, hosts in lost_with(cloud.having("compute")).items():
+    for part, hosts in hosts_by_dependency(cloud.having("compute")).items():
         zones = _by_zone(hosts)
         if len(zones) < 2:
             continue
-        told = "; ".join(f"{zone}: {listed(host.name for host in each)}" for zone, each in zones.items())
+        text = "; ".join(f"{zone}: {listed(host.name for host in each)}" for zone, each in zones.items())
         one = hosts[-1]
         yield ZONE.found(
             str(part),
-            f"hosts of {len(zones)} availability zones have no other {part.kind} than {part.name} ({told}): when it "
-            "fails, guests that users put in different zones die together.",
+            f"hosts in {len(zones)} availability zones depend on {part.kind} {part.name} alone ({text}): if it "
+            "fails, guests in different zones go down together.",
             _zone_loc(one, part),
-            fix=f"give the hosts of each zone other {KEYS[part.kind]}, or each of them two: "
-            f"hosts.{one.name}.{KEYS[part.kind]}, or those of its rack",
+            fix=f"give each zone separate {KEYS[part.kind]}, or each host two: "
+            f"hosts.{one.name}.{KEYS[part.kind]}, or the same key on its rack",
         )
 
 
@@ -88,6 +88,6 @@ def _by_zone(hosts: Iterable[Host]) -> Mapping[str, list[Host]]:
 
 
 def _zone_loc(host: Host, part: Part) -> tuple[str, ...]:
-    """Where the host's feeds or switches are said: with its rack, if it has one."""
+    """The key path of the host's feeds or switches: under its rack, if it has one."""
     key = KEYS[part.kind]
     return ("racks", host.rack, key) if host.rack else ("hosts", host.name, key)

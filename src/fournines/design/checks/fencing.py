@@ -1,9 +1,10 @@
-"""Fencing: whether a host that is lost can be shown to be dead, so that others may take over what must never run twice.
-The VIP is not of that kind: it moves at once.
+"""Fencing (STONITH): whether a failed host can be confirmed off, so that its singleton resources can fail over.
 
-Fenced are controllers, by Pacemaker, and compute hosts, before their guests are started elsewhere. Nobody fences a
-storage or network host: Ceph's monitors and VRRP decide without. A lab's BMCs are made by nines, on other power and by
-another path than any host's, so nothing is found there.
+The VIP is not such a resource: it moves without fencing.
+
+Pacemaker fences controllers, and compute hosts are fenced before evacuation. Storage and network hosts are never
+fenced: Ceph's monitors and VRRP do not need it. A lab's virtual BMCs share neither power nor network path with their
+hosts, so labs are not checked.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from ipaddress import IPv4Address
 
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed, verb
-from fournines.design.checks._parts import KEYS, Part, hanging_on, missed
+from fournines.design.checks._parts import KEYS, Part, affected, single_dependencies
 from fournines.model.cloud import Bmc, Cloud, Host
 
 _SOURCE = "Pacemaker Explained, chapter Fencing"
@@ -22,61 +23,60 @@ _SOURCE = "Pacemaker Explained, chapter Fencing"
 NONE = Code(
     "FENCE-NONE",
     "error",
-    "a controller that nobody can fence",
-    "A host that went silent may still be alive. The VIP moves all the same, but what must never run twice (instance "
-    "HA, a volume manager or a database under active-backup) Pacemaker starts elsewhere only once the host's power is "
-    "confirmed to be off, and without a BMC it waits for a human. A host that is half dead meanwhile goes on answering "
-    "for the VIP. Where no host has a fence device at all, Pacemaker starts no resource, so the VIP never comes up.",
-    "A `bmc` for each controller: address, system, username, password_file.",
+    "a controller cannot be fenced",
+    "An unresponsive host may still be running. The VIP moves anyway, but Pacemaker restarts singleton resources "
+    "(instance HA, an active-backup volume manager or database) elsewhere only after fencing (STONITH) confirms that "
+    "the host is off. Without a BMC it waits for an operator, and a partly failed host may go on answering for the "
+    "VIP. If no host has a fence device, Pacemaker starts no resources at all, so the VIP never comes up.",
+    "Add a `bmc` to each controller: address, system, username, password_file.",
 )
 COMPUTE = Code(
     "FENCE-COMPUTE",
     "warning",
-    "compute hosts that nobody can fence",
-    "A guest may be started elsewhere only when its old host is certainly dead: else two of it write to one disk, "
-    "which destroys the file system. Without fencing nothing can be certain, so the guests of a silent host stay down "
-    "until a human has looked. A host fails four times a year (Dantas 2012: hardware 8760 h, system 2893 h); with 100 "
-    "hosts that is once a day.",
-    "A `bmc` for each compute host: address, system, username, password_file.",
+    "compute hosts cannot be fenced",
+    "A guest may be evacuated only when its host is confirmed off. Otherwise two copies of the VM write to the same "
+    "disk and corrupt its file system. Without fencing, the guests of an unresponsive host stay down until an operator "
+    "intervenes. A host fails four times a year (MTTF in Dantas 2012: hardware 8760 h, OS 2893 h); with 100 hosts that "
+    "is once a day.",
+    "Add a `bmc` to each compute host: address, system, username, password_file.",
 )
 FEED = Code(
     "FENCE-FEED",
     "warning",
-    "a BMC dies with its host's only power",
-    "When the one feed fails, host and BMC go dark together. A host without power looks just like one without network, "
-    "so nobody can confirm that it is dead, and what must never run twice is started nowhere else: guests, instance "
-    f"HA. {_SOURCE}: at least one fence device of a host must not share its power. It is the most usual hole in "
-    "fencing by IPMI or Redfish, for a BMC draws its power from its host's.",
-    "A second feed for the host (`feeds` of the host or its rack), or a BMC on another one (`bmc.feeds`).",
+    "a BMC shares its host's only power feed",
+    "When that feed fails, the host and its BMC lose power together. Power loss looks the same as a network failure, "
+    "so fencing cannot confirm that the host is off, and neither guests nor instance HA fail over. "
+    f"{_SOURCE}: at least one fence device must not share power with its target. This is the most common gap in IPMI "
+    "and Redfish fencing, because a BMC draws power from its host's supply.",
+    "Give the host a second feed (`feeds` on the host or its rack), or power the BMC from another one (`bmc.feeds`).",
 )
 PATH = Code(
     "FENCE-PATH",
     "error",
-    "a BMC is reached through what it must fence",
-    "Fencing is asked for when a host is not reachable. If the BMC is reached by the very same way, it is asked in "
-    f"vain exactly then, and what waits for it waits until the way is back. {_SOURCE}: fence devices must rely neither "
-    "on their target nor on the cluster's own network. A top-of-rack switch fails in 5 % of all years (Gill et al. "
-    "2011).",
-    "An address of the BMC's own, and a switch that its host does not hang on (`bmc.switches`).",
+    "a BMC shares its host's network path",
+    "Fencing is needed when a host is unreachable. If its BMC uses the same network path, fencing fails at exactly "
+    f"that moment, and failover blocks until the path is restored. {_SOURCE}: fence devices must depend neither on "
+    "their target nor on the cluster network. About 5 % of top-of-rack switches fail per year (Gill et al. 2011).",
+    "Give the BMC its own address, and a switch that its host does not depend on (`bmc.switches`).",
 )
 NAMED = Code(
     "FENCE-NAME",
     "note",
-    "BMCs are found by a name server",
-    "The name is looked up when a host is to be fenced, and just then the name server may be gone too: with the host, "
-    "its switch or its rack. As a guest of this cloud it may be what waits to be started elsewhere, until its old "
-    "host is fenced, until its name is found. `/etc/hosts` knows the cloud's hosts, not their BMCs.",
-    "Say the address in `bmc.address`, where its certificate is made out to that too; or have name servers elsewhere.",
+    "fencing depends on DNS",
+    "A BMC's name is resolved when its host must be fenced, and the DNS server may have failed with that host, its "
+    "switch or its rack. If the DNS server is a guest of this cloud, the result can be a deadlock: its evacuation "
+    "waits for fencing, which waits for DNS. `/etc/hosts` lists the cloud's hosts, but not their BMCs.",
+    "Put an IP address in `bmc.address` if the BMC's certificate covers it, or run DNS outside this cloud.",
 )
 SHARED = Code(
     "FENCE-SHARED",
     "note",
-    "BMCs hang on one switch or feed",
-    "An out-of-band network of one switch is usual, and its loss alone stops nothing. But while it lasts no host can "
-    "be fenced, so what must never run twice is not taken over from the next one that dies: guests, instance HA. Two "
-    "failures at a time are rare as long as somebody "
-    "sees the first: a switch is down an hour a year in twenty (Gill et al., 2011).",
-    "Watch it, and repair it as if the cloud were down; or a second out-of-band switch for some of the BMCs.",
+    "BMCs share one switch or feed",
+    "An out-of-band network with a single switch is common, and its failure alone causes no outage. But no host can "
+    "be fenced until it is repaired, so guests and instance HA do not fail over from the next host that fails. Such a "
+    "double failure is rare if the first one is noticed: a switch is down for about an hour once in twenty years "
+    "(Gill et al. 2011).",
+    "Monitor it and treat its failure as an outage, or move some BMCs to a second out-of-band switch.",
 )
 
 
@@ -88,19 +88,19 @@ class Fencing(Check):
         if not design.cloud.profile.production_checks:
             return
         controllers = _controllers(design)
-        chosen = {host.name for host in controllers}
-        computes = [host for host in design.cloud.having("compute") if host.name not in chosen]
+        controller_names = {host.name for host in controllers}
+        computes = [host for host in design.cloud.having("compute") if host.name not in controller_names]
         yield from _unfenced(design, controllers)
         yield from _unfenced_computes(computes)
         yield from _same_power(design, controllers, computes)
         yield from _same_address(design.cloud)
-        yield from _named([*controllers, *computes])
+        yield from _dns_names([*controllers, *computes])
         yield from _same_switch(design, controllers, computes)
         yield from _shared(controllers, computes)
 
 
 def _controllers(design: Design) -> Sequence[Host]:
-    """Those whose work another one takes over. One alone has nobody to fence it."""
+    """The controllers that need fencing. A single controller has no peer to fence it or to take over."""
     hosts = design.hosts_of("pacemaker")
     return hosts if len(hosts) > 1 else ()
 
@@ -112,13 +112,15 @@ def _unfenced(design: Design, controllers: Sequence[Host]) -> Iterable[Finding]:
     names = _names(lacking)
     every = len(lacking) == len(controllers)
     if every:
-        follows = f"Pacemaker starts nothing without any fence device: the VIP never comes up. {_clients(design)}"
+        effect = (
+            f"without any fence device Pacemaker starts nothing, so the VIP never comes up. {_client_impact(design)}"
+        )
     else:
         lost = verb(lacking, "it", "one of them")
-        follows = f"when {lost} is lost nobody can confirm that it is dead, and {_waiting(design)}"
+        effect = f"if {lost} fails it cannot be fenced, and {_blocked_failover(design)}"
     yield NONE.found(
         names,
-        f"{names} {verb(lacking, 'has', 'have')} no bmc: {follows}",
+        f"{names} {verb(lacking, 'has', 'have')} no bmc: {effect}",
         ("hosts", lacking[0].name, "bmc"),
         fix=_give_bmc(lacking),
         severity="error" if every else "warning",
@@ -130,9 +132,8 @@ def _unfenced_computes(computes: Sequence[Host]) -> Iterable[Finding]:
     if lacking:
         yield COMPUTE.found(
             _names(lacking),
-            f"{_names(lacking)} {verb(lacking, 'has', 'have')} no bmc: when such a host goes silent its guests cannot "
-            "be started elsewhere without the risk of two that write to one disk, so they stay down until a human "
-            "has looked.",
+            f"{_names(lacking)} {verb(lacking, 'has', 'have')} no bmc: the guests of an unresponsive host cannot be "
+            "evacuated without risking two writers on one disk, so they stay down until an operator intervenes.",
             ("hosts", lacking[0].name, "bmc"),
             fix=_give_bmc(lacking),
         )
@@ -145,21 +146,21 @@ def _give_bmc(hosts: Sequence[Host]) -> str:
 
 def _same_power(design: Design, controllers: Sequence[Host], computes: Sequence[Host]) -> Iterable[Finding]:
     for control, hosts in ((True, controllers), (False, computes)):
-        for part, struck in _dying_together(hosts, "feed").items():
-            one = struck[0].name
+        for part, exposed in _shared_with_bmc(hosts, "feed").items():
+            one = exposed[0].name
             yield FEED.found(
-                f"{_names(struck)} on {part}",
-                f"{_names(struck)} {verb(struck, 'and its BMC have', 'and their BMCs have')} no other power than "
-                f"{part}: when it fails {verb(struck, 'the host', 'they')} cannot be confirmed dead, and "
-                + (_waiting(design) if control else "guests cannot be started elsewhere."),
+                f"{_names(exposed)} on {part}",
+                f"{_names(exposed)} {verb(exposed, 'and its BMC are', 'and their BMCs are')} powered only by "
+                f"{part}: if it fails, {verb(exposed, 'the host', 'they')} cannot be fenced, and "
+                + (_blocked_failover(design) if control else "guests cannot be evacuated."),
                 ("hosts", one, "bmc", "feeds"),
-                fix=f"give hosts.{one}.feeds a second feed, or say in hosts.{one}.bmc.feeds another one that feeds it",
+                fix=f"add a second feed to hosts.{one}.feeds, or set hosts.{one}.bmc.feeds to a separate feed",
             )
 
 
 def _same_address(cloud: Cloud) -> Iterable[Finding]:
-    """BMCs at an address that a host of the cloud has."""
-    owners: dict[str, str] = {cloud.vip: "the vip"}
+    """BMCs whose address belongs to a host of the cloud, or is the VIP."""
+    owners: dict[str, str] = {cloud.vip: "the VIP"}
     for host in cloud.hosts:
         owners[host.name] = host.name
         owners |= {str(address): host.name for address in host.addresses.values()}
@@ -168,88 +169,88 @@ def _same_address(cloud: Cloud) -> Iterable[Finding]:
     wrong = [(host, host.bmc) for host in cloud.hosts if host.bmc is not None and host.bmc.address in owners]
     if not wrong:
         return
-    told = [f"{host.name}'s at {bmc.address}, which is {_owner(host, owners[bmc.address])}" for host, bmc in wrong]
+    texts = [f"{host.name}'s at {bmc.address}, which is {_owner(host, owners[bmc.address])}" for host, bmc in wrong]
     one = wrong[0][0].name
     yield PATH.found(
         f"BMC of {_names([host for host, _ in wrong])}",
-        f"BMCs must outlive hosts, and {verb(wrong, 'this one is', 'these are')} a host's own address: "
-        f"{'; '.join(told[:3])}{f'; and {len(told) - 3} more' if len(told) > 3 else ''}. "
-        "When that host is down nobody answers there, the fence fails, and what must never run twice stays down.",
+        f"a BMC must stay reachable when its host is down, but {verb(wrong, 'this one uses', 'these use')} a host's "
+        "address: "
+        f"{'; '.join(texts[:3])}{f'; and {len(texts) - 3} more' if len(texts) > 3 else ''}. "
+        "While that host is down, fencing fails and singleton resources do not fail over.",
         ("hosts", one, "bmc", "address"),
-        fix=f"say in hosts.{one}.bmc.address the BMC's own address, best in a network that no host is on",
+        fix=f"set hosts.{one}.bmc.address to the BMC's own address, preferably on an out-of-band network",
     )
 
 
-def _named(hosts: Sequence[Host]) -> Iterable[Finding]:
+def _dns_names(hosts: Sequence[Host]) -> Iterable[Finding]:
     named = [host for host in hosts if host.bmc and re.search("[g-z-]", host.bmc.address.lower())]
     if named:
         yield NAMED.found(
             f"BMC of {_names(named)}",
-            f"{_names(named)} can be fenced only while a name server answers: one that is lost with a host, or is a "
-            "guest there, keeps that host's work from being taken over",
+            f"{_names(named)} can be fenced only while DNS works: a DNS server that fails with a host, or runs as a "
+            "guest on it, blocks failover from that host",
             ("hosts", named[0].name, "bmc", "address"),
         )
 
 
 def _owner(host: Host, owner: str) -> str:
-    return "its host's own" if owner == host.name else owner if owner == "the vip" else f"{owner}'s"
+    return "its host's own" if owner == host.name else owner if owner == "the VIP" else f"{owner}'s"
 
 
 def _same_switch(design: Design, controllers: Sequence[Host], computes: Sequence[Host]) -> Iterable[Finding]:
     for control, hosts in ((True, controllers), (False, computes)):
-        for part, struck in _dying_together(hosts, "switch").items():
-            inside = sorted({name for host in struck if (name := _network(design.cloud, host)) is not None})
-            one = struck[0].name
+        for part, exposed in _shared_with_bmc(hosts, "switch").items():
+            inside = sorted({name for host in exposed if (name := _network(design.cloud, host)) is not None})
+            one = exposed[0].name
             yield PATH.found(
-                f"{_names(struck)} on {part}",
-                f"{_names(struck)} {verb(struck, 'and its BMC are', 'and their BMCs are')} reached through {part} only"
-                + (f", the BMC by the cloud's own {listed(inside)} network" if inside else "")
-                + f": when it fails {verb(struck, 'the host', 'they')} cannot be confirmed dead, and "
-                + (_waiting(design) if control else "guests cannot be started elsewhere."),
+                f"{_names(exposed)} on {part}",
+                f"{_names(exposed)} {verb(exposed, 'and its BMC are', 'and their BMCs are')} reachable only via {part}"
+                + (f", the BMC on the cloud's own {listed(inside)} network" if inside else "")
+                + f": if it fails, {verb(exposed, 'the host', 'they')} cannot be fenced, and "
+                + (_blocked_failover(design) if control else "guests cannot be evacuated."),
                 ("hosts", one, "bmc", "switches"),
-                fix=f"say in hosts.{one}.bmc.switches the out-of-band switch that it is reached by, or give "
-                f"hosts.{one}.switches a second one",
+                fix=f"set hosts.{one}.bmc.switches to the BMC's out-of-band switch, or add a second switch to "
+                f"hosts.{one}.switches",
                 severity="warning",
             )
 
 
 def _shared(controllers: Sequence[Host], computes: Sequence[Host]) -> Iterable[Finding]:
-    """One switch or feed under every BMC, or under those of several controllers, while the hosts themselves would
-    outlive it."""
+    """A switch or feed that all BMCs, or those of several controllers, depend on while their hosts do not."""
     fenced = [(host, host.bmc) for host in (*controllers, *computes) if host.bmc is not None]
     behind: dict[Part, list[Host]] = {}
     for host, bmc in fenced:
-        for part in _only(host, bmc):
+        for part in _bmc_dependencies(host, bmc):
             behind.setdefault(part, []).append(host)
     for part, hosts in sorted(behind.items()):
         every = len(hosts) == len(fenced)
         several = len(hosts) > 1 and (every or len([host for host in hosts if host in controllers]) > 1)
-        if not several or any(part in hanging_on(host) for host in hosts):
+        if not several or any(part in single_dependencies(host) for host in hosts):
             continue
         yield SHARED.found(
             str(part),
-            f"the BMCs of {_names(hosts)} all hang on {part}. Its loss stops nothing by itself, but until it is back "
-            f"{'no host' if every else 'none of these'} can be fenced: what must never run twice stays down with the "
-            "next one that dies.",
+            f"the BMCs of {_names(hosts)} all depend on {part}. Its failure alone causes no outage, but until it is "
+            f"repaired {'no host' if every else 'none of these'} can be fenced, so guests and singleton resources do "
+            "not fail over.",
             ("hosts", hosts[0].name, "bmc", KEYS[part.kind]),
-            fix=f"watch {part} and repair it at once; or put some BMCs on another one (bmc.{KEYS[part.kind]})",
+            fix=f"monitor {part} and repair it promptly, or move some BMCs to another one (bmc.{KEYS[part.kind]})",
         )
 
 
-def _dying_together(hosts: Iterable[Host], kind: str) -> Mapping[Part, list[Host]]:
-    """Feed or switch -> hosts that hang on it alone, with their BMC."""
+def _shared_with_bmc(hosts: Iterable[Host], kind: str) -> Mapping[Part, list[Host]]:
+    """Feed or switch -> the hosts that fail with it together with their BMC."""
     found: dict[Part, list[Host]] = {}
     for host in hosts:
         if host.bmc is None:
             continue
-        for part in {*hanging_on(host)}.intersection(_only(host, host.bmc)):
+        for part in {*single_dependencies(host)}.intersection(_bmc_dependencies(host, host.bmc)):
             if part.kind == kind:
                 found.setdefault(part, []).append(host)
     return found
 
 
-def _only(host: Host, bmc: Bmc) -> Iterable[Part]:
-    """What the BMC cannot be without: its only feed, its only switch."""
+def _bmc_dependencies(host: Host, bmc: Bmc) -> Iterable[Part]:
+    """The BMC's feed and switch, if it has only one of that kind."""
     feeds = host.feeds if bmc.feeds is None else bmc.feeds
     switches = host.switches if bmc.switches is None else bmc.switches
     if len(feeds) == 1:
@@ -259,7 +260,7 @@ def _only(host: Host, bmc: Bmc) -> Iterable[Part]:
 
 
 def _network(cloud: Cloud, host: Host) -> str | None:
-    """The cloud's network in which the host's BMC has its address; None: in none, or it is a name."""
+    """The cloud network that contains the BMC's address; None if there is none or the address is a DNS name."""
     try:
         address = IPv4Address(host.bmc.address) if host.bmc else None
     except ValueError:
@@ -267,29 +268,29 @@ def _network(cloud: Cloud, host: Host) -> str | None:
     return next((name for name, each in cloud.networks.items() if address is not None and address in each.cidr), None)
 
 
-def _clients(design: Design) -> str:
-    """What clients wait for when Pacemaker moves nothing."""
+def _client_impact(design: Design) -> str:
+    """A sentence on the client impact when Pacemaker starts no resources."""
     moved = [
         name
         for name, placement in design.cloud.services.items()
         if placement.strategy.supervisor == "pacemaker" and placement.hosts
     ]
-    return f"Without {listed(moved)} clients go without {listed(missed(design.cloud, moved))}."
+    return f"Without {listed(moved)}, clients lose {listed(affected(design.cloud, moved))}."
 
 
-def _waiting(design: Design) -> str:
-    """What Pacemaker takes over from a controller only once that is off."""
-    kept = [
+def _blocked_failover(design: Design) -> str:
+    """The end of a sentence on the services that cannot fail over from an unfenced controller."""
+    blocked = [
         name
         for name, placement in design.cloud.services.items()
         if placement.strategy.supervisor == "pacemaker" and placement.failover and placement.failover.fenced
         if placement.hosts
     ]
-    if not kept:
-        return "it may go on answering for the VIP beside the next holder."
-    clients = missed(design.cloud, kept)
-    follows = f" Meanwhile clients go without {listed(clients)}." if clients else ""
-    return f"{listed(kept)} {verb(kept, 'runs', 'run')} nowhere else until a human has looked.{follows}"
+    if not blocked:
+        return "it may go on answering for the VIP alongside the new holder."
+    clients = affected(design.cloud, blocked)
+    effect = f" Meanwhile clients lose {listed(clients)}." if clients else ""
+    return f"{listed(blocked)} {verb(blocked, 'does', 'do')} not fail over until an operator intervenes.{effect}"
 
 
 def _names(hosts: Iterable[Host]) -> str:

@@ -1,4 +1,4 @@
-"""What a check says, and what `nines explain` tells of it."""
+"""Findings, and the explanations of their codes for `nines explain`."""
 
 from __future__ import annotations
 
@@ -7,51 +7,57 @@ from typing import Literal
 
 Severity = Literal["error", "warning", "note"]
 SEVERITIES: tuple[Severity, ...] = ("error", "warning", "note")
-"""Worst first. An error keeps `nines up` from building."""
+"""Most severe first. An error blocks `nines up` unless it is accepted."""
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One weak point of one cloud."""
+    """One weakness in one cloud's design."""
 
     code: str
     severity: Severity
     subject: str
-    """Whom it is about: a host, a rack, a service, a network."""
+    """The affected host, rack, service or network."""
     why: str
-    """What is so, and what follows for clients."""
+    """The problem and its effect on clients."""
     fix: str
     loc: tuple[str, ...]
-    """Keys of the spec that say it, from the root; parts that the file does not have are passed over."""
+    """The key path in the cloud file, from the root. Keys that the file omits are skipped when it is located."""
 
 
 @dataclass(frozen=True, slots=True)
 class Code:
-    """A kind of finding. Its code is never given to another kind, nor changed."""
+    """A kind of finding. Its code is never changed or reused."""
 
     code: str
     severity: Severity
     title: str
-    """What is wrong, in a few words."""
+    """The problem in a few words."""
     why: str
-    """What happens in such a cloud, with figures or a source where there are some: for `nines explain`."""
+    """The consequences, with figures and sources where available. Shown by `nines explain`."""
     fix: str
-    """What to do about it, in general."""
+    """The general remedy."""
     builds: bool = True
-    """Whether a cloud in which it is accepted can be built: not under a strategy that nothing here builds."""
+    """Whether the cloud can be built once the finding is accepted. False for strategies that are only modelled."""
 
     def found(
         self, subject: str, why: str, loc: tuple[str, ...] = (), *, fix: str = "", severity: Severity | None = None
     ) -> Finding:
-        """This kind of finding in a cloud; `fix` and `severity` where they are not the usual ones."""
-        return Finding(self.code, severity or self.severity, subject, _ended(why), _begun(_ended(fix or self.fix)), loc)
+        """Create a finding of this kind. `fix` and `severity` override the code's defaults."""
+        return Finding(
+            self.code,
+            severity or self.severity,
+            subject,
+            _with_period(why),
+            _capitalized(_with_period(fix or self.fix)),
+            loc,
+        )
 
 
-def _ended(text: str) -> str:
-    """With a full stop."""
+def _with_period(text: str) -> str:
     return text if text.endswith(".") else f"{text}."
 
 
-def _begun(text: str) -> str:
-    """With a capital; what is found may begin with a name, which is left as it is."""
+def _capitalized(text: str) -> str:
+    """Applied to `fix` only: `why` may begin with a name, whose case must be preserved."""
     return text[:1].upper() + text[1:]

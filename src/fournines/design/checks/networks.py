@@ -1,4 +1,4 @@
-"""Networks: links, packet sizes, who shares one, and addresses for guests."""
+"""Networks: link redundancy, MTU, traffic separation and floating IP addresses."""
 
 from __future__ import annotations
 
@@ -10,74 +10,74 @@ from fournines.services.ceph import cluster as ceph
 from fournines.services.pacemaker.corosync import knet_networks
 
 _VXLAN = 50
-"""Bytes that Neutron takes off for VXLAN over IPv4: 14 Ethernet, 20 IP, 8 UDP, 8 VXLAN."""
-_LEAST_MTU = 1280
-"""Below it IPv6 does not work (RFC 8200)."""
-_USUAL_MTU = 1500
+"""Bytes that Neutron subtracts for VXLAN over IPv4: 14 Ethernet, 20 IP, 8 UDP, 8 VXLAN."""
+_MIN_MTU = 1280
+"""The minimum for IPv6 (RFC 8200)."""
+_ETHER_MTU = 1500
 _FEW_ADDRESSES = 16
 
 ONE_LINK = Code(
     "NET-ONE-LINK",
     "error",
-    "a trunk with fewer than two switches",
-    "`trunk: true` says that hosts are on the network by links to two switches at least, bonded, so that one may fail. "
-    "A host with one switch is lost with it, and with its cable. Predictions and other checks believe the key. "
-    "About 5 % of top-of-rack switches fail in a year (Gill 2011).",
-    "Name both switches (racks.*.switches or hosts.*.switches), or take `trunk: true` off the network.",
+    "a trunk has fewer than two switches",
+    "`trunk: true` declares that each host has bonded links to at least two switches, so that one may fail. A host "
+    "with one switch is cut off when that switch or its cable fails. Predictions and other checks rely on this key. "
+    "About 5 % of top-of-rack switches fail per year (Gill 2011).",
+    "List both switches (racks.*.switches or hosts.*.switches), or remove `trunk: true` from the network.",
 )
 UNBONDED = Code(
     "NET-UNBONDED",
     "warning",
-    "hosts on two switches have a network by one of them",
-    "A host with two switches is taken to live while either does, here and in predictions. Of a network that is no "
-    "trunk that does not hold: its one link goes to one switch. Where management is plugged into the left one and "
-    "storage into the right one, the loss of either stops the cloud, though every host names both.",
-    "Bond the links over both switches, and say `trunk: true` under the network; or name for each host the one switch "
-    "that it cannot be without.",
+    "a network is not bonded across both switches",
+    "Checks and predictions assume that a host with two switches survives the failure of either. That is false for a "
+    "network that is not a trunk, whose single link goes to one switch. If management is cabled to one switch and "
+    "storage to the other, either failure stops the cloud, although every host lists both.",
+    "Bond the links across both switches and set `trunk: true` on the network, or list for each host only the switch "
+    "that it depends on.",
 )
 MTU = Code(
     "NET-MTU",
     "warning",
-    "guests' packets are smaller than usual",
-    "Guests' networks are VXLAN over the tunnel network, which takes 50 bytes of each packet. With 1500 there, guests "
-    "have 1450. They are told by DHCP, and most obey; containers in them, VPNs and images with a fixed 1500 send "
-    "larger ones, which are dropped: a connection opens and then hangs. Below 1280 IPv6 does not work at all "
-    "(RFC 8200), which is an error. In a lab 1500 is usual, so there it is a note.",
-    "Set `mtu: 1550` or more for the tunnel network, such as 9000, on its switches too.",
+    "the guest MTU is below 1500",
+    "Tenant networks use VXLAN over the tunnel network, with 50 bytes of overhead: an MTU of 1500 leaves guests 1450. "
+    "DHCP advertises that value and most guests apply it. Containers, VPNs and images with a fixed MTU of 1500 send "
+    "larger packets, which are dropped: connections open and then hang. Below 1280, IPv6 does not work at all "
+    "(RFC 8200), which is an error. In a lab 1500 is normal, so there it is a note.",
+    "Set `mtu` to 1550 or more (such as 9000) on the tunnel network and on its switches.",
 )
 STORAGE_SHARED = Code(
     "NET-STORAGE-SHARED",
     "warning",
-    "storage and control share a network",
-    "Without a network `storage` Ceph's daemons and clients meet on the management network. When a disk or a host is "
-    "lost its copies are made anew at the speed of the network: Corosync's token, Galera's commits and the API then "
-    "wait behind it. Corosync that misses its token has healthy hosts fenced, at the worst time.",
+    "storage and control traffic share a network",
+    "Without a `storage` network, Ceph's daemons and clients use the management network. After a disk or host "
+    "failure, recovery traffic saturates it and delays Corosync's token, Galera's commits and API requests. When "
+    "Corosync loses its token, healthy hosts are fenced in the middle of the recovery.",
     "Declare networks.storage, and put every control, compute and storage host on it (hosts.*.networks.storage).",
 )
 EXTERNAL_SMALL = Code(
     "NET-EXTERNAL-SMALL",
     "warning",
     "few addresses for floating IPs",
-    "Each floating IP and each router takes an address of the external network. The gateway and the network hosts have "
-    "theirs. When none is left, neither routers nor floating IPs can be made, for any project.",
-    "Give networks.external a larger cidr, or more of it (floating).",
+    "Each floating IP and each router needs an address on the external network, besides those of the gateway and the "
+    "network hosts. When the pool is exhausted, no project can create routers or floating IPs.",
+    "Give networks.external a larger `cidr` or a larger `floating` range.",
 )
 EXTERNAL_GATEWAY = Code(
     "NET-EXTERNAL-GATEWAY",
     "warning",
-    "no way out of the external network",
-    "Guests' routers send what is for elsewhere to the gateway of the external network, which `nines demo` makes as "
-    "the cloud file says. Without one guests reach only who is on that network, and floating IPs answer nobody else. "
-    "Nor do network hosts notice then that an uplink lets nothing through.",
-    "Say networks.external.gateway: the address of the router there.",
+    "the external network has no gateway",
+    "Neutron routers send outbound traffic to the gateway of the external network, which `nines demo` creates from the "
+    "cloud file. Without a gateway, guests and floating IPs can communicate only within that subnet. Network hosts "
+    "also cannot detect an uplink that drops all traffic.",
+    "Set networks.external.gateway to the address of the upstream router.",
 )
 ONE_KNET_LINK = Code(
     "NET-ONE-KNET-LINK",
     "warning",
-    "Corosync has one link",
-    "Corosync uses the networks that all controllers share, management first, at most two. With one, trouble there, "
-    "such as a wrong VLAN or a full link, parts the members: each is taken for dead by the others and fenced, though "
-    "nothing of it has failed. With two links it goes on by the other one.",
+    "Corosync has only one link",
+    "Corosync uses up to two networks that all controllers share, management first. With one link, any problem on it, "
+    "such as a wrong VLAN or saturation, partitions the cluster, and healthy hosts are fenced. With two links, knet "
+    "fails over to the other one.",
     "Put every controller on one more network, such as storage (hosts.*.networks.storage).",
 )
 
@@ -100,13 +100,13 @@ def _trunks(design: Design) -> Iterable[Finding]:
         if not network.trunk:
             continue
         on = [host for host in design.cloud.hosts if network.name in host.addresses]
-        if thin := [host for host in on if len(set(host.switches)) < 2]:
-            wired = sorted({switch for host in thin for switch in host.switches})
-            by = f"by switch {listed(wired)} only" if wired else "and no switch of theirs is named"
+        if single_homed := [host for host in on if len(set(host.switches)) < 2]:
+            wired = sorted({switch for host in single_homed for switch in host.switches})
+            by = f"only switch {listed(wired)}" if wired else "no declared switch"
             yield ONE_LINK.found(
                 f"network {network.name}",
-                f"it is said to be a trunk, but {listed(host.name for host in thin)} of its {len(on)} hosts "
-                f"{'are' if len(thin) > 1 else 'is'} on it {by}: the loss of one switch cuts them off",
+                f"declared as a trunk, but {listed(host.name for host in single_homed)} of its {len(on)} hosts "
+                f"{'have' if len(single_homed) > 1 else 'has'} {by}: one switch failure cuts them off",
                 ("networks", network.name, "trunk"),
             )
 
@@ -114,18 +114,18 @@ def _trunks(design: Design) -> Iterable[Finding]:
 def _unbonded(design: Design) -> Iterable[Finding]:
     if not design.cloud.profile.production_checks:
         return
-    doubled = [host for host in design.cloud.hosts if len(set(host.switches)) > 1]
+    dual_homed = [host for host in design.cloud.hosts if len(set(host.switches)) > 1]
     single = [
         network.name
         for network in design.cloud.networks.values()
-        if not network.trunk and any(network.name in host.addresses for host in doubled)
+        if not network.trunk and any(network.name in host.addresses for host in dual_homed)
     ]
     if single:
-        names = listed(host.name for host in doubled)
+        names = listed(host.name for host in dual_homed)
         yield UNBONDED.found(
             f"{verb(single, 'network', 'networks')} {listed(single)}",
-            f"{names} name several switches, and {listed(single)} {verb(single, 'is no trunk', 'are no trunks')}: the "
-            "one switch that a link goes to takes its host off that network, and that is not counted",
+            f"{names} list several switches, but {listed(single)} {verb(single, 'is not a trunk', 'are not trunks')}: "
+            "one switch failure takes a host off such a network, and predictions do not count that",
             ("networks", single[0]),
         )
 
@@ -134,21 +134,21 @@ def _mtu(design: Design) -> Iterable[Finding]:
     if not design.hosts_of("neutron-openvswitch"):
         return
     networks = design.cloud.networks
-    # As Neutron is told it.
-    carrier = networks.get("tunnel") or networks["management"]
-    guests = carrier.mtu - _VXLAN
-    if guests >= _USUAL_MTU:
+    # The same network that Neutron is configured to use.
+    underlay = networks.get("tunnel") or networks["management"]
+    guests = underlay.mtu - _VXLAN
+    if guests >= _ETHER_MTU:
         return
-    if guests < _LEAST_MTU:
-        severity, then = "error", f"IPv6 needs {_LEAST_MTU}, and many programs of IPv4 count on as much"
+    if guests < _MIN_MTU:
+        severity, effect = "error", f"IPv6 needs {_MIN_MTU}, and many IPv4 applications assume at least that"
     else:
         severity = "warning" if design.cloud.profile.production_checks else "note"
-        then = f"what counts on {_USUAL_MTU} sends packets that are dropped, and its connections hang"
+        effect = f"software that assumes {_ETHER_MTU} sends packets that are dropped, and its connections hang"
     yield MTU.found(
-        f"network {carrier.name}",
-        f"packets of {carrier.mtu} bytes leave guests {guests}, for VXLAN takes {_VXLAN}: {then}",
-        ("networks", carrier.name, "mtu"),
-        fix=f"Set networks.{carrier.name}.mtu to {_USUAL_MTU + _VXLAN} or more, such as 9000, on its switches too.",
+        f"network {underlay.name}",
+        f"an MTU of {underlay.mtu} leaves guests {guests} after {_VXLAN} bytes of VXLAN overhead: {effect}",
+        ("networks", underlay.name, "mtu"),
+        fix=f"Set networks.{underlay.name}.mtu to {_ETHER_MTU + _VXLAN} or more (such as 9000), on the switches too.",
         severity=severity,
     )
 
@@ -160,8 +160,8 @@ def _storage(design: Design) -> Iterable[Finding]:
     disks = sum(len(host.disks) for host in hosts)
     yield STORAGE_SHARED.found(
         "network management",
-        f"{disks} disks of {len(hosts)} storage hosts are written, and copied anew after a loss, over the network of "
-        "Corosync, Galera and the API: those then wait, and Corosync may take healthy hosts for dead",
+        f"I/O and recovery traffic for {disks} disks on {len(hosts)} storage hosts shares a network with Corosync, "
+        "Galera and the APIs: it delays them, and Corosync may declare healthy hosts dead",
         ("networks",),
     )
 
@@ -173,19 +173,19 @@ def _external(design: Design) -> Iterable[Finding]:
     if external.gateway is None:
         yield EXTERNAL_GATEWAY.found(
             "network external",
-            "it has no gateway: guests reach nobody outside of it, and floating IPs answer nobody there",
+            "the network has no gateway: guests and floating IPs cannot communicate beyond its subnet",
             ("networks", "external"),
         )
     if external.floating:
         first, last = external.floating
         left, key = int(last) - int(first) + 1, "floating"
-        told = f"{first} to {last} are {left} addresses for routers and floating IPs"
+        text = f"{first} to {last} provides {left} addresses for routers and floating IPs"
     else:
         own = sum("external" in host.addresses for host in design.cloud.hosts) + (external.gateway is not None)
         left, key = max(0, external.cidr.num_addresses - 2 - own), "cidr"
-        told = (
-            f"{external.cidr} has {left} addresses left for routers and floating IPs ({own} are the gateway's and the "
-            "hosts')"
+        text = (
+            f"{external.cidr} has {left} addresses left for routers and floating IPs (the gateway and the hosts use "
+            f"{own})"
         )
     computes = len(design.hosts_of("nova-compute"))
     if left >= max(_FEW_ADDRESSES, computes):
@@ -193,7 +193,7 @@ def _external(design: Design) -> Iterable[Finding]:
     against = f", for {computes} compute hosts" if computes > left else ""
     yield EXTERNAL_SMALL.found(
         "network external",
-        f"{told}{against}: then no more routers and floating IPs can be made",
+        f"{text}{against}: once they are used, no more routers or floating IPs can be created",
         ("networks", "external", key),
     )
 
@@ -206,11 +206,11 @@ def _corosync(design: Design) -> Iterable[Finding]:
     if others:
         return
     trunk = design.cloud.networks[first].trunk
-    bond = "; its links are doubled, its VLAN and its load are not" if trunk else ""
+    bond = " (bonding does not protect against VLAN errors or saturation)" if trunk else ""
     yield ONE_KNET_LINK.found(
         "corosync",
-        f"{listed(host.name for host in members)} share the network {first} only{bond}: trouble on it parts them, "
-        "and healthy hosts are fenced",
+        f"{listed(host.name for host in members)} share only the {first} network{bond}: a problem on it partitions "
+        "the cluster, and healthy hosts are fenced",
         ("networks",) if len(design.cloud.networks) == 1 else ("hosts", members[0].name, "networks"),
         severity="note" if trunk else None,
     )

@@ -1,6 +1,6 @@
-"""Majorities: how many voters there are, and what a majority of them shares.
+"""Quorum: the number of voters, and the failure domains that a majority of them shares.
 
-Whoever lives by a majority (`strategy.alive`) is looked at, whatever its name; services with the same voters are one
+Covers every service whose strategy needs a majority (`strategy.alive`). Services with the same voters share one
 finding.
 """
 
@@ -12,75 +12,75 @@ from math import ceil
 
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed, verb
-from fournines.design.checks._parts import KEYS, Kind, Part, lost_with, missed
+from fournines.design.checks._parts import KEYS, Kind, Part, affected, hosts_by_dependency
 from fournines.model.cloud import Host, Placement
 
-_MANY = 7
-"""More voters than these make each write wait and save from nothing that happens."""
+_MAX_VOTERS = 7
+"""More voters than this slow every write and protect against no realistic failure."""
 
 ONE = Code(
     "QUORUM-ONE",
     "error",
-    "one voter decides alone",
-    "A majority of one is that one: nobody stands by, and each reboot is an outage. By the figures of `nines predict` "
-    "a host's hardware fails once a year for 100 minutes and its system three times for 15 (Dantas 2012): 145 minutes "
-    "a year, where 99.99 % allows 53. Its disk holds the only copy of what was decided.",
-    "Three hosts at least with the role, in three racks. They serve while any two of them live.",
+    "the quorum has only one voter",
+    "A single voter has no standby, so every reboot is an outage. With the default rates of `nines predict`, a host's "
+    "hardware fails once a year for 100 minutes and its OS three times for 15 minutes (Dantas 2012). That is 145 "
+    "minutes a year, while 99.99 % allows 53. The host's disk holds the only copy of the data.",
+    "Give the role to at least three hosts, in three racks. They keep quorum while any two are up.",
 )
 TWO = Code(
     "QUORUM-TWO",
     "error",
-    "two voters, of which neither may be lost",
-    "The majority of two is both, so the loss of either stops both: two voters fail twice as often as one. Nobody is "
-    "there to break a tie. Corosync with two hosts is told to go on alone (two_node in votequorum(5)); then nothing "
-    "but fencing decides who survives, and when the link between them breaks each shoots at the other.",
-    "A third host with the role, however small, on another rack, feed and switch. Corosync and Galera also take "
-    "one that only votes (tie_breaker, under services.corosync and services.galera: qnetd, garbd), which nothing here "
-    "builds; RabbitMQ and etcd do not.",
+    "two voters tolerate no failure",
+    "A majority of two is both, so losing either loses quorum: two voters fail twice as often as one, and there is no "
+    "tie-breaker. Corosync with two nodes is configured to continue with one (two_node in votequorum(5)). Then only "
+    "fencing prevents split-brain, and a link failure starts a fence race in which each node tries to fence the other.",
+    "Give the role to a third host, however small, on another rack, feed and switch. Corosync and Galera also support "
+    "a vote-only arbitrator (qnetd, garbd: `tie_breaker` under services.corosync and services.galera), which nines "
+    "models but does not deploy; RabbitMQ and etcd do not.",
 )
 EVEN = Code(
     "QUORUM-EVEN",
     "warning",
     "an even number of voters",
-    "Four voters bear the loss of one, as three do; six bear two, as five do. The even one is one more host that may "
-    "fail, and makes possible what an odd number cannot: two halves, for instance two rooms whose link breaks, of "
-    "which neither is a majority. Then nobody serves though every host is well. etcd's own FAQ advises an odd number.",
-    "An odd number: take the role from one host, or give it to one more; or, for Corosync and Galera, a `tie_breaker`, "
-    "which nothing here builds.",
+    "Four voters tolerate one failure, like three; six tolerate two, like five. The extra host is one more that can "
+    "fail, and it allows an even split, for example when the link between two rooms breaks. Neither half then has "
+    "quorum, although every host is healthy. The etcd FAQ recommends an odd number.",
+    "Remove the role from one host, or give it to one more. Corosync and Galera also support a `tie_breaker`, which "
+    "nines models but does not deploy.",
 )
 MANY = Code(
     "QUORUM-MANY",
     "note",
-    "more voters than anyone needs",
-    "A write is acknowledged when a majority has it, in Galera when every member has: each further voter is one more "
-    "to wait for, and the slowest sets the pace. Seven bear the loss of three at a time, which common causes (a rack, "
-    "a feed, a mistake) bring about long before chance does. etcd's FAQ advises at most seven.",
-    "Three or five hosts with the role; keep the others for what scales with hosts.",
+    "more voters than necessary",
+    "A write is acknowledged once a majority has it (in Galera, every member), so each extra voter adds latency and "
+    "the slowest sets the pace. Seven voters tolerate three simultaneous failures, which come from a common cause (a "
+    "rack, a feed, a human error) far more often than by chance. The etcd FAQ recommends at most seven.",
+    "Give the role to three or five hosts, and use the others for roles that scale out.",
 )
 DOMAIN = Code(
     "QUORUM-DOMAIN",
     "error",
-    "a majority of voters fails together",
-    "Voters protect from each other's failures only as far as those are independent. When so many hang on one rack, "
-    "one power feed or one switch that the rest is no majority, that part alone stops the control plane or the "
-    "storage, however many voters there are. A top-of-rack switch fails in 5 % of all years (Gill et al., 2011); "
-    "with 99.99 % promised, one repair of an hour is more than the whole year's 53 minutes.",
-    "Spread the voters so that those left when any one rack, feed or switch fails are still a majority: three racks, "
+    "one failure domain can break quorum",
+    "Voters protect each other only against independent failures. If so many share one rack, power feed or switch "
+    "that the rest are not a majority, that single component stops the control plane or the storage, however many "
+    "voters there are. About 5 % of top-of-rack switches fail per year (Gill et al. 2011), and a one-hour repair "
+    "exceeds the 53 minutes a year that an SLO of 99.99 % allows.",
+    "Spread the voters so that a majority survives the failure of any one rack, feed or switch: three racks, "
     "and two feeds and two switches for each host.",
 )
 
 
-_ALONE = " Only Corosync goes on with one, as two_node says: then nothing but fencing keeps both hosts from serving."
+_TWO_NODE = " Only Corosync continues with one node (two_node), and then only fencing prevents split-brain."
 
 
 @dataclass(frozen=True)
 class _Voters:
-    """Hosts that vote, and for what."""
+    """A set of voting hosts, and the services that they vote in."""
 
     hosts: tuple[Host, ...]
     services: tuple[str, ...]
     roles: tuple[str, ...]
-    """Who has one of these votes, as far as there is room."""
+    """The roles that make a host a voter, up to the service's maximum."""
 
     @property
     def majority(self) -> int:
@@ -92,7 +92,7 @@ class _Voters:
 
     @property
     def role(self) -> str:
-        return f"the role {' or '.join(self.roles)}"
+        return f"the {' or '.join(self.roles)} role"
 
 
 class Quorum(Check):
@@ -107,7 +107,7 @@ class Quorum(Check):
 
 
 def _groups(design: Design) -> Sequence[_Voters]:
-    """Services that live by a majority, those of the same hosts together."""
+    """The quorum-based services, grouped by their voters."""
     groups: dict[tuple[str, ...], list[str]] = {}
     for name, placement in sorted(design.cloud.services.items()):
         if placement.strategy.alive == "majority" and placement.hosts:
@@ -123,8 +123,8 @@ def _groups(design: Design) -> Sequence[_Voters]:
 
 
 def _voters(design: Design, placement: Placement) -> tuple[Host, ...]:
-    whose = design.cloud.services[design.services[placement.name].voters or placement.name]
-    return (*whose.hosts, whose.tie_breaker) if whose.tie_breaker else whose.hosts
+    electorate = design.cloud.services[design.services[placement.name].voters or placement.name]
+    return (*electorate.hosts, electorate.tie_breaker) if electorate.tie_breaker else electorate.hosts
 
 
 def _number(design: Design, voters: _Voters) -> Iterable[Finding]:
@@ -134,65 +134,65 @@ def _number(design: Design, voters: _Voters) -> Iterable[Finding]:
     if number == 1:
         yield ONE.found(
             services,
-            f"{hosts[0].name} is the only voter of {services}: while it is down {_without(design, voters.services)}.",
+            f"{hosts[0].name} is the only voter of {services}: while it is down, {_impact(design, voters.services)}.",
             loc,
-            fix=_more(design, voters),
+            fix=_add_voters_fix(design, voters),
         )
     elif number == 2:
         yield TWO.found(
             services,
-            f"{services} {verb(voters.services, 'has', 'have')} two voters, {voters.names}, and only both are a "
-            f"majority: when either is down there is none, nor a third to break the tie, and without a majority "
-            f"{_without(design, voters.services)}.{_ALONE if 'corosync' in voters.services else ''}",
+            f"{services} {verb(voters.services, 'has', 'have')} two voters, {voters.names}, and no tie-breaker: "
+            "if either fails, quorum is lost and "
+            f"{_impact(design, voters.services)}.{_TWO_NODE if 'corosync' in voters.services else ''}",
             loc,
-            fix=_more(design, voters),
+            fix=_add_voters_fix(design, voters),
         )
     elif number % 2 == 0:
         yield EVEN.found(
             services,
             f"{services} {verb(voters.services, 'has', 'have')} {number} voters, {voters.names}: "
-            f"{(number - 1) // 2} may be lost, as with {number - 1}, but cut into halves of {number // 2} neither "
-            f"serves, and {_without(design, voters.services)}.",
+            f"that tolerates no more failures than {number - 1} ({(number - 1) // 2}), and in a split into halves of "
+            f"{number // 2} neither has quorum, so {_impact(design, voters.services)}.",
             loc,
-            fix=f"take {voters.role} from one of {voters.names} (hosts.{hosts[-1].name}.roles), or give it to one more",
+            fix=f"remove {voters.role} from one of {voters.names} (hosts.{hosts[-1].name}.roles), or add one more",
         )
-    if number > _MANY:
+    if number > _MAX_VOTERS:
         yield MANY.found(
             services,
-            f"{number} voters, {voters.names}, agree on each write of {services}: clients wait for {voters.majority} "
-            f"of them at least, and more than three lost at a time are never chance.",
+            f"{number} voters, {voters.names}, replicate each write of {services}: clients wait for at least "
+            f"{voters.majority} of them, and more than three do not fail at once by chance.",
             loc,
-            fix=f"leave {voters.role} to three or five hosts",
+            fix=f"limit {voters.role} to three or five hosts",
         )
 
 
-def _more(design: Design, voters: _Voters) -> str:
-    """What makes three voters of fewer. Hosts with the role need not vote: there may be an even one too many."""
+def _add_voters_fix(design: Design, voters: _Voters) -> str:
+    """The fix that brings the voters to three. With an even number of hosts in the role, one of them may not vote."""
     having = sum(1 for host in design.cloud.hosts if not host.roles.isdisjoint(voters.roles))
     lacking = max(1, 3 - having)
-    return f"give {lacking} more host{'s' if lacking > 1 else ''} {voters.role} under `hosts`, in other racks"
+    return f"give {voters.role} to {lacking} more host{'s' if lacking > 1 else ''} under `hosts`, in other racks"
 
 
 def _domains(design: Design, groups: Iterable[_Voters]) -> Iterable[Finding]:
-    """A finding for each part whose loss leaves a majority of nobody's."""
+    """One finding for each rack, feed or switch whose failure breaks a quorum."""
     found: dict[Part, list[tuple[_Voters, list[Host]]]] = {}
     for voters in groups:
-        for part, behind in lost_with(voters.hosts).items():
-            # One host alone is told by its number.
+        for part, behind in hosts_by_dependency(voters.hosts).items():
+            # A single host that breaks quorum is reported by `_number`.
             if len(behind) > 1 and len(voters.hosts) - len(behind) < voters.majority:
                 found.setdefault(part, []).append((voters, behind))
-    for part, struck in found.items():
-        told = "; ".join(
+    for part, broken in found.items():
+        text = "; ".join(
             f"{listed(host.name for host in behind)}, {_share(len(behind), len(voters.hosts))} voters of "
             f"{listed(voters.services, most=8)}"
-            for voters, behind in struck
+            for voters, behind in broken
         )
-        first = struck[0][1][0]
+        first = broken[0][1][0]
         yield DOMAIN.found(
             str(part),
-            f"{_BEHIND[part.kind]} {part.name}: {told}. When it fails the rest is no majority.",
+            f"{_DEPENDS_ON[part.kind]} {part.name}: {text}. If it fails, quorum is lost.",
             ("hosts", first.name, KEYS[part.kind]),
-            fix="; ".join(_spread(design, part, voters) for voters, _ in struck),
+            fix="; ".join(_spread_fix(design, part, voters) for voters, _ in broken),
         )
 
 
@@ -200,25 +200,25 @@ def _share(some: int, of: int) -> str:
     return f"all {of}" if some == of else f"{some} of the {of}"
 
 
-_BEHIND: Mapping[Kind, str] = {
+_DEPENDS_ON: Mapping[Kind, str] = {
     "rack": "in rack",
-    "feed": "with no other power than feed",
-    "switch": "with no other network than switch",
+    "feed": "powered only by feed",
+    "switch": "connected only to switch",
 }
 
 
-def _spread(design: Design, part: Part, voters: _Voters) -> str:
+def _spread_fix(design: Design, part: Part, voters: _Voters) -> str:
     if part.kind != "rack":
         key = KEYS[part.kind]
         return f"give {voters.names} two {key} each, under `racks` or as hosts.{voters.hosts[0].name}.{key}"
     most = max(1, (len(voters.hosts) - 1) // 2)
     racks = max(3, ceil(len(voters.hosts) / most))
-    there = {host.rack for host in design.cloud.hosts if host.rack is not None}
-    few = f" (hosts stand in {len(there)} today: declare more under `racks`)" if len(there) < racks else ""
+    used = {host.rack for host in design.cloud.hosts if host.rack is not None}
+    few = f" (only {len(used)} in use: declare more under `racks`)" if len(used) < racks else ""
     return f"spread {voters.names} over {racks} racks or more, at most {most} in each{few}"
 
 
-def _without(design: Design, services: Sequence[str]) -> str:
-    """What clients miss while these are down, as the end of a sentence."""
-    titles = missed(design.cloud, services)
-    return f"clients go without {listed(titles)}" if titles else f"{listed(services)} stand still"
+def _impact(design: Design, services: Sequence[str]) -> str:
+    """The end of a sentence on the client impact while these services are down."""
+    labels = affected(design.cloud, services)
+    return f"clients lose {listed(labels)}" if labels else f"{listed(services)} stop"

@@ -1,4 +1,4 @@
-"""Roles that no host has, where guests then lose their data or are never reached."""
+"""Missing roles that leave guests without replicated storage or without connectivity."""
 
 from __future__ import annotations
 
@@ -11,21 +11,20 @@ from fournines.services.ceph import cluster as ceph
 STORAGE = Code(
     "ROLE-STORAGE",
     "error",
-    "no host stores what must not be lost",
-    "Without hosts of the role storage there is no Ceph. A guest's disk is then a file on its compute host, and an "
-    "image one on the controller that took it: the only copy, which is lost with that host. Nobody starts guests of a "
-    "lost host elsewhere, and there are no volumes but those of services.cinder.backends. Without compute hosts it is "
-    "about images alone, and a warning; so it is in a lab.",
-    "Give three hosts at least the role storage, and disks, in three racks.",
+    "no host has the storage role",
+    "Without storage hosts there is no Ceph. A guest's disk is then a file on its compute host, and an image is a file "
+    "on the controller that received it: a single copy, lost with that host. There is no instance HA, and there are no "
+    "volumes except those of services.cinder.backends. This is a warning in a lab, and in a cloud without compute "
+    "hosts, where only images are affected.",
+    "Give the storage role and disks to at least three hosts, in three racks.",
 )
 NETWORK = Code(
     "ROLE-NETWORK",
     "error",
-    "no host connects guests",
-    "Hosts of the role network have the routers, the floating IPs and the DHCP servers of guests. Without any, a "
-    "guest starts and is given no address, and nobody outside of its own network reaches it. In a lab it is a "
-    "warning.",
-    "Give two hosts at least the role network, and an address on the networks tunnel and external.",
+    "no host has the network role",
+    "Network hosts run the guests' routers, floating IPs and DHCP servers. Without them a guest boots but gets no "
+    "address, and is unreachable from outside its own network. In a lab this is a warning.",
+    "Give the network role to at least two hosts, with addresses on the tunnel and external networks.",
 )
 
 
@@ -38,17 +37,17 @@ class Roles(Check):
         names = listed(host.name for host in guests or images)
         severity = "error" if guests and design.cloud.profile.production_checks else "warning"
         if not ceph.used(design.cloud) and (guests or images):
-            what = "the disks of guests are files" if guests else "images are files"
+            what = "guest disks are local files" if guests else "images are local files"
             yield STORAGE.found(
-                "the role storage",
-                f"no host has it: {what} on {names}, one copy of each, and who loses a host loses what lay there",
+                "role storage",
+                f"no host has the storage role: {what} on {names}, unreplicated and lost with their host",
                 ("hosts",),
                 severity=severity,
             )
         if guests and not design.hosts_of("neutron-l3"):
             yield NETWORK.found(
-                "the role network",
-                f"no host has it: guests on {names} have no routers, no floating IPs and no addresses by DHCP",
+                "role network",
+                f"no host has the network role: guests on {names} have no routers, floating IPs or DHCP",
                 ("hosts",),
                 severity=severity,
             )

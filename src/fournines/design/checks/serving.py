@@ -1,4 +1,4 @@
-"""What controllers serve at a time: requests at the APIs, connections to the one database writer, queues."""
+"""Control-plane concurrency: API requests, connections to the single database writer, and RabbitMQ queues."""
 
 from __future__ import annotations
 
@@ -14,45 +14,45 @@ from fournines.services.sizing import sizes
 API = Code(
     "CAPACITY-API",
     "warning",
-    "too few API workers when a controller is lost",
-    "The load balancer gives a server three quarters of the requests that it can serve at a time, so that a busy one "
-    "still answers its checks. What is above that waits, for at most 10 s, and is then answered with 503. So the "
-    "members that are left when one is lost must serve at a time what load.requests_at_once says.",
-    "Raise `processes` or `threads` of the service (of Nova: api_processes), or add controllers.",
+    "too few API workers after a controller fails",
+    "HAProxy limits each server (`maxconn`) to three quarters of the requests that it can handle concurrently, so "
+    "that a busy server still answers health checks. Further requests queue for up to 10 s and then get a 503. After "
+    "one controller fails, the others must therefore handle load.requests_at_once concurrent requests.",
+    "Raise the service's `processes` or `threads` (for Nova, `api_processes`), or add controllers.",
 )
 UNKNOWN = Code(
     "CAPACITY-API-UNKNOWN",
     "note",
-    "how many requests come at once is not known",
-    "Whether the controllers that are left when one is lost serve what then comes was not checked, for the cloud file "
-    "does not say how much that is. Too few show late: everything is slower, and the first failover ends in 503.",
-    "Give load.requests_at_once: the requests that the busiest API serves at the same time at its worst.",
+    "API capacity was not checked",
+    "The cloud file gives no peak request load, so it is unknown whether the remaining controllers can handle it "
+    "after one fails. A shortage shows late: everything is slower, and the first failover causes 503 errors.",
+    "Set load.requests_at_once to the peak number of concurrent requests at the busiest API.",
 )
 DATABASE = Code(
     "CAPACITY-DATABASE",
     "error",
-    "more database connections than the writer takes",
-    "All daemons of all controllers connect to one database writer. Each of their processes has a pool for each of its "
-    "databases, which keeps 5 connections open and opens up to 20 more when busy. When the writer has "
-    "`max_connections`, it refuses the next one with error 1040, and requests end as 500, mostly just after a failover "
-    "when everybody connects anew. It is an error where the kept ones alone are too many, a note where only all "
-    "daemons being busy at the same time could reach it.",
-    "Remove or raise services.galera.max_connections (each one in use costs memory), or have fewer processes.",
+    "database connections exceed max_connections",
+    "All daemons on all controllers connect to one database writer. Each process has a pool for each of its "
+    "databases, which holds 5 connections open and adds up to 20 under load. At `max_connections` the writer rejects "
+    "new connections with error 1040 (Too many connections) and requests fail with 500, typically just after a "
+    "failover, when all clients reconnect. This is an error if the persistent connections alone exceed the limit, and "
+    "a note if only peak load on all daemons at once could reach it.",
+    "Remove or raise services.galera.max_connections (each open connection uses memory), or run fewer processes.",
 )
 QUEUES = Code(
     "CAPACITY-QUEUES",
     "warning",
     "more quorum queues than RabbitMQ advises",
-    "Every agent and RPC worker has quorum queues of its own for fanouts and replies, and each queue is a Raft cluster "
-    "on all brokers. RabbitMQ advises a review above 5,000 of them: when a broker is lost, a third of them elect a new "
-    "leader at once. The count is an estimate. Streams would need fewer queues, but a replaced broker gets no replica "
-    "of them (docs/upstream-patches.md).",
+    "Every agent and RPC worker has its own quorum queues for fanouts and replies, and each queue is a Raft cluster "
+    "across all brokers. RabbitMQ advises a review above 5,000 of them: when a broker fails, a third of them elect a "
+    "new leader at once. The count is an estimate. Streams would need fewer queues, but a replaced broker gets no "
+    "replica of them (docs/internals/upstream-patches.md).",
     "Split the hosts over several clouds. Or count the queues (rabbitmqctl list_queues), measure the loss of a broker "
     "with a drill, and accept the finding.",
 )
-_MOST_QUEUES = 5000
+_MAX_QUEUES = 5000
 _AGENT_QUEUES, _WORKER_QUEUES = 25, 40
-"""Estimated: of a compute or network host, and of a controller for each step of `Sizes.workers`."""
+"""Estimated queues per compute or network host, and per controller for each of `Sizes.workers`."""
 
 
 class ServingCheck(Check):
@@ -68,11 +68,11 @@ class ServingCheck(Check):
 def _queues(design: Design) -> Iterable[Finding]:
     agents, controllers = len(design.hosts_of("neutron-openvswitch")), len(design.cloud.having("control"))
     queues = agents * _AGENT_QUEUES + controllers * sizes(design.cloud).workers * _WORKER_QUEUES
-    if queues > _MOST_QUEUES and design.hosts_of("rabbitmq"):
+    if queues > _MAX_QUEUES and design.hosts_of("rabbitmq"):
         yield QUEUES.found(
             "rabbitmq",
             f"{agents} compute and network hosts and {controllers} controllers need about {queues} quorum queues; "
-            f"RabbitMQ advises a review above {_MOST_QUEUES}",
+            f"RabbitMQ advises a review above {_MAX_QUEUES}",
             ("hosts",),
         )
 
@@ -84,7 +84,7 @@ def _apis(design: Design) -> Iterable[Finding]:
         members = len(placement.hosts)
         for endpoint in placement.endpoints:
             capacity = design.services[name].capacity(design.cloud, endpoint.name)
-            # Of one member nothing is left; that is said elsewhere.
+            # A single member leaves no capacity at all; other checks report that.
             if endpoint.public and capacity is not None and members > 1:
                 each = at_a_time(capacity)
                 if wanted is None or each * (members - 1) < wanted:
@@ -95,17 +95,17 @@ def _apis(design: Design) -> Iterable[Finding]:
     if wanted is None:
         yield UNKNOWN.found(
             "controllers",
-            f"when one controller is lost the others serve {served[worst][0]} requests at a time at {worst}, the least "
-            "of all APIs; whether that is enough was not checked; not given: load.requests_at_once",
+            f"if one controller fails, the others handle {served[worst][0]} concurrent requests at {worst}, the lowest "
+            "of all APIs; could not check whether that is enough; missing: load.requests_at_once",
             ("load",),
         )
         return
     others = [name for name in served if name != worst]
     yield API.found(
         worst,
-        f"{wanted} requests come at once at the worst; when one controller is lost the others serve {served[worst][0]} "
-        f"at a time at {worst} ({served[worst][1]} each), and the rest wait for up to 10 s, then get 503"
-        + (f"; {listed(others)} too {'serve' if len(others) > 1 else 'serves'} fewer" if others else ""),
+        f"peak load is {wanted} concurrent requests; if one controller fails, the others handle {served[worst][0]} "
+        f"at {worst} ({served[worst][1]} each), and the rest queue for up to 10 s, then get a 503"
+        + (f"; {listed(others)} also {'fall' if len(others) > 1 else 'falls'} short" if others else ""),
         ("load", "requests_at_once"),
     )
 
@@ -127,18 +127,16 @@ def _connections(design: Design) -> Iterable[Finding]:
     largest = sorted(share, key=lambda name: -share[name])[:3]
     parts = ", ".join(f"{name} {share[name]}" for name in largest)
     if kept > limit:
-        told = (
-            f"daemons keep up to {kept} connections to the one writer ({parts}, ...), and it takes {limit}: they fail"
-        )
+        why = f"daemons hold up to {kept} connections to the writer ({parts}, ...), which allows {limit}: they fail"
     else:
-        told = (
-            f"daemons keep up to {kept} connections to the one writer, which takes {limit}, and would open up to "
-            f"{most} ({parts}, ...) if all were busy at the same time: requests would then fail"
+        why = (
+            f"daemons hold up to {kept} connections to the writer, which allows {limit}, and would open up to "
+            f"{most} ({parts}, ...) if all were busy at once: requests would then fail"
         )
     yield DATABASE.found(
         "galera",
-        told,
+        why,
         ("services", "galera", "max_connections"),
-        fix=f"Set max_connections under services.galera to {-(-most // 500) * 500}, or have fewer processes.",
+        fix=f"Set services.galera.max_connections to {-(-most // 500) * 500}, or run fewer processes.",
         severity="error" if kept > limit else "note",
     )

@@ -1,4 +1,4 @@
-"""Strategies: what the chosen way of keeping a service available costs, and what it risks."""
+"""HA strategies: the cost and the risks of the one chosen for each service."""
 
 from __future__ import annotations
 
@@ -6,54 +6,54 @@ from collections.abc import Iterable
 
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed
-from fournines.design.checks._parts import missed
+from fournines.design.checks._parts import affected
 from fournines.model.cloud import Failover, Placement, Strategy
 from fournines.services import Service
 
 _BETTER = ("quorum", "active-active")
-"""Strategies under which members serve at the same time, the first preferred."""
+"""Strategies in which several members serve concurrently, in order of preference."""
 
 DRBD = Code(
     "STRATEGY-DRBD",
     "error",
-    "data on a disk that hosts copy to each other",
-    "When the link between two hosts breaks each can take the other for dead and promote its own copy. From then on "
-    "there are two histories, and one side's acknowledged writes are thrown away to join them again: split brain, "
-    "which no setting repairs without loss. DRBD's own manual asks for a quorum of three or for fencing in DRBD and in "
-    "Pacemaker (ocf_linbit_drbd(7)). With fencing the other side is dead before a copy is promoted, so what is left "
-    "is the length of a failover.",
-    "The strategy `quorum`: three members that replicate by themselves, of whom two decide. Else a `bmc` for each.",
+    "DRBD replication risks split-brain",
+    "When the link between two hosts breaks, each can consider the other dead and promote its own copy. The copies "
+    "then diverge (split-brain), and rejoining them discards one side's acknowledged writes; no setting avoids that "
+    "loss. DRBD's manual requires a quorum of three, or fencing in both DRBD and Pacemaker (ocf_linbit_drbd(7)). With "
+    "fencing, the peer is off before a copy is promoted, and only the failover time remains.",
+    "Use the `quorum` strategy: three members with native replication, two of which form a majority. Otherwise add a "
+    "`bmc` to each host.",
     builds=False,
 )
 SHARED_DISK = Code(
     "STRATEGY-SHARED-DISK",
     "error",
-    "data on one disk that several hosts reach",
-    "However many hosts stand by, there is one disk, with one controller, one cable path and one file system: when it "
-    "fails, all fail, and only a backup is left. Mounted by two hosts at a time, which a fence that fails allows, its "
-    "file system is destroyed within seconds. A disk fails in 1.6 % of all years (Backblaze, 2024), an array more "
-    "rarely, and restoring takes hours: one hour is more than a year's 53 minutes at 99.99 %.",
-    "The strategy `quorum`: three members, each with a disk of its own.",
+    "the data is on one shared disk",
+    "However many hosts stand by, they share one disk, disk controller, cable path and file system. If it fails, "
+    "only a backup is left. If fencing fails and two hosts mount it at once, the file system is corrupted within "
+    "seconds. About 1.6 % of disks fail per year (Backblaze 2024), arrays less often, and a restore takes hours, while "
+    "99.99 % allows 53 minutes a year.",
+    "Use the `quorum` strategy: three members, each with its own disk.",
     builds=False,
 )
 BACKUP = Code(
     "STRATEGY-BACKUP",
     "warning",
-    "one member serves where several could",
-    "Under active-backup the loss of the active member is an outage each time: it must be noticed, its host fenced, "
-    "then the service is started elsewhere, recovers and finds its clients again. A failover that is not needed cannot "
-    "fail either, and one in a hundred is assumed to. A member of an active-active or quorum service is only left out.",
-    "Leave `strategy` away: the default keeps several members serving. A cinder backend whose driver cannot share "
-    "volumes between managers is a good reason for active-backup; then accept this finding.",
+    "active-backup where all members could serve",
+    "With active-backup, every failure of the active member is an outage: the failure must be detected and the host "
+    "fenced, then the service starts elsewhere, recovers, and its clients reconnect. Failovers can also fail; the "
+    "prediction assumes that 1 % do. A failed member of an active-active or quorum service is simply taken out.",
+    "Remove `strategy`: the default keeps several members active. If a Cinder backend's driver does not support "
+    "active-active, keep active-backup and accept this finding.",
 )
 EXTERNAL = Code(
     "STRATEGY-EXTERNAL",
     "note",
-    "somebody else keeps it available",
-    "Nothing here fences or measures it, nor builds what connects to it, and a prediction takes it for always there. "
-    "In truth all that stands on it is at most as available as it is: one that promises 99.9 % is down nearly nine "
-    "hours in a year, ten times what 99.99 % allows.",
-    "Ask who runs it for its availability, its failover time and its last outages; drill it with them.",
+    "a service is operated externally",
+    "nines does not fence or measure an external service, does not build a cloud that connects to it, and predicts as "
+    "if it never failed. In reality, no dependent service is more available than it is: an SLO of 99.9 % allows "
+    "nearly nine hours of downtime a year, ten times as much as 99.99 %.",
+    "Ask its operator for its availability, failover time and recent outages, and run failure drills together.",
     builds=False,
 )
 
@@ -67,10 +67,10 @@ class Strategies(Check):
             if placement.strategy.supervisor == "elsewhere":
                 yield EXTERNAL.found(
                     name,
-                    f"somebody else runs {name}: its availability is not counted here, and nothing here builds a cloud "
-                    f"that connects to it.{_without(design, name)}",
+                    f"{name} is operated externally: predictions ignore its downtime, and nines does not build a cloud "
+                    f"that connects to it.{_client_impact(design, name)}",
                     ("services", name, "strategy"),
-                    fix=f"ask who runs {name} how available it is, and how long a failover takes",
+                    fix=f"ask the operator of {name} for its availability and failover time",
                 )
                 continue
             if placement.strategy.disk:
@@ -85,33 +85,33 @@ def _disk(design: Design, placement: Placement) -> Finding:
     if placement.options.get("disk") == "shared":
         return SHARED_DISK.found(
             name,
-            f"{name} on {names} has its data on one shared disk: when that fails no host can serve, and mounted by two "
-            f"hosts at a time its file system is destroyed.{_without(design, name)}",
+            f"{name} on {names} stores its data on one shared disk: if the disk fails no host can serve, and if two "
+            f"hosts mount it at once its file system is corrupted.{_client_impact(design, name)}",
             ("services", name, "disk"),
-            fix=_instead(design, name),
+            fix=_strategy_fix(design, name),
         )
     unfenced = [host.name for host in hosts if host.bmc is None]
-    split = f"{names} copy the disk of {name} to each other" + (" and have two votes" if len(hosts) == 2 else "")
+    split = f"{names} replicate the disk of {name} with DRBD" + (" and have only two votes" if len(hosts) == 2 else "")
     if unfenced:
         return DRBD.found(
             name,
-            f"{split}, and {listed(unfenced)} cannot be fenced: when the link between them breaks both promote their "
-            f"copy, and one side's acknowledged writes are lost.{_without(design, name)}",
+            f"{split}, and {listed(unfenced)} cannot be fenced: if the link between them breaks, both promote their "
+            f"copy (split-brain), and one side's acknowledged writes are lost.{_client_impact(design, name)}",
             ("services", name, "disk"),
-            fix=f"{_instead(design, name)}; else a `bmc` for {listed(unfenced)}",
+            fix=f"{_strategy_fix(design, name)}; otherwise add a `bmc` to {listed(unfenced)}",
         )
     return DRBD.found(
         name,
-        f"{split}: only fencing keeps them from promoting two copies when the link between them breaks, and where it "
-        "fails one side's acknowledged writes are lost.",
+        f"{split}: only fencing prevents split-brain when the link between them breaks, and if fencing "
+        "fails, one side's acknowledged writes are lost.",
         ("services", name, "disk"),
-        fix=_instead(design, name),
+        fix=_strategy_fix(design, name),
         severity="warning",
     )
 
 
 def _backup(design: Design, placement: Placement) -> Iterable[Finding]:
-    """Of services that have a better strategy on offer."""
+    """Reports only services that support a better strategy."""
     service = design.services[placement.name]
     offered = [each for each in (*service.strategies, *service.designs) if each.name in _BETTER]
     if not offered:
@@ -120,19 +120,19 @@ def _backup(design: Design, placement: Placement) -> Iterable[Finding]:
     cost = _seconds(design, placement.failover)
     other = _seconds(design, _failover(service, better))
     name = placement.name
-    loses = f"{other:.1f} s" if other else "nothing that clients see"
+    loses = f"{other:.1f} s" if other else "zero"
     runs = listed(unit.removesuffix(".service") for unit in service.moved) or name
     yield BACKUP.found(
         name,
-        f"one of {listed(host.name for host in placement.hosts)} runs {runs}: each time that host is lost, up to "
-        f"{cost:.1f} s pass before it serves elsewhere, by the cloud's timers; under {better.name} it costs {loses}.",
+        f"only one of {listed(host.name for host in placement.hosts)} runs {runs}: if that host fails, the configured "
+        f"timers allow an outage of up to {cost:.1f} s; with {better.name} it would be {loses}.",
         ("services", name, "strategy"),
-        fix=_instead(design, name),
+        fix=_strategy_fix(design, name),
     )
 
 
 def _failover(service: Service, strategy: Strategy) -> Failover | None:
-    """What a loss would cost under that strategy: as the resolver has it."""
+    """The failover that the resolver would choose for that strategy."""
     return strategy.failover or service.failover
 
 
@@ -140,7 +140,7 @@ def _seconds(design: Design, failover: Failover | None) -> float:
     return float(getattr(design.timers, failover.timer)()) if failover else 0.0
 
 
-def _instead(design: Design, name: str) -> str:
+def _strategy_fix(design: Design, name: str) -> str:
     better = next((each for each in design.services[name].strategies if each.name in _BETTER), None)
     if better is None:
         return f"choose another strategy for {name}"
@@ -149,6 +149,6 @@ def _instead(design: Design, name: str) -> str:
     return f"set services.{name}.strategy to {better.name}{default}{', on three hosts' if three else ''}"
 
 
-def _without(design: Design, name: str) -> str:
-    titles = missed(design.cloud, (name,))
-    return f" Without {name} clients go without {listed(titles)}." if titles else ""
+def _client_impact(design: Design, name: str) -> str:
+    labels = affected(design.cloud, (name,))
+    return f" Without {name}, clients lose {listed(labels)}." if labels else ""

@@ -1,6 +1,6 @@
-"""Timers: what they allow a failover to take against its budget, against clients' patience, and against each other.
+"""Timers: the failover times that they allow against budgets and client timeouts, and their mutual consistency.
 
-Bounds are the ones that drills are held to (`fournines.drills.bounds`), of a request that takes no time itself.
+The bounds are those that drills are judged by (`fournines.drills.bounds`), for a request with zero service time.
 """
 
 from __future__ import annotations
@@ -17,41 +17,41 @@ from fournines.model.timers import Timers
 from fournines.services.openstack.neutron.dhcp import alone
 
 _ROUNDING = 1e-9
-_FIX = "Timers follow provider.kind, as far as the cloud file does not set them under `timers`. "
+_FIX = "Timers default by provider.kind; override them under `timers` in the cloud file. "
 
 BUDGET = Code(
     "TIME-BUDGET",
     "warning",
-    "a failover may take longer than its budget",
-    "From the configured timers follows how long clients may be without an answer after each class of fault: detection "
-    "and takeover, added up. Drills are held to that bound; the budgets are what `nines drill` allows a class to "
-    "cost. 99.99 % is 52.6 minutes a year: fifty failovers of a minute. Where timers are the usual ones it is a note.",
-    f"{_FIX}Shorten the one that is named where your hardware allows it (what is only measured, such as `fence`, is "
-    "yours to measure and to say there), or accept the finding (accept) and plan with the bound.",
+    "a failover may exceed its budget",
+    "The configured timers bound the outage that clients see after each class of fault: detection plus takeover. "
+    "Drills are judged against that bound, and the budget is the outage that `nines drill` allows for the class. "
+    "99.99 % allows 52.6 minutes a year, about fifty one-minute failovers. With the default timers this is a note.",
+    f"{_FIX}Shorten the named timer if your hardware allows it (for a measured value such as `fence`, measure it and "
+    "enter the result), or plan for the bound and add the finding to `accept`.",
 )
 CLIENT = Code(
     "TIME-CLIENT",
     "warning",
-    "a client gives up before the failover is over",
-    "Where a request only has to wait until a failover is over, a client with less patience than that turns a delay "
-    "into an error: commits wait while Galera agrees on who is left, disks while Ceph does, calls between daemons "
-    "while queues get new leaders.",
-    f"{_FIX}Give the client the longer time.",
+    "a client times out before failover completes",
+    "Some requests only need to wait for a failover: commits while Galera forms a new primary component, disk I/O "
+    "while Ceph marks OSDs down, RPC calls while queues elect new leaders. A client timeout shorter than the failover "
+    "turns that delay into an error.",
+    f"{_FIX}Raise the client's timeout.",
 )
 ORDER = Code(
     "TIME-ORDER",
     "error",
     "timers contradict each other",
-    "Some timers only make sense in one order: a member must be suspected before it is given up, a neighbour must be "
-    "silent for longer than the time between two words, a membership must be agreed on for longer than a token may be "
-    "lost. In the wrong order healthy members are thrown out, or daemons refuse to start.",
-    f"{_FIX}Put the two into the order that is named.",
+    "Some timers work only in a certain order: a member must be suspected before it is evicted, a grace period must "
+    "exceed the heartbeat interval, and Corosync's consensus timeout must exceed its token timeout. Otherwise healthy "
+    "members are evicted, or daemons refuse to start.",
+    f"{_FIX}Change the two timers so that they satisfy the stated rule.",
 )
 
 _APIS: tuple[Column, ...] = ("token", "read", "write", "image", "s3", "ui")
 _CREATED: tuple[Column, ...] = ("create", "attach")
 _OFFERED: Mapping[Column, str] = {"image": "glance", "s3": "radosgw", "ui": "horizon"}
-"""By which service."""
+"""The service behind each optional column; the others need only Keystone."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,7 @@ class _Bound:
     columns: tuple[Column, ...]
     seconds: Callable[[Timers], float]
     what: str
-    """What then has to happen."""
+    """The event that ends the outage."""
 
 
 class TimingCheck(Check):
@@ -77,55 +77,57 @@ class TimingCheck(Check):
 
 
 def _bounds(design: Design) -> Iterable[_Bound]:
-    """Classes whose bound follows from timers, as far as this cloud can suffer them."""
+    """The timer-derived bounds of the fault classes that apply to this cloud."""
     costs = _failovers(design)
     apis: tuple[Column, ...] = tuple(
         column for column in _APIS if _OFFERED.get(column, "keystone") in design.cloud.services
     )
-    yield _Bound("A", apis, lambda timers: timers.connect, "the request goes to another server")
+    yield _Bound("A", apis, lambda timers: timers.connect, "the request is retried on another server")
     if writer := costs.get("galera"):
-        takes = "the database runs on another host" if _moved(design, "galera") else "another database member writes"
-        yield _Bound("C", (*apis, *_CREATED), _and_connect(writer), takes)
-        if not _moved(design, "galera"):
-            hung = "another database member writes, when the writer hangs"
-            yield _Bound("C", (*apis, *_CREATED), _and_connect(Timers.database_hung), hung)
+        event = (
+            "the database runs on another host"
+            if _active_backup(design, "galera")
+            else "a new database writer takes over"
+        )
+        yield _Bound("C", (*apis, *_CREATED), _plus_connect(writer), event)
+        if not _active_backup(design, "galera"):
+            hung = "a hung database writer is replaced"
+            yield _Bound("C", (*apis, *_CREATED), _plus_connect(Timers.database_hung), hung)
     if vip := costs.get("haproxy"):
         lost = [vip, *([writer] if writer else [])]
-        moved = " with the database" if _moved(design, "galera") else ""
-        yield _Bound("D", (*apis, *_CREATED), _and_connect(*lost), f"the VIP has moved{moved}")
-        yield _Bound(
-            "B", (*apis, *_CREATED), Timers.monitored_failover, "Pacemaker moves the VIP to an HAProxy that answers"
-        )
+        moved = " with the database" if _active_backup(design, "galera") else ""
+        yield _Bound("D", (*apis, *_CREATED), _plus_connect(*lost), f"the VIP has moved{moved}")
+        yield _Bound("B", (*apis, *_CREATED), Timers.monitored_failover, "Pacemaker moves the VIP to a healthy HAProxy")
     if len(design.hosts_of("keystone")) > 1:
-        frozen = _and_connect(Timers.api_hung)
-        yield _Bound("B", (*apis, *_CREATED), frozen, "HAProxy gives an API up that takes requests and answers none")
+        frozen = _plus_connect(Timers.api_hung)
+        yield _Bound("B", (*apis, *_CREATED), frozen, "HAProxy marks a hung API server down")
     if bus := costs.get("rabbitmq"):
-        takes = "the broker runs on another host" if _moved(design, "rabbitmq") else "queues have leaders elsewhere"
-        yield _Bound("E", _CREATED, bus, takes)
+        event = "the broker runs on another host" if _active_backup(design, "rabbitmq") else "queues elect new leaders"
+        yield _Bound("E", _CREATED, bus, event)
     if blocks := costs.get("ceph-osd"):
-        yield _Bound("F", (*_CREATED, "volume-io", "image"), blocks, "Ceph agrees that its disks are down")
+        yield _Bound("F", (*_CREATED, "volume-io", "image"), blocks, "Ceph marks the host's OSDs down")
         if "radosgw" in design.cloud.services:
-            yield _Bound("F", ("s3",), _and_connect(blocks), "Ceph agrees that its disks are down")
-        disk = _and_connect(Timers.osd_failover)
-        yield _Bound("O", (*_CREATED, "volume-io", "image"), disk, "its neighbours report the OSD")
+            yield _Bound("F", ("s3",), _plus_connect(blocks), "Ceph marks the host's OSDs down")
+        disk = _plus_connect(Timers.osd_failover)
+        yield _Bound("O", (*_CREATED, "volume-io", "image"), disk, "its peers report the OSD down")
     if guests := costs.get("compute-agent"):
         columns: tuple[Column, ...] = ("attach", "volume-io", "fip", "dhcp")
-        yield _Bound("H", columns, guests, "the host is fenced and its guests run on another one")
-        yield _Bound("H", ("create",), Timers.compute_left_out, "Nova gives the host no more guests")
+        yield _Bound("H", columns, guests, "the host is fenced and its guests are evacuated")
+        yield _Bound("H", ("create",), Timers.compute_left_out, "Nova stops scheduling guests to the host")
     if router := costs.get("neutron-l3"):
         for letter in ("G", "S"):
-            yield _Bound(letter, ("fip",), router, "VRRP makes another host active")
+            yield _Bound(letter, ("fip",), router, "VRRP fails over to another host")
     if alone(design.cloud):
-        yield _Bound("G", ("dhcp",), Timers.network_reassigned, "another DHCP agent is given its networks")
+        yield _Bound("G", ("dhcp",), Timers.network_reassigned, "its networks are rescheduled to another DHCP agent")
 
 
-def _moved(design: Design, service: str) -> bool:
-    """Pacemaker runs one of it, and moves it."""
+def _active_backup(design: Design, service: str) -> bool:
+    """Whether Pacemaker runs a single instance of the service and moves it on failure."""
     return design.cloud.services[service].strategy.supervisor == "pacemaker"
 
 
 def _failovers(design: Design) -> Mapping[str, Callable[[Timers], float]]:
-    """Service -> what the loss of a member costs, by its strategy here."""
+    """Service -> its failover time after the loss of a member, under its configured strategy."""
     return {
         name: getattr(Timers, placement.failover.timer)
         for name, placement in design.cloud.services.items()
@@ -133,8 +135,8 @@ def _failovers(design: Design) -> Mapping[str, Callable[[Timers], float]]:
     }
 
 
-def _and_connect(*costs: Callable[[Timers], float]) -> Callable[[Timers], float]:
-    """All at the same time, and one try at a server that is not yet marked down."""
+def _plus_connect(*costs: Callable[[Timers], float]) -> Callable[[Timers], float]:
+    """The longest of these concurrent failovers, plus one connection attempt to a server not yet marked down."""
     return lambda timers: max(cost(timers) for cost in costs) + timers.connect
 
 
@@ -150,44 +152,44 @@ def _budgets(design: Design) -> Iterable[Finding]:
         if late:
             over.setdefault(bound.letter, []).append((bound, seconds, late))
     for letter, found in over.items():
-        told: list[str] = []
+        texts: list[str] = []
         for bound, seconds, late in found:
             budgets: dict[float, list[Column]] = {}
             for column in late:
                 budgets.setdefault(budget({letter}, (column,)) or 0, []).append(column)
             of = ", ".join(f"{number(most)} s ({', '.join(columns)})" for most, columns in budgets.items())
-            told.append(f"{number(seconds)} s until {bound.what}, where the budget is {of}")
+            texts.append(f"{number(seconds)} s until {bound.what}, against a budget of {of}")
         worst = max(found, key=lambda each: each[1])[0]
-        shares = _shares(worst.seconds, design.timers)
-        most = listed(f"{name} (by up to {number(share)} s)" for name, share in shares[:3])
+        shares = _contributions(worst.seconds, design.timers)
+        most = listed(f"{name} (up to {number(share)} s)" for name, share in shares[:3])
         yield BUDGET.found(
             f"class {letter}",
-            f"{CLASSES[letter]}: clients may wait for {'; '.join(told)}. What shortens it: {most}",
+            f"{CLASSES[letter]}: clients may wait {'; '.join(texts)}. Main contributors: {most}",
             _loc(design, shares[0][0]),
-            fix=f"{_shorter(shares[0][0])}; or plan with the bound, and accept the finding",
-            severity=None if _slower(design, (bound for bound, _, _ in found)) else "note",
+            fix=f"{_shorten_fix(shares[0][0])}; or plan for the bound and accept the finding",
+            severity=None if _slower_than_default(design, (bound for bound, _, _ in found)) else "note",
         )
 
 
-def _slower(design: Design, bounds: Iterable[_Bound]) -> bool:
-    """Than it would be with the timers of that kind of hosts, which are nobody's choice."""
-    those = design.cloud.profile.timers
-    return any(bound.seconds(design.timers) > bound.seconds(those) + _ROUNDING for bound in bounds)
+def _slower_than_default(design: Design, bounds: Iterable[_Bound]) -> bool:
+    """Whether any bound is longer than with the profile's default timers, which the operator did not choose."""
+    defaults = design.cloud.profile.timers
+    return any(bound.seconds(design.timers) > bound.seconds(defaults) + _ROUNDING for bound in bounds)
 
 
-def _shorter(name: str) -> str:
+def _shorten_fix(name: str) -> str:
     if not Timers.configures(name):
-        return f"measure it on your hardware, and say under timers.{name} what you found"
-    return f"set timers.{name} shorter, if your hardware and your load allow it"
+        return f"measure it on your hardware and enter the result as timers.{name}"
+    return f"lower timers.{name}, if your hardware and load allow it"
 
 
 def _loc(design: Design, name: str) -> tuple[str, ...]:
-    """Where the operator sets it, or would; else what chooses it."""
+    """The timer's key if the file overrides any timer, otherwise the key that selects the defaults."""
     return ("timers", name) if design.cloud.own_timers else ("provider", "kind")
 
 
-def _shares(seconds: Callable[[Timers], float], timers: Timers) -> list[tuple[str, float]]:
-    """Timer -> what the bound would be shorter by without it, the most first."""
+def _contributions(seconds: Callable[[Timers], float], timers: Timers) -> list[tuple[str, float]]:
+    """(timer, seconds by which the bound shrinks if that timer is zero), largest first."""
     whole = seconds(timers)
     found = [(name, whole - seconds(timers.model_copy(update={name: 0}))) for name in Timers.model_fields]
     return sorted(((name, share) for name, share in found if share > _ROUNDING), key=lambda each: -each[1])
@@ -200,54 +202,54 @@ def _clients(design: Design) -> Iterable[Finding]:
     timers, costs = design.timers, _failovers(design)
     commit = timers.evs_suspect + timers.evs_install
     if "galera" in costs and timers.database_read < commit:
-        yield _impatient(
+        yield _timeout_finding(
             design,
             "database_read",
-            f"commits wait for {number(commit)} s (evs_suspect + evs_install) when any member is lost",
-            "they fail though the writer is well",
+            f"commits block for {number(commit)} s (evs_suspect + evs_install) when any member fails",
+            "they fail although the writer is healthy",
         )
     if "galera" in costs and timers.database_read <= timers.connect:
-        yield _impatient(
+        yield _timeout_finding(
             design,
             "database_read",
-            f"the host's own proxy tries a dead member for {number(timers.connect)} s (connect)",
-            "queries fail though the next member would answer",
+            f"the local proxy tries a dead member for {number(timers.connect)} s (connect)",
+            "queries fail although the next member would respond",
         )
     if bus := costs.get("rabbitmq"):
-        yield from _on_the_bus(design, bus(timers))
+        yield from _rpc_timeouts(design, bus(timers))
     if blocks := costs.get("ceph-osd"):
         yield from _uploads(design, blocks(timers))
 
 
-def _on_the_bus(design: Design, away: float) -> Iterable[Finding]:
-    """What passes a broker is late by its failover when one is lost."""
+def _rpc_timeouts(design: Design, outage: float) -> Iterable[Finding]:
+    """When a broker fails, messages are delayed by its failover time."""
     timers = design.timers
-    why = "(fence, disk_takeover)" if _moved(design, "rabbitmq") else "(rabbit_ticktime)"
-    if away > timers.rpc_response:
-        yield _impatient(
+    why = "(fence, disk_takeover)" if _active_backup(design, "rabbitmq") else "(rabbit_ticktime)"
+    if outage > timers.rpc_response:
+        yield _timeout_finding(
             design,
             "rpc_response",
-            f"the broker is away for {number(away)} s {why} when its host is lost"
-            if _moved(design, "rabbitmq")
-            else f"queues have no leader for {number(away)} s {why} when a broker is lost",
-            "creating and attaching fails that would only have been late",
+            f"the broker is down for {number(outage)} s {why} when its host fails"
+            if _active_backup(design, "rabbitmq")
+            else f"queues have no leader for {number(outage)} s {why} when a broker fails",
+            "create and attach requests fail instead of being delayed",
         )
-    for name, report, service, whom in (
-        ("service_down", timers.service_report, "nova", "Nova's and Cinder's daemons, compute hosts among them"),
-        ("agent_down", timers.agent_report, "neutron", "Neutron's agents"),
+    for name, report, service, daemons in (
+        ("service_down", timers.service_report, "nova", "Nova and Cinder services, including compute hosts,"),
+        ("agent_down", timers.agent_report, "neutron", "Neutron agents"),
     ):
-        late = away + report
+        late = outage + report
         if service in design.cloud.services and late > getattr(timers, name) + _ROUNDING:
-            yield _impatient(
+            yield _timeout_finding(
                 design,
                 name,
-                f"when a broker is lost the word of daemons that are well comes after up to {number(late)} s {why}",
-                f"{whom} look dead, and nothing new is given to them",
+                f"heartbeats of healthy daemons can be {number(late)} s apart {why} when a broker fails",
+                f"{daemons} are marked down and get no new work",
             )
 
 
 def _uploads(design: Design, blocks: float) -> Iterable[Finding]:
-    """APIs that write to Ceph themselves; who hands work on by the bus has answered before."""
+    """APIs that write to Ceph directly. An API that hands work off by RPC responds before the write."""
     short: dict[float, list[str]] = {}
     for placement in design.cloud.services.values():
         needed = {need.target for need in placement.needs if not need.soft}
@@ -257,21 +259,21 @@ def _uploads(design: Design, blocks: float) -> Iterable[Finding]:
                 short.setdefault(endpoint.idle_s, []).append(endpoint.name)
     for idle, names in short.items():
         yield CLIENT.found(
-            f"HAProxy before {listed(names)}",
-            f"it gives up after {number(idle)} s, and disks wait for up to {number(blocks)} s when a storage host is "
-            "lost: uploads end as 504",
+            f"HAProxy for {listed(names)}",
+            f"HAProxy times out after {number(idle)} s, but disk I/O blocks for up to {number(blocks)} s when a "
+            "storage host fails: uploads fail with 504",
             _loc(design, "osd_heartbeat_grace"),
-            fix="set timers.osd_heartbeat_grace shorter",
+            fix="lower timers.osd_heartbeat_grace",
         )
 
 
-def _impatient(design: Design, name: str, what: str, then: str) -> Finding:
+def _timeout_finding(design: Design, name: str, what: str, effect: str) -> Finding:
     seconds = getattr(design.timers, name)
     return CLIENT.found(
         name,
-        f"it gives up after {number(seconds)} s, and {what}: {then}",
+        f"{name} expires after {number(seconds)} s, but {what}: {effect}",
         _loc(design, name),
-        fix=f"set timers.{name} longer",
+        fix=f"raise timers.{name}",
     )
 
 
@@ -284,29 +286,23 @@ class _Rule:
     """The timer that must be longer."""
     early: str
     factor: float
-    """Longer than, or at least, this times the early one."""
-    least: bool
-    """At least is enough."""
-    then: str
+    """`late` must exceed `early` times this factor."""
+    or_equal: bool
+    """Whether equality is allowed."""
+    effect: str
 
 
 _RULES = (
-    _Rule(
-        "corosync_consensus", "corosync_token", 1.2, True, "members give up agreeing before all have noticed the loss"
-    ),
-    _Rule(
-        "fence_timeout", "fence", 1, False, "fencing is given up before the BMC confirms it, and nothing is taken over"
-    ),
-    _Rule("evs_inactive", "evs_suspect", 1, False, "Galera throws a member out before the others agree on it"),
-    _Rule("osd_heartbeat_grace", "osd_heartbeat_interval", 1, False, "OSDs that are well are reported as down"),
+    _Rule("corosync_consensus", "corosync_token", 1.2, True, "consensus times out before all members detect the loss"),
+    _Rule("fence_timeout", "fence", 1, False, "fencing times out before the BMC confirms, so nothing fails over"),
+    _Rule("evs_inactive", "evs_suspect", 1, False, "Galera evicts a member before the others agree"),
+    _Rule("osd_heartbeat_grace", "osd_heartbeat_interval", 1, False, "healthy OSDs are reported down"),
     _Rule("etcd_election", "etcd_heartbeat", 5, True, "etcd does not start"),
-    _Rule("agent_down", "agent_report", 2, True, "agents that are well are taken for dead when one word is lost"),
-    _Rule("service_down", "service_report", 2, True, "daemons that are well are taken for dead when one word is lost"),
+    _Rule("agent_down", "agent_report", 2, True, "one missed heartbeat marks a healthy agent down"),
+    _Rule("service_down", "service_report", 2, True, "one missed heartbeat marks a healthy service down"),
     _Rule("database_read", "database_connect", 1, True, "connecting may take longer than any query"),
-    _Rule(
-        "check_interval", "check_fast_interval", 1, True, "a database member in doubt is asked less often than others"
-    ),
-    _Rule("api_check_interval", "check_fast_interval", 1, True, "an API in doubt is asked less often than others"),
+    _Rule("check_interval", "check_fast_interval", 1, True, "a suspect database is checked less often than others"),
+    _Rule("api_check_interval", "check_fast_interval", 1, True, "a suspect API is checked less often than others"),
 )
 
 
@@ -315,12 +311,12 @@ def _order(design: Design) -> Iterable[Finding]:
     for rule in _RULES:
         late, early = float(getattr(timers, rule.late)), float(getattr(timers, rule.early))
         bound = rule.factor * early
-        if late > bound + _ROUNDING or (rule.least and late >= bound - _ROUNDING):
+        if late > bound + _ROUNDING or (rule.or_equal and late >= bound - _ROUNDING):
             continue
         times = f"{rule.factor:g} x {rule.early} ({early:g} s)" if rule.factor != 1 else f"{rule.early} ({early:g} s)"
         yield ORDER.found(
             rule.late,
-            f"{rule.late} ({late:g} s) must be {'at least' if rule.least else 'longer than'} {times}: {rule.then}",
+            f"{rule.late} ({late:g} s) must be {'at least' if rule.or_equal else 'longer than'} {times}: {rule.effect}",
             _loc(design, rule.late),
-            fix=f"set timers.{rule.late} longer, or timers.{rule.early} shorter",
+            fix=f"raise timers.{rule.late}, or lower timers.{rule.early}",
         )

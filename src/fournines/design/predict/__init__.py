@@ -1,1 +1,1 @@
-"""From a cloud to how often its user-visible services are down: the needs graph as fault trees, rates, predictions."""
+"""Availability prediction: fault trees from the dependency graph, failure rates, and downtime for each service."""

@@ -1,4 +1,4 @@
-"""One user-visible service of a cloud: its fault tree with probabilities, and what follows from it."""
+"""The fault tree of one user-visible service with its event probabilities, and the measures derived from it."""
 
 from __future__ import annotations
 
@@ -9,58 +9,58 @@ from functools import cached_property
 from fournines.design.faulttree.cut_sets import CutSet
 from fournines.design.faulttree.importance import Importance
 from fournines.design.faulttree.tree import FaultTree
-from fournines.design.predict.parts import PEOPLE, SITE, Part
+from fournines.design.predict.parts import HUMAN_ERROR, SITE, Part
 from fournines.design.predict.rates import Rate, rates
 from fournines.design.predict.structure import Structure, Structures
-from fournines.design.predict.visible import Visible, ours
+from fournines.design.predict.visible import Visible, self_hosted
 from fournines.model.cloud import Cloud
 
 
 @dataclass(frozen=True)
 class Analysis:
-    """What is asked of it is computed once."""
+    """Derived values are computed lazily and cached."""
 
     visible: Visible
     structure: Structure
     rates: Mapping[str, Rate]
 
     @cached_property
-    def chances(self) -> Mapping[str, float]:
+    def probabilities(self) -> Mapping[str, float]:
         """Part -> unavailability."""
-        unavailability = self._alike(Part.unavailability)
+        unavailability = self._by_kind(Part.unavailability)
         return {name: unavailability(part) for name, part in self.structure.parts.items()}
 
     @cached_property
     def per_year(self) -> Callable[[Part], float]:
-        """How often a part fails in a year."""
-        return self._alike(Part.per_year)
+        """Part -> failures per year."""
+        return self._by_kind(Part.per_year)
 
     @property
     def tree(self) -> FaultTree:
-        """With its probabilities."""
-        return replace(self.structure.tree, events=self.chances)
+        """The structure's tree with the event probabilities filled in."""
+        return replace(self.structure.tree, events=self.probabilities)
 
     @cached_property
     def importance(self) -> Importance:
-        """Of its parts; no failover is in it."""
-        return Importance(self.structure.bdd, self.chances)
+        """Importance measures of the parts. Failover time is not included."""
+        return Importance(self.structure.bdd, self.probabilities)
 
     @property
     def unavailability(self) -> float:
-        """Share of the time in which too few parts are up, exactly; no failover is in it."""
+        """The exact fraction of time in which too few parts are up. Failover time is not included."""
         return self.importance.unavailability
 
     @cached_property
     def outages_per_year(self) -> float:
-        """How often too few parts are up."""
+        """The frequency of the top event. Failovers are not included."""
         return self.importance.frequency({name: self.per_year(part) for name, part in self.structure.parts.items()})
 
     def likeliest(self, count: int) -> list[CutSet]:
-        """Minimal cut sets, the likeliest first."""
-        return self.structure.cut_sets.likeliest(count, self.chances)
+        """The most probable minimal cut sets, in descending order."""
+        return self.structure.cut_sets.likeliest(count, self.probabilities)
 
-    def _alike(self, figure: Callable[[Part, Mapping[str, Rate]], float]) -> Callable[[Part], float]:
-        """That figure of a part, by these rates: all parts of a kind have the same, which is computed once."""
+    def _by_kind(self, figure: Callable[[Part, Mapping[str, Rate]], float]) -> Callable[[Part], float]:
+        """Memoize `figure` by kind of part, since all parts of one kind have the same rates."""
         known: dict[tuple[str, str | None, bool], float] = {}
 
         def of(part: Part) -> float:
@@ -73,9 +73,9 @@ class Analysis:
 
 
 def analyse(cloud: Cloud) -> Iterator[Analysis]:
-    """Every user-visible service that the cloud offers, in the order in which they are shown."""
+    """An analysis of each user-visible service that the cloud runs itself, in display order."""
     known = rates(cloud)
-    everywhere = [part for part in (SITE, PEOPLE) if known[part.kind].counted]
+    everywhere = [part for part in (SITE, HUMAN_ERROR) if known[part.kind].counted]
     structures = Structures(cloud, everywhere)
-    for visible in ours(cloud):
+    for visible in self_hosted(cloud):
         yield Analysis(visible, structures.of(visible), known)

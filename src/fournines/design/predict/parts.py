@@ -1,4 +1,4 @@
-"""What of a cloud can fail by itself: the basic events of its fault trees."""
+"""The components of a cloud that fail independently: the basic events of its fault trees."""
 
 from __future__ import annotations
 
@@ -12,45 +12,45 @@ from fournines.design.predict.rates import Rate
 Kind = Literal["host", "daemon", "disk", "rack", "feed", "switch", "group", "site", "operator"]
 
 _RATES: Mapping[str, tuple[str, ...]] = {"host": ("hardware", "system")}
-"""Kind of part -> the rates that it fails by, where that is not the one of its own name."""
+"""Kind of part -> its rates, for kinds that do not use the rate of the same name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One part, or with `kind` group what strikes all parts of a group at the same time."""
+    """One component or, with `kind` "group", the common-cause failure of a whole group."""
 
     name: str
-    """Unique in the cloud, for people: `host c1`, `galera on c1`, `feed a`, `all of galera at once`."""
+    """Unique, and part of the JSON output: `host c1`, `galera on c1`, `feed a`, `all of galera at once`."""
     kind: Kind
     group: str
-    """Whom it fails together with: `control hosts`, `galera`; empty: nobody."""
+    """Its common-cause group, such as `control hosts` or `galera`; empty if it has none."""
     loc: tuple[str, ...]
-    """Where the spec speaks of it."""
+    """The key path in the cloud file."""
     of: Kind | None = None
-    """Of a group: the kind of its parts."""
+    """For a group: the kind of its members."""
     host: str = ""
-    """The one that it is, or is on."""
+    """The host that the part is or runs on."""
 
     def unavailability(self, rates: Mapping[str, Rate]) -> float:
-        """Share of the time in which it is down."""
+        """The fraction of time in which the part is down."""
         shares = [self._share(rate) * rate.unavailability for rate in self.rates(rates)]
         return -math.expm1(sum(math.log1p(-share) if share < 1 else -math.inf for share in shares))
 
     def per_year(self, rates: Mapping[str, Rate]) -> float:
-        """How often it fails in a year."""
-        return math.fsum(often for _, often in self.failures(rates))
+        """Failures per year."""
+        return math.fsum(frequency for _, frequency in self.failures(rates))
 
     def failures(self, rates: Mapping[str, Rate]) -> Iterator[tuple[Rate, float]]:
-        """The same by each of its rates."""
+        """Failures per year, for each of the part's rates."""
         return ((rate, self._share(rate) * rate.failures_per_year) for rate in self.rates(rates))
 
     def rates(self, rates: Mapping[str, Rate]) -> tuple[Rate, ...]:
-        """Those of `rates` that it fails by."""
+        """The entries of `rates` that apply to this part."""
         kind = self.of or self.kind
         return tuple(rates[name] for name in _RATES.get(kind, (kind,)))
 
     def _share(self, rate: Rate) -> float:
-        """Of the failures of such a part: those of it alone, or those of all its group."""
+        """The fraction of the rate under the beta-factor model: beta for a group, 1 - beta for one of its members."""
         if not rate.counted:
             return 0.0
         if self.kind == "group":
@@ -59,4 +59,4 @@ class Part:
 
 
 SITE = Part("the whole site", "site", "", ())
-PEOPLE = Part("a human error that stops the cloud", "operator", "", ())
+HUMAN_ERROR = Part("a human error that stops the cloud", "operator", "", ())

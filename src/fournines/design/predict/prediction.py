@@ -1,4 +1,4 @@
-"""How often and how long each user-visible service of a cloud will be down in a year, and why."""
+"""The predicted yearly downtime of each user-visible service, and its causes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SHOWN_CUT_SETS = 20
 
 @dataclass(frozen=True)
 class Prediction:
-    """One user-visible service."""
+    """The prediction for one user-visible service."""
 
     analysis: Analysis
     cloud: Cloud
@@ -39,24 +39,24 @@ class Prediction:
 
     @cached_property
     def losses(self) -> Sequence[Loss]:
-        """Failovers that its clients feel."""
+        """The failovers that affect this service's clients."""
         return tuple(losses(self.analysis, self.cloud))
 
     @cached_property
     def streams(self) -> Sequence[Stream]:
-        """Every source of its outages."""
+        """Every source of outages."""
         found = [*outages(self.analysis)]
         for loss in self.losses:
             what = f"{loss.service}: lost {loss.what}"
             yearly = loss.per_year * loss.share
-            found.append(Stream(f"{what}, taken over", yearly * loss.coverage, loss.seconds, Fixed()))
+            found.append(Stream(f"{what}, failover", yearly * loss.coverage, loss.seconds, Fixed()))
             failed = yearly * (1 - loss.coverage)
-            found.append(Stream(f"{what}, not taken over", failed, loss.failed_seconds, Exponential()))
+            found.append(Stream(f"{what}, failed failover", failed, loss.failed_seconds, Exponential()))
         return found
 
     @cached_property
     def downtime_s(self) -> float:
-        """Mean seconds a year, exactly."""
+        """Mean seconds of downtime per year, computed analytically."""
         return min(YEAR_S, self.analysis.unavailability * YEAR_S + math.fsum(loss.yearly_s for loss in self.losses))
 
     @property
@@ -65,29 +65,29 @@ class Prediction:
 
     @property
     def budget_s(self) -> float:
-        """What the promise leaves, in seconds a year."""
+        """The error budget of the SLO, in seconds per year."""
         return (1 - self.cloud.sla) * YEAR_S
 
     @property
     def sla_met(self) -> bool:
-        """By the mean year."""
+        """Whether the mean downtime is within the error budget."""
         return self.downtime_s <= self.budget_s
 
     @cached_property
     def downtime(self) -> Downtime:
-        """What years there are, by simulation."""
-        # Here, for checks do not simulate, and numpy takes its time to come.
+        """The distribution of yearly downtime, by Monte Carlo simulation."""
+        # Imported lazily: checks never simulate, and numpy is slow to import.
         from fournines.design.faulttree.downtime import simulate
 
         return simulate(self.streams, self.budget_s, years=self.years, seed=self.seed)
 
     @cached_property
     def causes(self) -> Sequence[Cause]:
-        """The worst first."""
+        """Largest first."""
         return causes(self.analysis, self.losses)
 
     def as_json(self) -> dict[str, Any]:
-        """Minutes are of a year of 365 days."""
+        """A year has 365 days."""
         years = self.downtime
         return {
             "name": self.name,
@@ -108,25 +108,26 @@ class Prediction:
                 {"parts": list(found.events), "probability": found.probability}
                 for found in self.analysis.likeliest(SHOWN_CUT_SETS)
             ],
-            "causes": [self._told(cause) for cause in self.causes],
+            "causes": [self._cause_json(cause) for cause in self.causes],
         }
 
     @cached_property
     def importance(self) -> Mapping[Cause, tuple[float, float]]:
-        """Cause -> how much likelier the service is down when one of its parts is (Birnbaum, the worst), and the share
-        of the minimal cut sets' probability in which one of them is (Fussell-Vesely). None of failovers, which are in
-        no cut set."""
+        """Cause -> (the highest Birnbaum importance of its parts, their joint Fussell-Vesely importance).
+
+        Failovers are omitted, since they are in no cut set.
+        """
         birnbaum = self.analysis.importance.birnbaum
         found = [cause for cause in self.causes if cause.parts]
         shares = fussell_vesely(
-            self.analysis.structure.cut_sets, [cause.parts for cause in found], self.analysis.chances
+            self.analysis.structure.cut_sets, [cause.parts for cause in found], self.analysis.probabilities
         )
         return {
             cause: (max(birnbaum[name] for name in cause.parts), share)
             for cause, share in zip(found, shares, strict=True)
         }
 
-    def _told(self, cause: Cause) -> dict[str, Any]:
+    def _cause_json(self, cause: Cause) -> dict[str, Any]:
         birnbaum, share = self.importance.get(cause, (None, None))
         return {
             "what": cause.what,
@@ -138,13 +139,13 @@ class Prediction:
 
 
 def predict(cloud: Cloud, *, years: int = YEARS, seed: int = 0) -> Iterator[Prediction]:
-    """One for each user-visible service that the cloud offers."""
+    """A prediction for each user-visible service that the cloud runs itself."""
     for analysis in analyse(cloud):
         yield Prediction(analysis, cloud, years, seed)
 
 
 def as_json(cloud: Cloud, found: Iterable[Prediction]) -> dict[str, Any]:
-    """What is said of the whole cloud."""
+    """The output of `nines predict --json`."""
     return {
         "cloud": cloud.name,
         "sla": cloud.sla,

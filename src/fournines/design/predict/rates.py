@@ -1,4 +1,4 @@
-"""How often parts fail: the documented figures of `rates.yaml`, and what the operator knows better."""
+"""Failure and repair rates: the defaults in `rates.yaml`, and the cloud file's overrides."""
 
 from __future__ import annotations
 
@@ -18,47 +18,47 @@ Figure = Literal["per_year", "coverage", "repair_hours", "beta"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rate:
-    """One kind of part."""
+    """The rates of one kind of part."""
 
     kind: str
     what: str
     per_year: float
-    """Failures of one of them."""
+    """Failures per year of one part."""
     repair_hours: float
-    """Mean time until one serves again, where people must act."""
+    """Mean time to repair (MTTR) for failures that need an operator."""
     restart_seconds: float = 0.0
-    """The same where it comes back by itself."""
+    """Mean time to recover for failures that recover automatically."""
     coverage: float = 0.0
-    """Share of failures from which it comes back by itself; of `failover`: of failovers that succeed."""
+    """Fraction of failures that recover automatically; for `failover`, the fraction of failovers that succeed."""
     beta: float = 0.0
-    """Share of failures that strike all of a group."""
+    """Beta factor: the fraction of failures that hit a whole group at once."""
     counted: bool = True
     range: tuple[float, float]
-    """Low and high of `per_year`; of `failover`: of `coverage`. The same twice: it is not known to vary."""
+    """Uncertainty range of `per_year`; for `failover`, of `coverage`. Equal bounds mean no known uncertainty."""
     repair_range: tuple[float, float] = (0, 0)
-    """The same of `repair_hours`."""
+    """Uncertainty range of `repair_hours`."""
     beta_range: tuple[float, float] = (0, 0)
-    """The same of `beta`."""
+    """Uncertainty range of `beta`."""
     basis: str
     source: str
     date: str
     own: bool = False
-    """The operator's."""
+    """Whether the cloud file overrides any of the values."""
 
     @property
     def down_hours(self) -> float:
-        """Mean time from a failure until it serves again."""
+        """Mean downtime per failure, over automatic restarts and manual repairs."""
         return self.coverage * self.restart_seconds / 3600 + (1 - self.coverage) * self.repair_hours
 
     @property
     def unavailability(self) -> float:
-        """Share of the time in which one is down: alternately up and down, for long."""
+        """Steady-state unavailability of one part: MTTR / (MTTF + MTTR)."""
         up = YEAR_HOURS / self.per_year if self.per_year else float("inf")
         return self.down_hours / (up + self.down_hours)
 
     @property
     def failures_per_year(self) -> float:
-        """Failures that really happen in a year: none while it is down."""
+        """The effective failure frequency: a part cannot fail while it is down."""
         return self.per_year * (1 - self.unavailability)
 
 
@@ -66,7 +66,7 @@ _RANGES: Mapping[Figure, str] = {"per_year": "range", "repair_hours": "repair_ra
 
 
 def ranges_of(kind: str) -> Mapping[Figure, str]:
-    """What of that kind has a range -> the range's name."""
+    """Each parameter of that kind that has an uncertainty range -> the name of the range's field."""
     return {"coverage": "range", "repair_hours": "repair_range"} if kind == "failover" else _RANGES
 
 
@@ -86,20 +86,20 @@ def _rate(kind: str, entry: dict[str, Any]) -> Rate:
 
 
 def rates(cloud: Cloud) -> Mapping[str, Rate]:
-    """By kind, with what the cloud file says."""
+    """The defaults with the cloud file's overrides, by kind."""
     return {kind: _overridden(rate, cloud.rates.get(kind, {})) for kind, rate in defaults().items()}
 
 
-def _overridden(rate: Rate, said: Mapping[str, Any]) -> Rate:
-    if not said:
+def _overridden(rate: Rate, overrides: Mapping[str, Any]) -> Rate:
+    if not overrides:
         return rate
     values: dict[str, Any] = {field.name: getattr(rate, field.name) for field in fields(rate)}
-    values.update({key: value for key, value in said.items() if key != "mttf_hours"})
-    if "mttf_hours" in said:
-        values["per_year"] = YEAR_HOURS / said["mttf_hours"]
-    # Beside a figure of his own our range says nothing.
+    values.update({key: value for key, value in overrides.items() if key != "mttf_hours"})
+    if "mttf_hours" in overrides:
+        values["per_year"] = YEAR_HOURS / overrides["mttf_hours"]
+    # The default range does not apply to an overridden value.
     for figure, key in ranges_of(rate.kind).items():
-        if key not in said and (figure in said or (figure == "per_year" and "mttf_hours" in said)):
+        if key not in overrides and (figure in overrides or (figure == "per_year" and "mttf_hours" in overrides)):
             values[key] = (values[figure], values[figure])
     values.update(own=True, basis="yours", source="the cloud file")
     return Rate(**values)

@@ -1,20 +1,20 @@
-# How often parts fail, and for how long. `nines predict` is as good as these figures: put your own into the cloud file,
-# under `rates:`, as far as you have them. Each has its source, the date of that, and the range in which the truth may lie.
+# Default failure and repair rates. `nines predict` is only as good as these figures: override them with your own under
+# `rates:` in the cloud file. Each entry has a source, the source's date, and uncertainty ranges.
 #
-#   mttf_hours       mean time to a failure (or per_year: failures a year)
-#   repair_hours     mean time until it serves again, where people must act
-#   restart_seconds  the same where it comes back by itself, which happens in the share `coverage` of failures
-#   beta             share of failures that strike all parts of a group (the hosts of a role, the members of a service, the
-#                    feeds, the switches) at the same time: the same software, the same mistake
-#   counted          whether predictions count it; `nines predict --set rates.site.counted=true` to see it with them
-#   range            [low, high] of the failures a year: a bar of the sensitivities, and what simulated worlds draw from
-#   repair_range     [low, high] of repair_hours, and
-#   beta_range       of beta: bars of the sensitivities; assumed, but for the three days and the common causes that a
-#                    source tells of. 1 to 10 % in common is what IEC 61508-6 (annex D) has for sensors and actuators
-#   basis            published, or assumed: where we know of no figure
+#   mttf_hours       mean time to failure (or per_year: failures per year)
+#   repair_hours     mean time to repair, for failures that need an operator
+#   restart_seconds  mean time to recover, for the fraction `coverage` of failures that recover automatically
+#   beta             common-cause fraction: failures that hit a whole group at once (the hosts of a role, the members of
+#                    a service, the feeds, the switches), such as a shared software bug or a human error
+#   counted          whether predictions include it; try `nines predict --set rates.site.counted=true`
+#   range            [low, high] failures per year, for the sensitivity analysis and the report's Monte Carlo draws
+#   repair_range     [low, high] of repair_hours, for the sensitivity analysis
+#   beta_range       [low, high] of beta, likewise. Both are assumed, except for the three-day repair and the common
+#                    causes that a source reports. IEC 61508-6 (annex D) gives 1 to 10 % for sensors and actuators
+#   basis            published, or assumed where we know of no published figure
 
 hardware:
-  what: a host's hardware
+  what: host hardware
   mttf_hours: 8760
   repair_hours: 1.667  # 100 minutes, with spare parts at hand; three days without
   beta: 0.05
@@ -26,7 +26,7 @@ hardware:
   date: 2012-10
 
 system:
-  what: a host's operating system
+  what: host operating system
   mttf_hours: 2893
   repair_hours: 0.25
   beta: 0.05
@@ -48,23 +48,23 @@ daemon:
   repair_range: [0.25, 4]
   beta_range: [0.002, 0.05]
   basis: published
-  source: Dantas et al. 2012 (MTTF 788.4 h, MTTR 1 h); that systemd ends 99 of 100 failures in 10 s is assumed
+  source: Dantas et al. 2012 (MTTF 788.4 h, MTTR 1 h); assumes that systemd recovers 99 % of failures in 10 s
   date: 2012-10
 
 disk:
   what: a disk
   per_year: 0.0157
-  repair_hours: 6  # until its copies are made anew, not until it is replaced
+  repair_hours: 6  # until Ceph has recovered its replicas, not until the disk is replaced
   beta: 0.01
   range: [0.005, 0.05]
   repair_range: [2, 24]
   beta_range: [0.001, 0.05]
   basis: published
-  source: Backblaze drive stats, annualised failure rate of 2024 (1.31 % over the lifetime); hours to make copies anew are assumed
+  source: Backblaze drive stats, annualised failure rate of 2024 (1.31 % over the lifetime); the recovery time is assumed
   date: 2025-02
 
 rack:
-  what: a rack, with what all of it hangs on
+  what: a whole rack (PDU, breaker, cabling)
   per_year: 0.02
   repair_hours: 4
   beta: 0
@@ -99,13 +99,13 @@ switch:
   date: 2011-08
 
 failover:
-  what: whether a failover succeeds, and what one costs that does not
+  what: the success rate of failovers, and the outage after a failed one
   coverage: 0.99
-  repair_hours: 0.5  # somebody is woken, looks, and acts
+  repair_hours: 0.5  # an operator is paged, diagnoses the failure and repairs it
   range: [0.9, 0.999]
   repair_range: [0.1, 2]
   basis: assumed
-  source: zero failed of 50 drills give 0.99 on average (Jeffreys); `nines drill` is there to show more
+  source: no failure in 50 drills gives a mean of 0.99 (Jeffreys prior); run `nines drill` to justify more
   date: 2026-11
 
 site:
@@ -116,7 +116,7 @@ site:
   range: [0.1, 0.5]
   repair_range: [1, 24]
   basis: published
-  source: Uptime Institute, annual outage analysis 2025 (53 % of operators had an outage in three years); hours are assumed
+  source: Uptime Institute, annual outage analysis 2025 (53 % of operators had an outage in three years); the duration is assumed
   date: 2025-05
 
 operator:
@@ -127,5 +127,5 @@ operator:
   range: [0.05, 0.5]
   repair_range: [0.5, 8]
   basis: published
-  source: Uptime Institute 2025 (40 % of organisations in three years); hours are assumed
+  source: Uptime Institute 2025 (40 % of organisations in three years); the duration is assumed
   date: 2025-05

@@ -1,4 +1,4 @@
-"""Predictions as people read them: a table of services, why they are down, and what a change makes of it. Pure."""
+"""Text output of `nines predict`: the table of services, their causes, comparisons and rates. Pure."""
 
 from __future__ import annotations
 
@@ -15,54 +15,55 @@ from fournines.design.predict.sensitivity import span
 from fournines.model.cloud import Cloud
 
 CAUSES = 3
-"""Shown of each service."""
+"""Causes shown for each service."""
 
 
 def nines(availability: float) -> float:
-    """How many: 0.9999 has 4."""
+    """The number of nines: 4 for 0.9999."""
     return math.inf if availability >= 1 else 0.0 - math.log10(1 - availability)
 
 
 def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> list[str]:
-    """One line a service, the causes below it, what is not in it at the end."""
+    """One row for each service, then the main causes, their fixes and the assumptions."""
     if not predictions:
-        return [f"{cloud.name} offers nothing that users see"]
+        return [f"{cloud.name} has no user-visible services"]
     budget = (1 - cloud.sla) * 525_600
     lines = [
-        f"{cloud.name}: promised {cloud.sla * 100:g} %, {budget:.1f} minutes a year",
+        f"{cloud.name}: SLO {cloud.sla * 100:g} %, error budget {budget:.1f} minutes per year",
         "",
-        f"{'service':<15} {'nines':>5} {'availability':>12} {'min/year':>8} "
-        f"{'promise':>7} {'P(kept)':>7} {'half':>6} {'90 %':>6} {'95 %':>6}",
+        # To fit 80 columns, `nines` and `P(SLO met)` each borrow one from a neighbouring heading.
+        f"{'service':<13} {'nines':>5} {'availability':>12} {'min/year':>8} "
+        f"{'SLO':>7} {'P(SLO met)':>10} {'p50':>5} {'p90':>6} {'p95':>6}",
     ]
     for each in predictions:
         years = each.downtime
         lines.append(
-            f"{each.name:<15} {nines(each.availability):>5.1f} {each.availability * 100:>10.4f} % "
-            f"{each.downtime_s / 60:>8.1f} {'met' if each.sla_met else 'NOT met':>7} {years.p_met:>7.3f} "
+            f"{each.name:<14} {nines(each.availability):>4.1f} {each.availability * 100:>10.4f} % "
+            f"{each.downtime_s / 60:>8.1f} {'met' if each.sla_met else 'NOT met':>7} {years.p_met:>9.3f} "
             f"{_minutes(years.p50_s)} {_minutes(years.p90_s)} {_minutes(years.p95_s)}"
         )
     lines += [
         "",
-        "P(kept): share of simulated years within the promise, if the rates are right;",
-        "half, 90 %, 95 %: minutes that half of them, 90 and 95 in 100, stay below",
+        "P(SLO met): share of simulated years within the budget, if the rates are right",
+        "p50, p90, p95: percentiles of yearly downtime, in minutes",
         "",
     ]
     remedies = dict.fromkeys(cause.fix for each in predictions for cause in each.causes[:CAUSES])
     letters = dict(zip(remedies, _letters(), strict=False))
     for each in predictions:
-        lines.append(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year")
+        lines.append(f"{each.name}: {each.analysis.visible.label}, {each.downtime_s / 60:.1f} min/year")
         for cause in each.causes[:CAUSES]:
-            told = f"{cause.yearly_s / 60:8.2f}  {cause.what} [{letters[cause.fix]}]"
-            lines += wrap(told, width, subsequent_indent=" " * 10)
-    lines += ["", "What to do:"]
+            summary = f"{cause.yearly_s / 60:8.2f}  {cause.what} [{letters[cause.fix]}]"
+            lines += wrap(summary, width, subsequent_indent=" " * 10)
+    lines += ["", "Fixes:"]
     for fix, letter in letters.items():
         lines += wrap(f"[{letter}] {fix}", width, initial_indent="  ", subsequent_indent="      ")
     lines += assumptions(predictions[0].analysis.rates.values(), width)
-    return [*lines, *(line for told in remarks(cloud) for line in wrap(told, width))]
+    return [*lines, *(line for summary in remarks(cloud) for line in wrap(summary, width, break_on_hyphens=False))]
 
 
 def _minutes(seconds: float) -> str:
-    """Six characters wide, up to a whole year."""
+    """Six characters wide for any value up to a whole year."""
     return f"{seconds / 60:>6.1f}" if seconds < 600_000 else f"{seconds / 60:>6.0f}"
 
 
@@ -73,10 +74,10 @@ def _letters() -> Iterator[str]:
 
 
 def importance(prediction: Prediction, width: int = 80) -> list[str]:
-    """Of what can fail by itself, how much it matters; nothing of failovers, of which no fault tree tells."""
+    """The table of importance measures. Failovers are omitted, since they are not in the fault tree."""
     lines = wrap(
-        f"what can fail in {prediction.name}: how much likelier it is down when one is (Birnbaum), and in which share "
-        "of what takes it down they are (Fussell-Vesely):",
+        f"Importance for {prediction.name}. Birnbaum: the rise in P(down) when one such component is down. "
+        "F-V (Fussell-Vesely): the share of cut-set probability that involves them.",
         width,
     )
     lines.append(f"{'Birnbaum':>10} {'F-V':>8}")
@@ -88,24 +89,24 @@ def importance(prediction: Prediction, width: int = 80) -> list[str]:
 
 
 def assumptions(rates: Iterable[Rate], width: int = 80) -> list[str]:
-    """What the figures stand on, in words."""
+    """The closing paragraph: which rates are assumed, and which are not counted."""
     known = list(rates)
     assumed = [rate.kind for rate in known if rate.basis == "assumed" and rate.counted]
-    left_out = [f"{rate.what} ({rate.per_year:g} a year)" for rate in known if not rate.counted]
-    told = [
-        f"Given these rates (nines predict --rates), of which nobody published: {', '.join(assumed)}."
+    left_out = [f"{rate.what} ({rate.per_year:g} per year)" for rate in known if not rate.counted]
+    summary = [
+        f"Based on the rates in `nines predict --rates`. Assumed, with no published source: {', '.join(assumed)}."
         if assumed
-        else "Given these rates (nines predict --rates).",
+        else "Based on the rates in `nines predict --rates`.",
         f"Not counted: {'; '.join(left_out)}." if left_out else "",
-        "A prediction is no proof: drills show that failovers work, years show how often parts fail.",
+        "A prediction is not proof: drills test failovers, and only years of operation measure failure rates.",
     ]
-    return ["", *(line for text in told if text for line in wrap(text, width))]
+    return ["", *(line for text in summary if text for line in wrap(text, width))]
 
 
 def comparison(before: Sequence[Prediction], after: Sequence[Prediction]) -> list[str]:
-    """Service by service what the second design makes of the first."""
+    """The change from the first design to the second, for each service."""
     old = {each.name: each for each in before}
-    lines = [f"{'service':<15} {'min/year':>9} {'becomes':>9} {'difference':>11} {'availability':>13} {'promise':>17}"]
+    lines = [f"{'service':<15} {'min/year':>9} {'after':>9} {'difference':>11} {'availability':>13} {'SLO':>17}"]
     for new in after:
         was = old.pop(new.name, None)
         minutes = new.downtime_s / 60
@@ -121,34 +122,35 @@ def comparison(before: Sequence[Prediction], after: Sequence[Prediction]) -> lis
             f"{new.name:<15} {was.downtime_s / 60:>9.1f} {minutes:>9.1f} {_change(more, 1):>11} "
             f"{_change(gain, 4):>11} % {change:>17}"
         )
-    return [*lines, *(f"{name:<15} {each.downtime_s / 60:>9.1f} {'-':>9} {'gone':>11}" for name, each in old.items())]
+    removed = (f"{name:<15} {each.downtime_s / 60:>9.1f} {'-':>9} {'removed':>11}" for name, each in old.items())
+    return [*lines, *removed]
 
 
 def _change(value: float, digits: int) -> str:
-    """With its sign; one that rounds to nothing has none, but a tilde unless it is nothing."""
+    """Format with a sign. Zero has none, and a nonzero value that rounds to zero gets a tilde."""
     if round(value, digits):
         return f"{value:+.{digits}f}"
     return f"{'~' if value else ''}{0:.{digits}f}"
 
 
 def _ranges(rate: Rate) -> str:
-    told = [span(figure, *getattr(rate, name)) for figure, name in ranges_of(rate.kind).items()]
-    return f"range {', '.join(each for each in told if each) or 'none'}"
+    summary = [span(figure, *getattr(rate, name)) for figure, name in ranges_of(rate.kind).items()]
+    return f"range {', '.join(each for each in summary if each) or 'none'}"
 
 
 def rates_table(rates: Iterable[Rate], width: int = 80) -> list[str]:
-    """Every figure with its source."""
+    """Every rate with its uncertainty ranges and its source."""
     lines: list[str] = []
     for rate in rates:
-        back = f"{rate.repair_hours:g} h" + (
-            f", or {rate.restart_seconds:g} s in {rate.coverage:.0%}" if rate.restart_seconds else ""
+        mttr = f"{rate.repair_hours:g} h" + (
+            f" ({rate.coverage:.0%} restart in {rate.restart_seconds:g} s)" if rate.restart_seconds else ""
         )
         if rate.kind == "failover":
-            told = f"succeeds in {rate.coverage:.1%}; else {rate.repair_hours:g} h"
+            summary = f"{rate.coverage:.1%} succeed, otherwise MTTR {rate.repair_hours:g} h"
         else:
-            told = f"{rate.per_year:g} a year, back after {back}, {rate.beta:.0%} in common"
+            summary = f"failure rate {rate.per_year:g} per year, MTTR {mttr}, common cause (beta) {rate.beta:.0%}"
         lines += [f"{rate.kind}: {rate.what}" + ("" if rate.counted else " (not counted)")]
-        lines += wrap(f"{told}; {_ranges(rate)}", width, initial_indent="    ", subsequent_indent="      ")
+        lines += wrap(f"{summary}; {_ranges(rate)}", width, initial_indent="    ", subsequent_indent="      ")
         source = f"{rate.basis}: {rate.source}, {rate.date}"
         lines += wrap(source, width, initial_indent="    ", subsequent_indent="      ")
     return lines

@@ -1,6 +1,4 @@
-"""What matters most: the mean downtime at the low and the high end of each figure's range, how often something fails,
-for how long, and what share of it in common with its likes, all else as it is.
-"""
+"""One-at-a-time sensitivity analysis: the mean downtime at both ends of each parameter's uncertainty range."""
 
 from __future__ import annotations
 
@@ -10,31 +8,31 @@ from dataclasses import dataclass, replace
 from fournines.design.predict.prediction import Prediction
 from fournines.design.predict.rates import Figure, Rate, ranges_of
 
-_SAID: Mapping[Figure, tuple[float, str]] = {
-    "per_year": (1, "a year"),
-    "coverage": (100, "% work"),
-    "repair_hours": (1, "h down"),
-    "beta": (100, "% common"),
+_UNITS: Mapping[Figure, tuple[float, str]] = {
+    "per_year": (1, "per year"),
+    "coverage": (100, "% coverage"),
+    "repair_hours": (1, "h MTTR"),
+    "beta": (100, "% beta"),
 }
-"""Factor and unit."""
+"""The display factor and unit of each parameter."""
 
 
 def span(figure: Figure, low: float, high: float) -> str:
-    """A range in words; nothing where its ends are one."""
-    factor, unit = _SAID[figure]
+    """A range with its unit; empty if the bounds are equal."""
+    factor, unit = _UNITS[figure]
     return f"{factor * low:g} - {factor * high:g} {unit}" if low != high else ""
 
 
 @dataclass(frozen=True, slots=True)
 class Bar:
-    """One bar of a tornado chart; minutes a year."""
+    """One bar of a tornado chart. `at_low` and `at_high` are minutes of downtime per year."""
 
     kind: str
     figure: Figure
-    """Of that rate."""
+    """The parameter that is varied."""
     what: str
     low: float
-    """Of the figure's range."""
+    """The lower bound of the parameter's range."""
     high: float
     at_low: float
     at_high: float
@@ -49,7 +47,7 @@ class Bar:
 
 
 def sensitivities(prediction: Prediction) -> Sequence[Bar]:
-    """The widest first; nothing of what has no range or makes no difference."""
+    """Widest first. Parameters with no range or no effect are omitted."""
     bars: list[Bar] = []
     for kind, rate in prediction.analysis.rates.items():
         for figure, name in ranges_of(kind).items() if rate.counted else ():

@@ -1,12 +1,14 @@
-"""The needs graph as fault trees: which parts' failures together take a user-visible service away.
+"""Builds fault trees from the dependency graph: which combinations of failures take a user-visible service down.
 
-    a service is down      when something is that all its members need, or too few of its members are left
-    a member is down       when its daemons are, its host, its disks, or a member on the same host that it needs
-    a host is down         when it is itself, its rack, its last feed, or its last switch
-    a group is down        when one cause strikes it all: a role's hosts, a service's members, the feeds, the switches
+    a service is down   when a dependency of all its members is down, or too few members are up
+    a member is down    when its daemons, its host, its disks, or a dependency on the same host are down
+    a host is down      when the host itself, its rack, all its feeds or all its switches are down
+    a group is down     after a common-cause failure of a role's hosts, a service's members, the feeds or the switches
 
-Members that lose copies of data count by failure domain (`Service.spread`). A need that is soft is none here, nor
-one of changes for who changes nothing. Somebody else's service (strategy external) is taken for granted.
+Members that hold replicas are counted by failure domain (`Service.spread`). Soft needs are ignored, as are
+`Needs.changes` for read-only services. An external service is assumed never to fail.
+
+Part and gate names appear in the JSON and Open-PSA output, and `fournines.report.posterior` matches on part names.
 """
 
 from __future__ import annotations
@@ -29,71 +31,69 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Spread
 from fournines.services import Service, catalogue
 
-_VOTERS = 10
-"""With each more that decides together a diagram more than doubles: with eleven it was not done after minutes."""
+_MAX_VOTERS = 10
+"""The largest quorum attempted. Each extra voter more than doubles the BDD; eleven did not finish in minutes."""
 
 
 @dataclass(frozen=True)
 class Structure:
-    """The fault tree of one user-visible service of a cloud, and what holds of it whatever its events' probabilities,
-    which are not in it (all 0)."""
+    """The fault tree of one user-visible service, and its qualitative properties. Event probabilities are all 0."""
 
     tree: FaultTree
     parts: Mapping[str, Part]
     """Event -> the part."""
     stands_on: Sequence[Placement]
-    """The services that it stands on, each once: those whose failovers it feels."""
+    """The services that it depends on, each once. Their failovers affect its clients."""
     ordering: Callable[[], Sequence[str]]
-    """Makes `order`."""
+    """Computes `order` on demand."""
     membership: Callable[[], Mapping[str, Sequence[Sequence[str]]]]
-    """Makes `members`."""
+    """Computes `members` on demand."""
     known: Known = field(default_factory=dict[str, Collection[str]])
-    """What is known of single points of failure below gates, which the trees of a cloud share."""
+    """A cache of the single points of failure below each gate, shared by all trees of a cloud."""
 
     @cached_property
     def order(self) -> Sequence[str]:
-        """Its parts in an order in which a diagram had better ask them."""
+        """A good variable order for the BDD."""
         return self.ordering()
 
     @cached_property
     def members(self) -> Mapping[str, Sequence[Sequence[str]]]:
-        """Of the services that it stands on: by which parts each member is down, as their names: daemons and disks
-        there, then its host."""
+        """Dependency -> for each member, the parts whose failure takes it down: daemons and disks, then its host."""
         return self.membership()
 
     @cached_property
     def bdd(self) -> Bdd:
-        """Raises NinesError where too many decide together for that: at once, where it can be told without trying."""
+        """Raises NinesError if the BDD is too large, without an attempt when there are too many voters."""
         voters = max((len(each.hosts) for each in self.stands_on if each.strategy.alive == "majority"), default=0)
-        if voters <= _VOTERS:
+        if voters <= _MAX_VOTERS:
             try:
                 return Bdd.of(self.tree, hint=self.order)
             except TooManyNodesError:
                 pass
         raise NinesError(
-            f"{voters} hosts decide together ({self.tree.top}), too many for an exact prediction",
-            "leave the role control to seven hosts or fewer (nines explain QUORUM-MANY); check works with more",
+            f"a quorum of {voters} hosts is too large for an exact prediction ({self.tree.top})",
+            "limit the control role to seven hosts (nines explain QUORUM-MANY); `nines check` works with more",
+            code="PREDICT-QUORUM-TOO-LARGE",
         )
 
     @cached_property
-    def singles(self) -> tuple[str, ...]:
-        """Parts without each of which it is down, whatever else is up, sorted. This needs no diagram, which is large
-        where very many members decide by majority."""
+    def spofs(self) -> tuple[str, ...]:
+        """The single points of failure, sorted. Computed without the BDD, which is large for large quorums."""
         return tuple(sorted(singles(self.tree, self.known)))
 
     @cached_property
     def cut_sets(self) -> CutSets:
-        """The minimal ones, however many they are."""
+        """All minimal cut sets."""
         return minimal(self.bdd)
 
 
 @dataclass
 class Structures:
-    """Makes the trees of one cloud; gates and parts are made once for all of them."""
+    """Builds the trees of one cloud. Gates and parts are created once and shared between the trees."""
 
     cloud: Cloud
     everywhere: Sequence[Part] = ()
-    """What all services stand on besides."""
+    """Additional parts that every service depends on."""
     services: Mapping[str, Service] = field(default_factory=catalogue)
 
     def __post_init__(self) -> None:
@@ -107,13 +107,13 @@ class Structures:
         self._on: dict[str, frozenset[str]] = {
             name: frozenset(host.name for host in placement.hosts) for name, placement in self.cloud.services.items()
         }
-        self._locally = {
+        self._needed_locally = {
             need.target
             for placement in self.cloud.services.values()
             for need in placement.needs
             if need.alive == "local" and not need.soft
         }
-        """Services of which others need the member on their own host."""
+        """Services that others need on their own host."""
         for host in self.cloud.hosts:
             group = _role(host)
             self._sizes[group] = self._sizes.get(group, 0) + 1
@@ -121,10 +121,12 @@ class Structures:
         self._sizes["switches"] = len({name for host in self.cloud.hosts for name in host.switches})
 
     def of(self, visible: Visible) -> Structure:
-        """The tree of one of the services that the cloud offers."""
+        """The tree of one user-visible service."""
         met: dict[str, Placement] = {}
         inputs = [
-            self._served(need, visible.changes, met) for need in visible.needs if self._counts(need, visible.changes)
+            self._need_unmet(need, visible.changes, met)
+            for need in visible.needs
+            if self._counts(need, visible.changes)
         ]
         stands_on = {placement.name: placement for placement in met.values()}
         top = self._gate(f"no {visible.name}", "or", [*inputs, *map(self._part, self.everywhere)])
@@ -134,7 +136,7 @@ class Structures:
             parts,
             tuple(stands_on.values()),
             partial(self._order, parts),
-            lambda: {name: self._causes(placement) for name, placement in stands_on.items()},
+            lambda: {name: self._member_parts(placement) for name, placement in stands_on.items()},
             self._known,
         )
 
@@ -142,24 +144,24 @@ class Structures:
         there = self.cloud.services.get(need.target)
         return not need.soft and there is not None and bool(there.hosts) and (changes or not need.changes)
 
-    def _served(self, need: Needs, changes: bool, met: dict[str, Placement]) -> str:
-        """The gate: so few members of the target are left that the need is not met. `met`: gate -> target."""
+    def _need_unmet(self, need: Needs, changes: bool, met: dict[str, Placement]) -> str:
+        """The gate for "this need is not met". `met` collects gate name -> target for every need visited."""
         placement = self.cloud.services[need.target]
         name = f"{need.target}: {need.alive}" + (" to change" if changes else "")
         if name in met:
             return name
         met[name] = placement
         below = [
-            self._served(other, changes, met)
+            self._need_unmet(other, changes, met)
             for other in self._global(placement, set())
             if self._counts(other, changes)
         ]
-        # A given host is needed whatever becomes of members: it is not down with all of them.
-        common = self._common(placement, set()) if need.alive != "one" else ()
+        # A need for "one" is for the host only, so a common-cause failure of the daemons does not affect it.
+        common = self._common_causes(placement, set()) if need.alive != "one" else ()
         return self._gate(name, "or", [*below, self._too_few(need, placement), *common])
 
     def _global(self, placement: Placement, seen: set[str]) -> Iterable[Needs]:
-        """What all its members need alike: what it needs anywhere, and what its needs on its own host need anywhere."""
+        """The needs common to all members: the service's non-local needs, and those of its local dependencies."""
         if placement.name in seen:
             return
         seen.add(placement.name)
@@ -173,36 +175,36 @@ class Structures:
         hosts = placement.hosts
         if need.alive == "one":
             if placement.failover and len(hosts) > 1:
-                # Others take over from the one that is lost: `failovers.py` charges what that costs.
-                return self._all_down(f"{need.target}: every host of it", need.target, hosts, self._alone)
-            # Any of them stands for all.
+                # Another host takes over; `failovers.py` accounts for the failover time.
+                return self._all_down(f"{need.target}: every host of it", need.target, hosts, self._host_part)
+            # The hosts are equivalent, so the first represents them all.
             return self._host(next(iter(hosts)))
         spread = self.services[placement.name].spread(self.cloud)
         if need.alive == "all-but-one":
             domains = self._domains(placement, spread)
             return self._atleast(f"{need.target}: more than {spread.spare} {spread.domain}s", spread.spare + 1, domains)
         fail = {"any": len(hosts), "majority": spread.spare + 1, "all": 1}[need.alive]
-        third = placement.tie_breaker if need.alive == "majority" else None
-        name = f"{need.target}: {fail} of {len(hosts) + (third is not None)}"
-        if fail == len(hosts) and not third:
-            return self._all_down(name, f"{need.target} members", hosts, partial(self._own, placement))
-        # Place by place: what hosts have in common then stands close together, which keeps diagrams small.
+        tie_breaker = placement.tie_breaker if need.alive == "majority" else None
+        name = f"{need.target}: {fail} of {len(hosts) + (tie_breaker is not None)}"
+        if fail == len(hosts) and not tie_breaker:
+            return self._all_down(name, f"{need.target} members", hosts, partial(self._member_failure, placement))
+        # Sorted by site, so that shared events are adjacent, which keeps the BDD small.
         return self._atleast(
             name,
             fail,
             [
                 *(self._member(placement, host) for host in sorted(hosts, key=self._place)),
-                *([self._host(third)] if third else []),
+                *([self._host(tie_breaker)] if tie_breaker else []),
             ],
         )
 
     def _all_down(self, name: str, what: str, hosts: Iterable[Host], own: Callable[[Host], str]) -> str:
-        """Every one of these hosts is down: at each site, what they hang on is, or each of them by its `own`."""
+        """The gate for "all these hosts are down": at each site, a shared part has failed, or `own` of every host."""
         sites: list[str] = []
         for site, there in groupby(sorted(hosts, key=self._place), key=self._place):
-            alike = list(there)
-            each = self._gate(f"{what} of {site}", "and", [own(host) for host in alike])
-            sites.append(self._gate(f"{what} at {site}", "or", [each, self._site(alike[0])]))
+            peers = list(there)
+            each = self._gate(f"{what} of {site}", "and", [own(host) for host in peers])
+            sites.append(self._gate(f"{what} at {site}", "or", [each, self._site(peers[0])]))
         return self._gate(name, "and", sites)
 
     def _place(self, host: Host) -> str:
@@ -211,25 +213,25 @@ class Structures:
     def _domains(self, placement: Placement, spread: Spread) -> list[str]:
         found: list[str] = []
         for name, hosts in groupby(sorted(placement.hosts, key=spread.domain_of), key=spread.domain_of):
-            alike = list(hosts)
-            below = [*map(self._site, alike), *(self._own(placement, host) for host in alike)]
+            peers = list(hosts)
+            below = [*map(self._site, peers), *(self._member_failure(placement, host) for host in peers)]
             found.append(self._gate(f"{placement.name} in {name}", "or", below))
         return found
 
     def _member(self, placement: Placement, host: Host) -> str:
         name = f"{placement.name} member on {host.name}"
-        return self._gate(name, "or", [self._own(placement, host), self._site(host)])
+        return self._gate(name, "or", [self._member_failure(placement, host), self._site(host)])
 
-    def _own(self, placement: Placement, host: Host) -> str:
-        """The member is down by itself or by its host's own failure: not by what other hosts hang on too."""
+    def _member_failure(self, placement: Placement, host: Host) -> str:
+        """The gate for a failure of the member or its host, excluding parts shared with other hosts."""
         name = f"{placement.name} itself on {host.name}"
         if name not in self._gates:
             below = [*self._parts_of(placement, host), *self._locals(placement, host)]
-            self._gate(name, "or", [*below, self._alone(host)])
+            self._gate(name, "or", [*below, self._host_part(host)])
         return name
 
     def _parts_of(self, placement: Placement, host: Host) -> list[str]:
-        """The parts that are this member's alone."""
+        """The parts that belong to this member only."""
         service = placement.name
         group = service if len(placement.hosts) > 1 else ""
         disks = self.services[service].parts(self.cloud, host)
@@ -245,27 +247,27 @@ class Structures:
 
     def _locals(self, placement: Placement, host: Host) -> list[str]:
         return [
-            self._own(self.cloud.services[need.target], host)
+            self._member_failure(self.cloud.services[need.target], host)
             for need in placement.needs
             if need.alive == "local" and not need.soft and host.name in self._on.get(need.target, ())
         ]
 
-    def _causes(self, placement: Placement) -> Sequence[Sequence[str]]:
-        """Of each member all parts by one of which it is down; nothing of what other hosts hang on too."""
+    def _member_parts(self, placement: Placement) -> Sequence[Sequence[str]]:
+        """For each member, the parts whose failure takes it down, excluding parts shared with other hosts."""
         name = placement.name
         if name not in self._members:
-            self._members[name] = [[*self._below(self._own(placement, host))[1]] for host in placement.hosts]
+            self._members[name] = [[*self._below(self._member_failure(placement, host))[1]] for host in placement.hosts]
         return self._members[name]
 
     def _host(self, host: Host) -> str:
-        return self._gate(f"{host.name} down", "or", [self._alone(host), self._site(host)])
+        return self._gate(f"{host.name} down", "or", [self._host_part(host), self._site(host)])
 
-    def _alone(self, host: Host) -> str:
+    def _host_part(self, host: Host) -> str:
         group = self._roles[host.name] if self._sizes[self._roles[host.name]] > 1 else ""
         return self._part(Part(f"host {host.name}", "host", group, ("hosts", host.name), host=host.name))
 
     def _site(self, host: Host) -> str:
-        """What it hangs on with others: its rack, its last feed, its last switch, what strikes all its likes."""
+        """The gate for the host's shared parts: its rack, all its feeds, all its switches, its role's common cause."""
         name = f"below {self._sites[host.name]}"
         if name not in self._gates:
             inputs: list[str] = []
@@ -279,8 +281,10 @@ class Structures:
         return name
 
     def _all_of(self, kind: Literal["feed", "switch"], names: tuple[str, ...]) -> list[str]:
-        """The last of these feeds or switches, and what strikes all that the cloud has, whichever a host hangs on;
-        none where the spec says none."""
+        """Inputs for "all these feeds (or switches) are down", and for the common cause of all in the cloud.
+
+        Empty if the host declares none.
+        """
         section = {"feed": "feeds", "switch": "switches"}[kind]
         own = tuple(sorted(names))
         group = section if self._sizes[section] > 1 else ""
@@ -290,14 +294,14 @@ class Structures:
             below.append(self._part(Part(f"all {section} at once", "group", section, (section,), of=kind)))
         return below
 
-    def _common(self, placement: Placement, seen: set[str]) -> list[str]:
-        """What strikes all its members at once, or all of a service that each of them needs on its own host."""
+    def _common_causes(self, placement: Placement, seen: set[str]) -> list[str]:
+        """Common causes: of the service, of each service that all its members need locally, and a shared disk."""
         found: list[str] = []
         seen.add(placement.name)
         for need in placement.needs:
             mine = need.alive == "local" and not need.soft and need.target not in seen
             if mine and self._on[placement.name] <= self._on.get(need.target, frozenset()):
-                found += self._common(self.cloud.services[need.target], seen)
+                found += self._common_causes(self.cloud.services[need.target], seen)
         loc = ("services", placement.name)
         if len(placement.hosts) > 1:
             found.append(
@@ -318,16 +322,19 @@ class Structures:
 
     def _atleast(self, name: str, least: int, inputs: Sequence[str]) -> str:
         if name not in self._gates:
-            # More than there are: it never fails by these.
+            # With fewer inputs than `least`, the gate can never fail.
             possible = least <= len(inputs)
             self._gates[name] = Gate("atleast", tuple(inputs), least) if possible else Gate("constant")
         return name
 
     def _order(self, parts: Mapping[str, Part]) -> list[str]:
-        """Controllers first, and what they hang on, for all services meet there: then service by service. Of these,
-        those that need a member on their own host come last, and such members before them: of each controller it is
-        then remembered whether it is up, and later whether that member is too, never both. The others site by site,
-        host by host: what must be remembered from one to the next is then how many are down so far."""
+        """A variable order that minimizes the state which the BDD carries between levels.
+
+        Controller hosts and their shared parts come first, since all services meet there. Their daemons follow service
+        by service, with local dependencies just before the services that need them: the BDD then tracks for each
+        controller whether it is up, and later whether that dependency is too, never both. The other hosts go site by
+        site and host by host, so that only the number of failures so far is carried.
+        """
         on: dict[str, list[str]] = {}
         for name, part in parts.items():
             if part.host:
@@ -356,32 +363,32 @@ class Structures:
         return [*(name for name in found if name in parts), *(name for name in parts if name not in found)]
 
     def _locality(self, service: str) -> int:
-        """0: it neither needs a member on its own host nor is needed so; 1: it is; 2: it does."""
+        """2 if the service has a local need, 1 if it is the target of one, otherwise 0."""
         if any(need.alive == "local" and not need.soft for need in self.cloud.services[service].needs):
             return 2
-        return int(service in self._locally)
+        return int(service in self._needed_locally)
 
     def _below(self, top: str) -> tuple[dict[str, Gate], dict[str, Part]]:
-        """Gates and parts below a gate, in the order in which they are met."""
+        """The gates and parts below a gate, in depth-first order."""
         gates: dict[str, Gate] = {}
         parts: dict[str, Part] = {}
-        waiting = [top]
-        while waiting:
-            name = waiting.pop()
+        pending = [top]
+        while pending:
+            name = pending.pop()
             if name in self._parts:
                 parts.setdefault(name, self._parts[name])
             elif name not in gates:
                 gates[name] = self._gates[name]
-                waiting.extend(reversed(gates[name].inputs))
+                pending.extend(reversed(gates[name].inputs))
         return gates, parts
 
 
 def _site(host: Host) -> str:
-    """The same for hosts that hang on the same, and sorted for those that share much: first by what most share."""
-    hangs = (" ".join(sorted(host.feeds)), host.rack or "", " ".join(sorted(host.switches)), _role(host))
-    return ", ".join(each for each in hangs if each)
+    """A key that is equal for hosts with the same shared parts. The most widely shared come first, for sorting."""
+    shared = (" ".join(sorted(host.feeds)), host.rack or "", " ".join(sorted(host.switches)), _role(host))
+    return ", ".join(each for each in shared if each)
 
 
 def _role(host: Host) -> str:
-    """The group of its likes."""
+    """The host's common-cause group: all hosts with the same roles."""
     return f"{' and '.join(sorted(host.roles))} hosts"

@@ -1,6 +1,6 @@
-"""What clients of a cloud see, and what each of it stands on: the top of the needs graph.
+"""The user-visible services and their dependencies: the roots of the dependency graph.
 
-A service belongs here when its users would call its absence an outage. Names follow the budget table's columns.
+A service belongs here if users would call its absence an outage. Names follow the columns of the budget table.
 """
 
 from __future__ import annotations
@@ -17,12 +17,33 @@ class Visible:
 
     name: str
     title: str
+    """Identifies the service in `nines report --json` (`year.services[].name`), so it must not change."""
     column: Column
-    """Whose budget a fault may cost it."""
+    """The column of the budget table that applies to it."""
     needs: tuple[Needs, ...]
-    """What it stands on; it is offered by clouds that have all of them but the optional ones."""
+    """Its dependencies. A cloud offers the service if it has all that are not optional."""
     changes: bool = False
-    """It changes something, so it stands on what `Needs.changes` says too."""
+    """Whether it modifies state, and so also depends on needs marked `Needs.changes`."""
+
+    @property
+    def label(self) -> str:
+        """The name for people, used in findings and tables."""
+        return _LABELS.get(self.name, self.title)
+
+
+_LABELS = {
+    "token": "token issuance",
+    "api-read": "API reads",
+    "api-write": "API writes",
+    "create-guest": "guest creation",
+    "attach-volume": "volume attachment",
+    "volume-io": "volume I/O",
+    "floating-ip": "floating IPs",
+    "dhcp": "DHCP",
+    "image-download": "image downloads",
+    "s3": "S3 storage",
+    "guest": "one running guest",
+}
 
 
 def _apis(*names: str) -> tuple[Needs, ...]:
@@ -54,7 +75,7 @@ VISIBLE: tuple[Visible, ...] = (
         "guest",
         "one guest",
         "fip",
-        # Its qemu runs on without libvirt and the agents: of these it needs the host alone.
+        # QEMU keeps running without libvirt and the agents, so a guest needs only their host.
         (
             Needs("compute-agent", "one"),
             Needs("nova-compute", changes=True),
@@ -63,23 +84,23 @@ VISIBLE: tuple[Visible, ...] = (
         ),
     ),
 )
-"""In the order in which they are shown."""
+"""In display order."""
 
 
 def offered(cloud: Cloud) -> tuple[Visible, ...]:
-    """What that cloud offers to its users."""
+    """The user-visible services that this cloud offers."""
     return tuple(
         visible for visible in VISIBLE if all(need.optional or need.target in cloud.services for need in visible.needs)
     )
 
 
-def ours(cloud: Cloud) -> tuple[Visible, ...]:
-    """Of these the ones that stand on a host of this cloud: of what somebody else alone serves nothing is known."""
+def self_hosted(cloud: Cloud) -> tuple[Visible, ...]:
+    """The offered services that depend on a host of this cloud. Fully external ones cannot be predicted."""
 
-    def here(visible: Visible) -> bool:
+    def hosted(visible: Visible) -> bool:
         return any(not need.soft and (visible.changes or not need.changes) and runs(need) for need in visible.needs)
 
     def runs(need: Needs) -> bool:
         return need.target in cloud.services and bool(cloud.services[need.target].hosts)
 
-    return tuple(filter(here, offered(cloud)))
+    return tuple(filter(hosted, offered(cloud)))
