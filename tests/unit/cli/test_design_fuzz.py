@@ -1,4 +1,4 @@
-"""Whatever stands in a cloud file, in a fault tree or in --set: check and predict answer, and end with 0, 1 or 2."""
+"""Fuzzing: for any cloud file, fault tree or `--set`, `check` and `predict` exit with 0, 1 or 2 and do not crash."""
 
 from __future__ import annotations
 
@@ -39,23 +39,23 @@ bounded = settings(max_examples=60, suppress_health_check=[HealthCheck.function_
 
 @pytest.fixture(scope="module")
 def nines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Run]:
-    """For many runs: without the fixtures of one test."""
+    """Module-scoped, since Hypothesis runs many examples in one test."""
 
     def run(*words: str) -> Said:
         out, err = io.StringIO(), io.StringIO()
         with pytest.MonkeyPatch.context() as patch, redirect_stdout(out), redirect_stderr(err):
             patch.setenv("NINES_STATE", str(state))
             patch.setattr(sys, "argv", ["nines", *words])
-            with pytest.raises(SystemExit) as ended:
+            with pytest.raises(SystemExit) as exited:
                 app.run()
         gc.enable()
-        code = ended.value.code
+        code = exited.value.code
         assert isinstance(code, int)
         return Said(code, out.getvalue(), err.getvalue())
 
     state = tmp_path_factory.mktemp("state") / "state"
     yield run
-    assert not state.exists(), "no traceback was saved there either"
+    assert not state.exists(), "no crash report was written"
 
 
 @pytest.fixture(scope="module")
@@ -63,23 +63,23 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("fuzz") / "cloud.yaml"
 
 
-def answered(said: Said) -> int:
-    assert said.code in (0, 1, 2), said.err
-    assert "Traceback" not in said.out + said.err
-    assert "a bug in nines" not in said.err
-    return said.code
+def clean_exit(result: Said) -> int:
+    assert result.code in (0, 1, 2), result.err
+    assert "Traceback" not in result.out + result.err
+    assert "a bug in nines" not in result.err
+    return result.code
 
 
-def judged(nines: Run, file: Path, *more: str) -> int:
-    """The exit code of `check`; the others agree with it."""
-    code = answered(nines("check", str(file), *more))
+def check_status(nines: Run, file: Path, *more: str) -> int:
+    """The exit status of `check`, after asserting that `check --json` and `predict` agree with it."""
+    code = clean_exit(nines("check", str(file), *more))
     as_json = nines("check", str(file), "--json", *more)
-    assert answered(as_json) == code
+    assert clean_exit(as_json) == code
     found = json.loads(as_json.out)
     assert code == 0 or any(each["severity"] == "error" for each in found)
     assert (code == 2) == any(each["code"] == "SPEC" for each in found)
     predicted = nines("predict", str(file), "--json", "--years", "10", *more)
-    assert (answered(predicted) == 2) == (code == 2)
+    assert (clean_exit(predicted) == 2) == (code == 2)
     if predicted.code == 0:
         assert isinstance(json.loads(predicted.out)["services"], list)
     return code
@@ -95,35 +95,35 @@ def judged(nines: Run, file: Path, *more: str) -> int:
 @example(b"rates: {disk: {per_year: 1e999}}")
 def test_any_bytes_as_a_cloud_file(nines: Run, file: Path, data: bytes) -> None:
     file.write_bytes(data)
-    assert judged(nines, file) == 2
+    assert check_status(nines, file) == 2
 
 
 @settings(bounded, max_examples=50)
 @given(st.sampled_from([LAB, SMALL, GOOD]), st.randoms(use_true_random=False), st.integers(1, 2))
-def test_mutated_lines(nines: Run, file: Path, data: bytes, dice: random.Random, mutations: int) -> None:
+def test_mutated_lines(nines: Run, file: Path, data: bytes, rng: random.Random, mutations: int) -> None:
     lines = data.splitlines(keepends=True)
     for _ in range(mutations):
-        at = dice.randrange(len(lines))
-        match dice.choice(("drop", "double", "swap", "byte", "digit", "digit")):
+        at = rng.randrange(len(lines))
+        match rng.choice(("drop", "double", "swap", "byte", "digit", "digit")):
             case "drop" if len(lines) > 1:
                 del lines[at]
             case "double":
                 lines.insert(at, lines[at])
             case "swap":
-                other = dice.randrange(len(lines))
+                other = rng.randrange(len(lines))
                 lines[at], lines[other] = lines[other], lines[at]
             case "byte":
                 line = bytearray(lines[at])
-                line[dice.randrange(len(line))] = dice.randrange(256)
+                line[rng.randrange(len(line))] = rng.randrange(256)
                 lines[at] = bytes(line)
             case _:
                 digits = [place for place, byte in enumerate(lines[at]) if byte in b"0123456789"]
                 line = bytearray(lines[at])
-                for place in digits[: 1 + dice.randrange(2)]:
-                    line[place] = dice.choice(b"0123456789")
+                for place in digits[: 1 + rng.randrange(2)]:
+                    line[place] = rng.choice(b"0123456789")
                 lines[at] = bytes(line)
     file.write_bytes(b"".join(lines))
-    judged(nines, file)
+    check_status(nines, file)
 
 
 RATE = st.sampled_from(["0", "0.01", "1", "1000000", "0.000001", "1e6", "5e-324", "-1", "x"])
@@ -170,7 +170,7 @@ PATHS = st.sampled_from(
 )
 KINDS = st.sampled_from(sorted(defaults()))
 KEYS = st.sampled_from(["mttf_hours", "per_year", "repair_hours", "restart_seconds", "coverage", "beta", "counted"])
-RATES = st.tuples(KINDS, KEYS, RATE).map(lambda said: f"rates.{said[0]}.{said[1]}={said[2]}")
+RATES = st.tuples(KINDS, KEYS, RATE).map(lambda drawn: f"rates.{drawn[0]}.{drawn[1]}={drawn[2]}")
 
 
 @settings(bounded, max_examples=50)
@@ -178,16 +178,16 @@ RATES = st.tuples(KINDS, KEYS, RATE).map(lambda said: f"rates.{said[0]}.{said[1]
 @example(["rates.hardware.mttf_hours=5e-324"])
 @example(["rates.hardware.repair_hours=0", "rates.hardware.mttf_hours=0.01"])
 @example(["hosts.s[1-3]=", "hosts.c2=", "hosts.c3="])
-def test_changes_that_may_be_meant(nines: Run, file: Path, changes: list[str]) -> None:
+def test_plausible_overrides(nines: Run, file: Path, changes: list[str]) -> None:
     file.write_bytes(LAB)
-    judged(nines, file, *(word for change in changes for word in ("--set", change)))
+    check_status(nines, file, *(word for change in changes for word in ("--set", change)))
 
 
-def test_some_of_those_changes_are_designs(nines: Run, file: Path) -> None:
-    """Else all of them would end before anything is computed."""
+def test_some_plausible_overrides_are_valid(nines: Run, file: Path) -> None:
+    """Otherwise the fuzzing would never get past validation."""
     file.write_bytes(LAB)
     good = ("services.galera={strategy: active-backup, disk: shared}", "hosts.c[1-3].rack=r1", "rates.disk.beta=1")
-    assert {judged(nines, file, "--set", change) for change in good} <= {0, 1}
+    assert {check_status(nines, file, "--set", change) for change in good} <= {0, 1}
 
 
 @bounded
@@ -198,10 +198,10 @@ def test_some_of_those_changes_are_designs(nines: Run, file: Path) -> None:
 @example("\ud800=1")
 @example("name=\x00")
 @example("...=")
-def test_any_text_as_a_change(nines: Run, text: str) -> None:
-    said = nines("check", "lab", "--set", text)
-    answered(said)
-    assert answered(nines("predict", "lab", "--service", "token", "--years", "10", "--set", text)) in (said.code, 0)
+def test_any_text_as_an_override(nines: Run, text: str) -> None:
+    result = nines("check", "lab", "--set", text)
+    clean_exit(result)
+    assert clean_exit(nines("predict", "lab", "--service", "token", "--years", "10", "--set", text)) in (result.code, 0)
 
 
 @bounded
@@ -212,16 +212,16 @@ def test_any_text_as_a_change(nines: Run, text: str) -> None:
 @example(b'<!DOCTYPE a [<!ENTITY x "y">]><a>&x;</a>')
 def test_any_bytes_as_a_fault_tree(nines: Run, file: Path, data: bytes) -> None:
     file.write_bytes(data)
-    assert answered(nines("predict", "--open-psa", str(file), "--json")) == 2
+    assert clean_exit(nines("predict", "--open-psa", str(file), "--json")) == 2
 
 
 @settings(bounded, max_examples=120)
 @given(st.randoms(use_true_random=False), st.integers(1, 4))
-def test_mutated_fault_trees(nines: Run, file: Path, dice: random.Random, mutations: int) -> None:
+def test_mutated_fault_trees(nines: Run, file: Path, rng: random.Random, mutations: int) -> None:
     words = TREE.replace(b"><", b">\n<").splitlines()
     for _ in range(mutations):
-        at, other = dice.randrange(len(words)), dice.randrange(len(words))
-        match dice.choice(("drop", "double", "swap", "byte", "name")):
+        at, other = rng.randrange(len(words)), rng.randrange(len(words))
+        match rng.choice(("drop", "double", "swap", "byte", "name")):
             case "drop":
                 words[at] = b""
             case "double":
@@ -230,23 +230,23 @@ def test_mutated_fault_trees(nines: Run, file: Path, dice: random.Random, mutati
                 words[at], words[other] = words[other], words[at]
             case "name":
                 words[at] = words[at].replace(
-                    dice.choice((b"a", b"b", b"0", b"1")), dice.choice((b"c", b"g", b"9", b"-"))
+                    rng.choice((b"a", b"b", b"0", b"1")), rng.choice((b"c", b"g", b"9", b"-"))
                 )
             case _ if words[at]:
                 line = bytearray(words[at])
-                line[dice.randrange(len(line))] = dice.randrange(256)
+                line[rng.randrange(len(line))] = rng.randrange(256)
                 words[at] = bytes(line)
             case _:
                 pass
     file.write_bytes(b"".join(words))
-    said = nines("predict", "--open-psa", str(file), "--json", "--limit-order", "2")
-    if answered(said) == 0:
-        assert 0 <= json.loads(said.out)["probability"] <= 1
+    result = nines("predict", "--open-psa", str(file), "--json", "--limit-order", "2")
+    if clean_exit(result) == 0:
+        assert 0 <= json.loads(result.out)["probability"] <= 1
 
 
-def test_the_harness_sees_what_is_good(nines: Run, file: Path) -> None:
+def test_the_harness_accepts_valid_input(nines: Run, file: Path) -> None:
     file.write_bytes(TREE)
-    assert answered(nines("predict", "--open-psa", str(file), "--json")) == 0
+    assert clean_exit(nines("predict", "--open-psa", str(file), "--json")) == 0
     for data in (LAB, SMALL, GOOD):
         file.write_bytes(data)
-        assert judged(nines, file) == 0
+        assert check_status(nines, file) == 0

@@ -1,4 +1,4 @@
-"""`nines predict`: what it prints, for people and for programs, and the exit code."""
+"""`nines predict`: text and JSON output, and exit status."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ SERVICES = (
     *("token", "api-read", "api-write", "create-guest", "attach-volume", "volume-io", "floating-ip", "dhcp"),
     *("image-download", "s3", "dashboard", "guest"),
 )
-"""Of clouds/lab.yaml."""
-OF_GUESTS = {"create-guest", "attach-volume", "guest"}
+"""The user-visible services of clouds/lab.yaml."""
+GUEST_SERVICES = {"create-guest", "attach-volume", "guest"}
 TREE = """<opsa-mef><define-fault-tree name="t">
 <define-gate name="top"><or><event name="one"/><and><event name="two"/><event name="three"/></and></or></define-gate>
 </define-fault-tree><model-data>
@@ -38,13 +38,13 @@ def guestless(tmp_path: Path) -> str:
     return str(file)
 
 
-def told(said: Said) -> Any:
-    assert (said.code, said.err) == (0, "")
-    return json.loads(said.out)
+def parsed(result: Said) -> Any:
+    assert (result.code, result.err) == (0, "")
+    return json.loads(result.out)
 
 
 def test_json_has_each_service_with_its_figures(nines: Nines) -> None:
-    found = told(nines("predict", "lab", "--json", *QUICK))
+    found = parsed(nines("predict", "lab", "--json", *QUICK))
     assert [*found] == ["cloud", "sla", "services", "remarks"]
     assert found["remarks"] == []
     assert (found["cloud"], found["sla"]) == ("lab", 0.9999)
@@ -66,31 +66,32 @@ def test_json_has_each_service_with_its_figures(nines: Nines) -> None:
 
 def test_the_default_is_the_cloud_of_the_environment(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NINES_CLOUD", "small")
-    assert told(nines("predict", "--json", "--service", "guest", *QUICK))["cloud"] == "small"
+    assert parsed(nines("predict", "--json", "--service", "guest", *QUICK))["cloud"] == "small"
 
 
-def test_a_table_fits_80_columns_and_ends_with_0_though_promises_are_not_met(nines: Nines) -> None:
-    said = nines("predict", "lab", "--set", "sla=99.99999", *QUICK)
-    assert (said.code, said.err) == (0, "")
-    assert max(map(len, said.out.splitlines())) <= 80
-    assert "NOT met" in said.out
+def test_a_table_fits_80_columns_and_a_missed_slo_exits_0(nines: Nines) -> None:
+    result = nines("predict", "lab", "--set", "sla=99.99999", *QUICK)
+    assert (result.code, result.err) == (0, "")
+    assert max(map(len, result.out.splitlines())) <= 80
+    assert "NOT met" in result.out
 
 
-def test_the_seed_decides(nines: Nines) -> None:
+def test_the_seed_makes_the_output_reproducible(nines: Nines) -> None:
     first, again, other = (nines("predict", "lab", "--json", "--seed", seed, *QUICK).out for seed in "112")
     assert first == again != other
 
 
-def test_one_service_with_what_it_depends_on(nines: Nines) -> None:
-    said = nines("predict", "lab", "--service", "token", *QUICK)
-    assert said.code == 0
-    table, _, bars = said.out.partition("minutes a year of token, from one end of each figure's range to the other:\n")
+def test_one_service_with_importance_and_sensitivity(nines: Nines) -> None:
+    result = nines("predict", "lab", "--service", "token", *QUICK)
+    assert result.code == 0
+    table, _, rest = result.out.partition("Sensitivity of token")
+    bars = rest.partition("\n")[2]
     assert re.findall(r"^([a-z0-9-]+) +[0-9]+\.[0-9] ", table, re.MULTILINE) == ["token"]
     assert re.search(r"^ +1\.00e\+00 +\d+\.\d\d%  all control hosts at once$", table, re.MULTILINE), "Birnbaum and F-V"
     assert max(map(len, table.splitlines())) <= 80
     assert len(bars.splitlines()) >= 5
     assert all("|" in line and len(line) <= 80 for line in bars.splitlines())
-    found = told(nines("predict", "lab", "--service", "token", "--json", *QUICK))
+    found = parsed(nines("predict", "lab", "--service", "token", "--json", *QUICK))
     depends = found["services"][0]["sensitivities"]
     assert (depends[0]["kind"], depends[0]["figure"]) == ("hardware", "repair_hours"), "the widest first"
     assert {*depends[0]} == {"kind", "figure", "what", "low", "high", "at_low", "at_high"}
@@ -98,37 +99,37 @@ def test_one_service_with_what_it_depends_on(nines: Nines) -> None:
 
 
 @pytest.mark.parametrize("option", ["--service", "--export"])
-def test_a_near_service_is_suggested(nines: Nines, option: str, guestless: str) -> None:
-    said = nines("predict", "lab", option, "tokn")
-    assert (said.code, said.out) == (1, "")
-    assert "did you mean token?" in said.err
-    assert nines("predict", guestless, option, "guest").code == 1, "that cloud offers none"
+def test_a_similar_service_is_suggested(nines: Nines, option: str, guestless: str) -> None:
+    result = nines("predict", "lab", option, "tokn")
+    assert (result.code, result.out) == (1, "")
+    assert all(value in result.err for value in ("PREDICT-SERVICE-UNKNOWN", "did you mean token?"))
+    assert nines("predict", guestless, option, "guest").code == 1, "that cloud has no guests"
 
 
-def test_what_if_is_told_as_a_difference(nines: Nines) -> None:
+def test_an_override_is_shown_as_a_comparison(nines: Nines) -> None:
     change = "rates.daemon.per_year=0"
-    said = nines("predict", "lab", "--set", change, *QUICK)
-    assert said.code == 0
-    rows = said.out.splitlines()
-    assert rows[0].split() == ["service", "min/year", "becomes", "difference", "availability", "promise"]
+    result = nines("predict", "lab", "--set", change, *QUICK)
+    assert result.code == 0
+    rows = result.out.splitlines()
+    assert rows[0].split() == ["service", "min/year", "after", "difference", "availability", "SLO"]
     assert tuple(row.split()[0] for row in rows[1:]) == SERVICES
     assert all(float(row.split()[3]) < 0 for row in rows[1:])
     assert max(map(len, rows)) <= 80
-    found = told(nines("predict", "lab", "--set", change, "--json", *QUICK))
+    found = parsed(nines("predict", "lab", "--set", change, "--json", *QUICK))
     assert [*found] == ["cloud", "sla", "services", "remarks", "before"]
-    assert found["before"] == told(nines("predict", "lab", "--json", *QUICK))["services"]
+    assert found["before"] == parsed(nines("predict", "lab", "--json", *QUICK))["services"]
     for was, now in zip(found["before"], found["services"], strict=True):
         assert was["availability"] < now["availability"]
 
 
 def test_two_clouds_are_compared(nines: Nines, guestless: str) -> None:
-    found = told(nines("predict", guestless, "lab", "--json", *QUICK))
+    found = parsed(nines("predict", guestless, "lab", "--json", *QUICK))
     assert found["cloud"] == "lab"
-    assert {each["name"] for each in found["before"]} == {*SERVICES} - OF_GUESTS
+    assert {each["name"] for each in found["before"]} == {*SERVICES} - GUEST_SERVICES
     assert tuple(each["name"] for each in found["services"]) == SERVICES
-    said = nines("predict", guestless, "lab", *QUICK)
-    assert re.search(r"^guest .* new$", said.out, re.MULTILINE)
-    assert nines("predict", guestless, "--cloud", "lab", *QUICK) == said
+    result = nines("predict", guestless, "lab", *QUICK)
+    assert re.search(r"^guest .* new$", result.out, re.MULTILINE)
+    assert nines("predict", guestless, "--cloud", "lab", *QUICK) == result
 
 
 @pytest.mark.parametrize(
@@ -142,70 +143,70 @@ def test_two_clouds_are_compared(nines: Nines, guestless: str) -> None:
         ("lab", "--no-such-option"),
     ],
 )
-def test_what_cannot_be_asked_is_a_usage_error(nines: Nines, words: tuple[str, ...]) -> None:
-    said = nines("predict", *words)
-    assert (said.code, said.out) == (2, "")
-    assert "Usage: nines predict" in said.err
+def test_invalid_arguments_are_a_usage_error(nines: Nines, words: tuple[str, ...]) -> None:
+    result = nines("predict", *words)
+    assert (result.code, result.out) == (2, "")
+    assert "Usage: nines predict" in result.err
 
 
 @pytest.mark.parametrize("change", ["nonsense", "sla=", "rates.disk.per_year=-1", "hosts.c9.rack=r1", "sla=[", ""])
-def test_a_change_that_cannot_be_is_refused(nines: Nines, change: str) -> None:
-    said = nines("predict", "lab", "--set", change, *QUICK)
+def test_an_invalid_override_is_rejected(nines: Nines, change: str) -> None:
+    result = nines("predict", "lab", "--set", change, *QUICK)
     if change == "sla=":
-        assert said.code == 0, "without one, the default holds"
+        assert result.code == 0, "removing the key restores the default"
         return
-    assert (said.code, said.out) == (2, "")
-    assert re.match(r"\S*lab\.yaml:[0-9]+:[0-9]+: ", said.err)
+    assert (result.code, result.out) == (2, "")
+    assert re.match(r"\S*lab\.yaml:[0-9]+:[0-9]+: ", result.err)
 
 
-def test_a_wrong_file_ends_with_2_and_places(nines: Nines, tmp_path: Path) -> None:
+def test_an_invalid_file_exits_2_with_locations(nines: Nines, tmp_path: Path) -> None:
     file = tmp_path / "wrong.yaml"
     file.write_text("name: lab\nhost: {}\n")
     for words in ((str(file),), ("lab", str(file)), (str(file), "--json"), (str(file), "--rates")):
-        said = nines("predict", *words)
-        assert (said.code, said.out) == (2, "")
-        assert said.err.startswith(f"{file}:")
+        result = nines("predict", *words)
+        assert (result.code, result.out) == (2, "")
+        assert result.err.startswith(f"{file}:")
 
 
-def test_a_picture(nines: Nines, tmp_path: Path) -> None:
+def test_svg_chart(nines: Nines, tmp_path: Path) -> None:
     file = tmp_path / "token.svg"
     assert nines("predict", "lab", "--service", "token", "--svg", str(file), *QUICK).code == 0
     picture = ElementTree.parse(file).getroot()
-    assert [each.text for each in picture][:1] == ["a token (token)"]
+    assert [each.text for each in picture][:1] == ["token issuance (token)"]
 
 
-def test_a_picture_of_all_or_into_nowhere_is_refused(nines: Nines, tmp_path: Path) -> None:
+def test_svg_needs_a_service_and_a_writable_file(nines: Nines, tmp_path: Path) -> None:
     file = tmp_path / "all.svg"
-    said = nines("predict", "lab", "--svg", str(file), *QUICK)
-    assert (said.code, said.out) == (2, "")
-    assert "--service" in said.err
+    result = nines("predict", "lab", "--svg", str(file), *QUICK)
+    assert (result.code, result.out) == (2, "")
+    assert "--service" in result.err
     assert not file.exists()
-    for nowhere in (tmp_path / "no/such/folder.svg", tmp_path):
-        said = nines("predict", "lab", "--service", "token", "--svg", str(nowhere), *QUICK)
-        assert (said.code, said.out) == (1, "")
-        assert said.err.startswith("cannot write ")
+    for unwritable in (tmp_path / "no/such/folder.svg", tmp_path):
+        result = nines("predict", "lab", "--service", "token", "--svg", str(unwritable), *QUICK)
+        assert (result.code, result.out) == (1, "")
+        assert all(value in result.err for value in ("PREDICT-WRITE-FAILED", str(unwritable)))
     assert nines("predict", "lab", "--service", "token", "--svg", "a\x00b", *QUICK).code == 2
 
 
 def test_rates_are_listed_with_sources(nines: Nines) -> None:
-    said = nines("predict", "lab", "--rates", "--set", "rates.disk.per_year=0.5")
-    assert said.code == 0
-    assert "Backblaze" not in said.out
-    assert "yours: the cloud file" in said.out
-    assert max(map(len, said.out.splitlines())) <= 80
-    found = {each["kind"]: each for each in told(nines("predict", "lab", "--rates", "--json"))}
+    result = nines("predict", "lab", "--rates", "--set", "rates.disk.per_year=0.5")
+    assert result.code == 0
+    assert "Backblaze" not in result.out
+    assert "yours: the cloud file" in result.out
+    assert max(map(len, result.out.splitlines())) <= 80
+    found = {each["kind"]: each for each in parsed(nines("predict", "lab", "--rates", "--json"))}
     assert "Backblaze" in found["disk"]["source"]
     assert found["disk"]["range"][0] < found["disk"]["per_year"] < found["disk"]["range"][1]
 
 
 def test_an_exported_tree_has_the_same_probability(nines: Nines, tmp_path: Path) -> None:
-    services = {each["name"]: each for each in told(nines("predict", GOOD, "--json", *QUICK))["services"]}
+    services = {each["name"]: each for each in parsed(nines("predict", GOOD, "--json", *QUICK))["services"]}
     for name in ("token", "attach-volume", "guest"):
-        said = nines("predict", GOOD, "--export", name)
-        assert (said.code, said.err) == (0, "")
+        result = nines("predict", GOOD, "--export", name)
+        assert (result.code, result.err) == (0, "")
         file = tmp_path / "tree.xml"
-        file.write_text(said.out)
-        found = told(nines("predict", "--open-psa", str(file), "--json"))
+        file.write_text(result.out)
+        found = parsed(nines("predict", "--open-psa", str(file), "--json"))
         assert [*found] == ["probability", "cut_sets"]
         assert found["probability"] == pytest.approx(services[name]["unavailability_of_structure"], rel=1e-9)
         assert sum(found["cut_sets"]["by_order"].values()) == found["cut_sets"]["count"] > 50
@@ -214,33 +215,33 @@ def test_an_exported_tree_has_the_same_probability(nines: Nines, tmp_path: Path)
 def test_a_tree_is_solved(nines: Nines, tmp_path: Path) -> None:
     file = tmp_path / "tree.xml"
     file.write_text(TREE)
-    found = told(nines("predict", "--open-psa", str(file), "--json"))
+    found = parsed(nines("predict", "--open-psa", str(file), "--json"))
     assert found == {
         "probability": pytest.approx(0.19, rel=1e-12),
         "cut_sets": {"count": 2, "by_order": {"1": 1, "2": 1}},
     }
-    few = told(nines("predict", "--open-psa", str(file), "--json", "--limit-order", "1"))
+    few = parsed(nines("predict", "--open-psa", str(file), "--json", "--limit-order", "1"))
     assert few["cut_sets"] == {"count": 1, "by_order": {"1": 1}}
-    said = nines("predict", "--open-psa", str(file))
-    assert said.out.splitlines() == [
-        "top: probability 0.19, exactly; 3 basic events",
+    result = nines("predict", "--open-psa", str(file))
+    assert result.out.splitlines() == [
+        "top: exact probability 0.19; 3 basic events",
         "2 minimal cut sets; by order: 1: 1, 2: 1",
         "  0.1  one",
         "  0.1  three, two",
     ]
 
 
-def test_a_tree_that_cannot_be_read_is_told_by_place(nines: Nines, tmp_path: Path) -> None:
+def test_an_invalid_tree_is_reported_with_its_location(nines: Nines, tmp_path: Path) -> None:
     file = tmp_path / "tree.xml"
     file.write_text(TREE.replace('<float value="0.5"/>', '<float value="5"/>'))
-    said = nines("predict", "--open-psa", str(file), "--json")
-    assert (said.code, said.out) == (2, "")
-    assert said.err.startswith(f"{file}:6:")
+    result = nines("predict", "--open-psa", str(file), "--json")
+    assert (result.code, result.out) == (2, "")
+    assert result.err.startswith(f"{file}:6:")
     assert nines("predict", "--open-psa", str(tmp_path / "none.xml")).code == 2
     file.write_text(TREE)
-    said = nines("predict", "--open-psa", str(file), "--top", "tpo")
-    assert said.code == 2
-    assert "did you mean top?" in said.err
+    result = nines("predict", "--open-psa", str(file), "--top", "tpo")
+    assert result.code == 2
+    assert "did you mean top?" in result.err
 
 
 def test_predict_touches_no_state(nines: Nines, tmp_path: Path) -> None:
@@ -249,7 +250,7 @@ def test_predict_touches_no_state(nines: Nines, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("option", [("--top", "g"), ("--limit-order", "2")])
-def test_options_of_open_psa_want_a_file_of_it(nines: Nines, option: tuple[str, str]) -> None:
-    said = nines("predict", "lab", *option)
-    assert said.code == 2
-    assert "only with --open-psa" in said.err
+def test_top_and_limit_order_require_open_psa(nines: Nines, option: tuple[str, str]) -> None:
+    result = nines("predict", "lab", *option)
+    assert result.code == 2
+    assert "only with --open-psa" in result.err

@@ -1,4 +1,4 @@
-"""A good design on real hosts, and what checks find in it or in a spoilt copy."""
+"""A sound design on real hosts, and helpers to modify it and run the checks."""
 
 from __future__ import annotations
 
@@ -25,21 +25,21 @@ Findings = Callable[..., Sequence[Finding]]
 
 @pytest.fixture
 def findings(tmp_path: Path) -> Findings:
-    """`findings(text, "CODE")`: what checks find in that cloud file, of that code or of all; with these `timers`."""
+    """`findings(text, "CODE", timers)`: the findings for that cloud file, optionally of one code only."""
 
-    def look(text: str, code: str = "", timers: Timers | None = None) -> Sequence[Finding]:
+    def check(text: str, code: str = "", timers: Timers | None = None) -> Sequence[Finding]:
         file = tmp_path / "cloud.yaml"
         file.write_text(text)
         cloud = load(file, catalogue())
         design = Design(replace(cloud, own_timers=timers) if timers else cloud)
         return [each for each in run(design) if code in ("", each.code)]
 
-    return look
+    return check
 
 
 @pytest.fixture
-def spoilt(good: str) -> Callable[..., str]:
-    """`spoilt(("old", "new"), ...)`: the good text with these replaced, each of which must be there."""
+def modified(good: str) -> Callable[..., str]:
+    """`modified(("old", "new"), ...)`: good.yaml with these replacements. Each old text must occur."""
 
     def change(*pairs: tuple[str, str]) -> str:
         text = good

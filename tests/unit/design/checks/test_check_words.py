@@ -1,4 +1,4 @@
-"""Many names in few words, and codes that explain themselves."""
+"""Abbreviated lists of names, and the texts of finding codes."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_names(names: Sequence[str], text: str):
 
 
 @pytest.mark.parametrize("check", [Quorum(), Fencing(), Strategies(), Domains()], ids=lambda check: check.name)
-def test_each_code_says_why_and_what_to_do(check: Check):
+def test_each_code_has_an_explanation_and_a_fix(check: Check):
     assert catalogue()[check.name].codes == check.codes
     for code in check.codes:
         assert codes()[code.code] == code
@@ -42,7 +42,7 @@ def test_each_code_says_why_and_what_to_do(check: Check):
         assert code.fix.endswith(".")
 
 
-def test_what_is_found_ends_with_a_full_stop_and_what_to_do_begins_with_a_capital() -> None:
+def test_texts_end_with_a_period_and_the_fix_is_capitalized() -> None:
     code = codes()["SPOF-HOST"]
     for why in ("ctl1 is the only one", "ctl1 is the only one."):
         found = code.found("ctl1", why, fix="give one more host the role")

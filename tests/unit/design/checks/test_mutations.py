@@ -1,4 +1,4 @@
-"""The good design, spoilt in one way at a time: each is found, and what is found was not there before."""
+"""Mutation tests: each single flaw added to the sound design produces findings that were not there before."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def written(spec: Spec) -> str:
 
 
 def put(spec: Spec, *path: str, value: object) -> None:
-    """`value` at these keys, made where they are not there."""
+    """Set `value` at this key path, creating missing mappings."""
     for key in path[:-1]:
         spec = spec.setdefault(key, {})
     spec[path[-1]] = value
@@ -57,14 +57,14 @@ def without(spec: Spec, names: Sequence[str], key: str) -> None:
 
 
 def controllers(spec: Spec, number: int, racks: str) -> None:
-    """So many instead of three."""
+    """Replace the three controllers by `number` of them."""
     host = spec["hosts"].pop(CONTROL)
     text = written(host).replace("[11-13]", f"[11-{10 + number}]").replace("r[1-3]", racks)
     spec["hosts"] = {f"ctl[1-{number}]": read(text), **spec["hosts"]}
 
 
 def one_of(spec: Spec, name: str, first: str, one: str) -> None:
-    """A range of hosts with its first one only; `first` is the range of their last octets."""
+    """Reduce a host range to its first host. `first` is the range of the last octets, `one` its replacement."""
     host = spec["hosts"].pop(name)
     stem = name.partition("[")[0]
     text = written(host).replace(first, one).replace("r[1-3]", "r1")
@@ -127,7 +127,7 @@ MUTATIONS: dict[str, tuple[Change, set[str]]] = {
         every(of_hosts([CONTROL], "switches", ["s1"]), to(*BMC, "switches", value=["s1"])),
         {"FENCE-PATH", "SPOF-SWITCH", "NET-ONE-LINK"},
     ),
-    # Majorities.
+    # Quorum.
     "one controller": (partial(one_of, name=CONTROL, first="[11-13]", one="11"), {"QUORUM-ONE", "SPOF-HOST"}),
     "two controllers": (two, {"QUORUM-TWO"}),
     "four controllers": (four, {"QUORUM-EVEN"}),
@@ -135,7 +135,7 @@ MUTATIONS: dict[str, tuple[Change, set[str]]] = {
         of_hosts([CONTROL], "rack", "r1"),
         {"QUORUM-DOMAIN", "SPOF-RACK"},
     ),
-    # What fails together.
+    # Failure domains.
     "one feed": (to(*RACKS, "feeds", value=["a"]), {"SPOF-FEED", "FENCE-FEED"}),
     "one switch": (to(*RACKS, "switches", value=["s1"]), {"SPOF-SWITCH", "NET-ONE-LINK"}),
     "one rack": (one_rack, {"SPOF-RACK"}),
@@ -156,32 +156,32 @@ MUTATIONS: dict[str, tuple[Change, set[str]]] = {
     "no network hosts": (partial(no_role, names=[NETWORK]), {"ROLE-NETWORK"}),
     # Networks.
     "a trunk on one link": (of_hosts([NETWORK], "switches", ["s1"]), {"NET-ONE-LINK"}),
-    "a tunnel too narrow for IPv6": (to("networks", "tunnel", "mtu", value=1300), {"NET-MTU"}),
-    "a tunnel as wide as its guests": (to("networks", "tunnel", "mtu", value=1500), {"NET-MTU"}),
+    "a tunnel MTU too small for IPv6": (to("networks", "tunnel", "mtu", value=1300), {"NET-MTU"}),
+    "a tunnel MTU of 1500": (to("networks", "tunnel", "mtu", value=1500), {"NET-MTU"}),
     "storage on the management network": (partial(no_network, network="storage"), {"NET-STORAGE-SHARED"}),
     "few addresses": (
         to("networks", "external", value={"cidr": "203.0.113.16/28", "gateway": "203.0.113.17"}),
         {"NET-EXTERNAL-SMALL"},
     ),
     "storage on one of two switches": (to("networks", "storage", "trunk", value=False), {"NET-UNBONDED"}),
-    "one link to the outside": (to("networks", "external", "trunk", value=False), {"NET-UNBONDED"}),
-    "no way out": (to("networks", "external", "gateway", value=None), {"NET-EXTERNAL-GATEWAY"}),
+    "an unbonded external network": (to("networks", "external", "trunk", value=False), {"NET-UNBONDED"}),
+    "no external gateway": (to("networks", "external", "gateway", value=None), {"NET-EXTERNAL-GATEWAY"}),
     "one network that controllers share": (one_network_of_controllers, {"NET-ONE-KNET-LINK"}),
-    # Copies.
-    "a write that one disk has": (to(*CEPH, "min_size", value=1), {"CEPH-MIN-SIZE"}),
-    "two copies": (to(*CEPH, "size", value=2), {"CEPH-SIZE"}),
-    "two copies, of which both must be there": (
+    # Ceph.
+    "min_size 1": (to(*CEPH, "min_size", value=1), {"CEPH-MIN-SIZE"}),
+    "two replicas": (to(*CEPH, "size", value=2), {"CEPH-SIZE"}),
+    "size 2, min_size 2": (
         every(to(*CEPH, "size", value=2), to(*CEPH, "min_size", value=2)),
         {"CEPH-SIZE", "SPOF-RACK"},
     ),
-    "three copies, of which all must be there": (to(*CEPH, "min_size", value=3), {"SPOF-RACK", "CEPH-MIN-ALL"}),
-    "copies that share a rack": (to(*CEPH, "failure_domain", value="host"), {"CEPH-DOMAIN"}),
+    "size 3, min_size 3": (to(*CEPH, "min_size", value=3), {"SPOF-RACK", "CEPH-MIN-ALL"}),
+    "replicas that share a rack": (to(*CEPH, "failure_domain", value="host"), {"CEPH-DOMAIN"}),
     "more data than fit": (to("load", "stored_gigabytes", value=20_000), {"CEPH-CAPACITY"}),
     "one disk instead of two in a rack": (
         of_hosts(STORAGE[:1], "disks", {"d1": {"device": "/dev/disk/by-path/a", "gigabytes": 4000}}),
         {"CEPH-UNEVEN"},
     ),
-    "a disk by a name that counts": (
+    "a non-persistent disk name": (
         of_hosts(STORAGE[:1], "disks", {"d1": {"device": "/dev/nvme0n1", "gigabytes": 8000}}),
         {"DISK-NAME"},
     ),
@@ -191,7 +191,7 @@ MUTATIONS: dict[str, tuple[Change, set[str]]] = {
         of_hosts(STORAGE, "disks", {"d1": {"device": "/dev/disk/by-path/a"}}),
         {"CEPH-ROOM-UNKNOWN"},
     ),
-    # Room.
+    # Capacity.
     "more guests than fit without a rack": (to("load", "guest_vcpus", value=600), {"CAPACITY-GUESTS"}),
     "a database larger than its host": (
         every(
@@ -200,9 +200,9 @@ MUTATIONS: dict[str, tuple[Change, set[str]]] = {
         {"CAPACITY-DAEMONS"},
     ),
     "one compute host": (one_compute, {"CAPACITY-ONE-COMPUTE", "SPOF-HOST"}),
-    "guests that nobody counted": (to("load", "guest_vcpus", value=None), {"CAPACITY-UNKNOWN"}),
+    "undeclared guest load": (to("load", "guest_vcpus", value=None), {"CAPACITY-UNKNOWN"}),
     "more requests than two controllers serve": (to("load", "requests_at_once", value=12), {"CAPACITY-API"}),
-    # Strategies of 2013.
+    # Legacy strategies, and timers.
     "a database on DRBD": (
         every(two, to("services", "galera", "strategy", value="active-backup")),
         {"STRATEGY-DRBD"},
@@ -213,24 +213,24 @@ MUTATIONS: dict[str, tuple[Change, set[str]]] = {
     ),
     "one volume manager": (to("services", "cinder", value={"strategy": "active-backup"}), {"STRATEGY-BACKUP"}),
     "a tie-breaker where votes were odd": (to("services", "galera", "tie_breaker", value="net1"), {"QUORUM-EVEN"}),
-    "a database of somebody else": (to("services", "galera", "strategy", value="external"), {"STRATEGY-EXTERNAL"}),
-    "a token that outlives consensus": (to("timers", "corosync_consensus", value=2.5), {"TIME-ORDER"}),
-    "fencing given up before it is done": (to("timers", "fence_timeout", value=8), {"TIME-ORDER"}),
-    "a grace shorter than a heartbeat": (to("timers", "osd_heartbeat_grace", value=5), {"TIME-ORDER"}),
-    "queries given up before a commit": (to("timers", "database_read", value=4), {"TIME-CLIENT"}),
-    "calls given up before the bus is back": (to("timers", "rabbit_ticktime", value=60), {"TIME-CLIENT"}),
-    "hosts that look dead while a broker is": (to("timers", "service_down", value=20), {"TIME-CLIENT"}),
+    "an external database": (to("services", "galera", "strategy", value="external"), {"STRATEGY-EXTERNAL"}),
+    "consensus timeout below token timeout": (to("timers", "corosync_consensus", value=2.5), {"TIME-ORDER"}),
+    "fence timeout below fence time": (to("timers", "fence_timeout", value=8), {"TIME-ORDER"}),
+    "grace period below heartbeat interval": (to("timers", "osd_heartbeat_grace", value=5), {"TIME-ORDER"}),
+    "query timeout below commit stall": (to("timers", "database_read", value=4), {"TIME-CLIENT"}),
+    "RPC timeout below broker failover": (to("timers", "rabbit_ticktime", value=60), {"TIME-CLIENT"}),
+    "service_down below broker failover": (to("timers", "service_down", value=20), {"TIME-CLIENT"}),
 }
 
 
 @pytest.fixture(scope="session")
 def before() -> dict[str, set[str]]:
-    """What is found in the good design: computed by the first test, for all."""
+    """Caches the sound design's finding codes, which the first test computes."""
     return {}
 
 
 @pytest.fixture
-def usual(before: dict[str, set[str]], good: str, findings: Findings) -> set[str]:
+def baseline(before: dict[str, set[str]], good: str, findings: Findings) -> set[str]:
     if not before:
         found = findings(good)
         assert not [each for each in found if each.severity == "error"]
@@ -239,14 +239,14 @@ def usual(before: dict[str, set[str]], good: str, findings: Findings) -> set[str
 
 
 @pytest.mark.parametrize("name", MUTATIONS)
-def test_a_design_spoilt_in_one_way(name: str, good: str, usual: set[str], findings: Findings) -> None:
+def test_each_mutation_is_found(name: str, good: str, baseline: set[str], findings: Findings) -> None:
     change, codes = MUTATIONS[name]
-    assert not codes & usual, "the good design has it too"
+    assert not codes & baseline, "the good design has it too"
     spec = read(good)
     change(spec)
     found = {each.code for each in findings(written(spec))}
-    assert codes <= found, f"not found: {codes - found}; new: {found - usual}"
+    assert codes <= found, f"not found: {codes - found}; new: {found - baseline}"
 
 
-def test_rewriting_the_good_design_changes_nothing(good: str, usual: set[str], findings: Findings) -> None:
-    assert {each.code for each in findings(written(read(good)))} == usual
+def test_rewriting_the_good_design_changes_nothing(good: str, baseline: set[str], findings: Findings) -> None:
+    assert {each.code for each in findings(written(read(good)))} == baseline

@@ -1,4 +1,4 @@
-"""Roles that no host has, and who misses them."""
+"""Missing storage and network roles."""
 
 from __future__ import annotations
 
@@ -28,6 +28,6 @@ NETWORK = ("hosts.net[1-3]=",)
         ((*STORAGE, "services.ceph-osd.strategy=external"), {}),
     ],
 )
-def test_who_loses_what(changes: tuple[str, ...], codes: Mapping[str, str]) -> None:
-    cloud, _ = load_with_places(Path(__file__).with_name("good.yaml"), catalogue(), changes)
+def test_severity_of_missing_roles(changes: tuple[str, ...], codes: Mapping[str, str]) -> None:
+    cloud, _ = load_with_places(Path(__file__).parents[3] / "support/good.yaml", catalogue(), changes)
     assert {found.code: found.severity for found in Roles().check(Design(cloud))} == codes

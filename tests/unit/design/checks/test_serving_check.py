@@ -1,4 +1,4 @@
-"""What controllers serve at a time."""
+"""Control-plane concurrency: API workers, database connections and queues."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ from fournines.services.openstack.common.database import OVERFLOW, POOL
 from fournines.state import Vault
 
 Findings = Callable[..., Sequence[Finding]]
-Spoilt = Callable[..., str]
+Modified = Callable[..., str]
 LAB = Path(__file__).parents[4] / "clouds/lab.yaml"
 
 
-def test_too_many_requests_at_once(spoilt: Spoilt, good: str, findings: Findings) -> None:
-    assert not findings(good, "CAPACITY-API"), "two controllers with three requests at Nova each"
-    (found,) = findings(spoilt(("requests_at_once: 6", "requests_at_once: 7")), "CAPACITY-API")
+def test_too_many_requests_at_once(modified: Modified, good: str, findings: Findings) -> None:
+    assert not findings(good, "CAPACITY-API"), "two controllers with three Nova requests each"
+    (found,) = findings(modified(("requests_at_once: 6", "requests_at_once: 7")), "CAPACITY-API")
     assert (found.severity, found.subject, found.loc) == ("warning", "nova", ("load", "requests_at_once"))
-    assert "the others serve 6 at a time at nova (3 each)" in found.why
+    assert "6 at nova (3 each)" in found.why
     more = ("services:\n", "services:\n  nova: {api_processes: 6}\n")
-    assert not findings(spoilt(("requests_at_once: 6", "requests_at_once: 7"), more), "CAPACITY-API")
+    assert not findings(modified(("requests_at_once: 6", "requests_at_once: 7"), more), "CAPACITY-API")
 
 
-def test_the_tightest_api_is_named_and_the_others_listed(spoilt: Spoilt, findings: Findings) -> None:
-    (found,) = findings(spoilt(("requests_at_once: 6", "requests_at_once: 30")), "CAPACITY-API")
+def test_the_tightest_api_is_named_and_the_others_listed(modified: Modified, findings: Findings) -> None:
+    (found,) = findings(modified(("requests_at_once: 6", "requests_at_once: 30")), "CAPACITY-API")
     assert found.subject == "nova"
     assert "neutron" in found.why
     assert "keystone" not in found.why, "24 each"
@@ -39,15 +39,15 @@ def test_the_pools_are_those_that_are_rendered(tmp_path: Path) -> None:
     assert (options["max_pool_size"], options["max_overflow"]) == (POOL, OVERFLOW)
 
 
-def test_what_daemons_open(tmp_path: Path) -> None:
+def test_database_connections_per_service(tmp_path: Path) -> None:
     cloud = load(LAB, catalogue())
 
     def of(name: str) -> Opened:
         return opened(catalogue()[name], cloud)
 
     assert of("keystone") == Opened(4, 4), "one process; four threads in a lab"
-    assert of("neutron") == Opened(5 + 5, 8 + 25), "and one worker"
-    # Two APIs that serve one request at a time and three workers, each with its own, the cell's and cell0's database.
+    assert of("neutron") == Opened(5 + 5, 8 + 25), "the API and one RPC worker"
+    # Two single-request APIs and three workers, each with three databases: API, cell and cell0.
     assert of("nova") == Opened(3 * (2 + 3 * 5), 3 * (2 + 3 * 25))
     assert of("haproxy") == Opened(0, 0)
     file = tmp_path / "lab.yaml"
@@ -60,31 +60,31 @@ def test_what_daemons_open(tmp_path: Path) -> None:
     assert of("keystone") == Opened(15, 48)
 
 
-def test_more_connections_than_the_writer_takes(spoilt: Spoilt, good: str, findings: Findings) -> None:
-    assert not findings(good, "CAPACITY-DATABASE"), "the default is enough for all to be busy at the same time"
+def test_more_connections_than_the_writer_allows(modified: Modified, good: str, findings: Findings) -> None:
+    assert not findings(good, "CAPACITY-DATABASE"), "the default covers peak load on all daemons at once"
     galera = "services:\n  galera: {max_connections: "
-    (found,) = findings(spoilt(("services:\n", galera + "1000}\n")), "CAPACITY-DATABASE")
-    assert (found.severity, found.subject) == ("note", "galera"), "only if all were busy at the same time"
-    (found,) = findings(spoilt(("services:\n", galera + "300}\n")), "CAPACITY-DATABASE")
+    (found,) = findings(modified(("services:\n", galera + "1000}\n")), "CAPACITY-DATABASE")
+    assert (found.severity, found.subject) == ("note", "galera"), "reached only if all daemons peak at once"
+    (found,) = findings(modified(("services:\n", galera + "300}\n")), "CAPACITY-DATABASE")
     assert (found.severity, found.loc) == ("error", ("services", "galera", "max_connections"))
     assert "342 connections" in found.why
-    assert "it takes 300" in found.why
+    assert "allows 300" in found.why
 
 
-def test_a_load_that_nobody_says_is_told_with_what_there_is_room_for(
-    spoilt: Spoilt, good: str, findings: Findings
+def test_undeclared_load_is_reported_with_the_available_capacity(
+    modified: Modified, good: str, findings: Findings
 ) -> None:
     assert not findings(good, "CAPACITY-API-UNKNOWN")
-    (found,) = findings(spoilt((", requests_at_once: 6", "")), "CAPACITY-API-UNKNOWN")
+    (found,) = findings(modified((", requests_at_once: 6", "")), "CAPACITY-API-UNKNOWN")
     assert (found.severity, found.subject, found.loc) == ("note", "controllers", ("load",))
-    assert "the others serve 6 requests at a time at nova, the least of all APIs" in found.why
+    assert "6 concurrent requests at nova" in found.why
 
 
-def test_more_quorum_queues_than_rabbitmq_advises(spoilt: Spoilt, findings: Findings) -> None:
-    """Three network hosts, and three controllers of two workers, have 315; each compute host has 25."""
+def test_more_quorum_queues_than_rabbitmq_advises(modified: Modified, findings: Findings) -> None:
+    """Three network hosts and three controllers with two workers have 315 queues; each compute host adds 25."""
 
     def found(computes: int) -> list[tuple[str, str]]:
-        text = spoilt(("cmp[5-6]", f"cmp[5-{computes}]"), ("[45-46]", f"[45-{40 + computes}]"))
+        text = modified(("cmp[5-6]", f"cmp[5-{computes}]"), ("[45-46]", f"[45-{40 + computes}]"))
         return [(each.severity, each.subject) for each in findings(text, "CAPACITY-QUEUES")]
 
     assert found(187) == []

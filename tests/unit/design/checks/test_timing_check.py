@@ -1,4 +1,4 @@
-"""Timers against budgets, against clients and against each other."""
+"""Timers checked against budgets, client timeouts and each other."""
 
 from __future__ import annotations
 
@@ -26,43 +26,43 @@ def budgets(found: Sequence[Finding]) -> Mapping[str, Finding]:
     return {each.subject: each for each in found if each.code == "TIME-BUDGET"}
 
 
-def test_the_lab_keeps_every_budget(good: str, findings: Findings) -> None:
+def test_lab_timers_meet_every_budget(good: str, findings: Findings) -> None:
     for found in findings(SMALL.read_text()), findings(good, timers=LAB):
         assert not [each for each in found if each.code.startswith("TIME-")]
 
 
-def test_real_hosts_exceed_some(good: str, findings: Findings) -> None:
+def test_metal_timers_exceed_some_budgets(good: str, findings: Findings) -> None:
     found = budgets(findings(good))
     assert set(found) == {"class C", "class F", "class H", "class O"}
-    assert "12 s until another database member writes, when the writer hangs" in found["class C"].why
-    assert {each.severity for each in found.values()} == {"note"}, "nobody chose these timers"
+    assert "12 s until a hung database writer" in found["class C"].why
+    assert {each.severity for each in found.values()} == {"note"}, "these are the default timers"
     assert {each.loc for each in found.values()} == {("provider", "kind")}
     slower = budgets(findings(good, timers=METAL.but({"osd_heartbeat_grace": 25})))
     assert [letter for letter, each in slower.items() if each.severity == "warning"] == ["class F"]
 
 
 @pytest.mark.parametrize(
-    ("changed", "letter", "told"),
+    ("changed", "letter", "fragment"),
     [
-        ({"connect": 1.5}, "A", "1.5 s until the request goes to another server"),
-        ({"monitor_interval": 25.5}, "B", "29.5 s until Pacemaker moves the VIP"),
-        ({"api_check_interval": 30}, "B", "31.5 s until HAProxy gives an API up"),
-        ({"api_prompt_timeout": 4}, "B", "6.5 s until HAProxy gives an API up"),
-        ({"evs_suspect": 8}, "C", "10 s until another database member writes"),
-        ({"address_takeover": 12}, "D", "16.8 s until the VIP has moved"),
-        ({"rabbit_ticktime": 30}, "E", "37.5 s until queues have leaders elsewhere"),
-        ({"osd_heartbeat_grace": 24}, "F", "30.5 s until Ceph agrees"),
+        ({"connect": 1.5}, "A", "1.5 s until the request"),
+        ({"monitor_interval": 25.5}, "B", "29.5 s until Pacemaker"),
+        ({"api_check_interval": 30}, "B", "31.5 s until HAProxy"),
+        ({"api_prompt_timeout": 4}, "B", "6.5 s until HAProxy"),
+        ({"evs_suspect": 8}, "C", "10 s until a new database writer"),
+        ({"address_takeover": 12}, "D", "16.8 s until the VIP"),
+        ({"rabbit_ticktime": 30}, "E", "37.5 s until queues"),
+        ({"osd_heartbeat_grace": 24}, "F", "30.5 s until Ceph"),
         ({"vrrp_advert": 2}, "G", "7.6 s until VRRP"),
-        ({"osd_heartbeat_interval": 2}, "O", "3 s until its neighbours report"),
+        ({"osd_heartbeat_interval": 2}, "O", "3 s until its peers"),
         ({"vrrp_advert": 2}, "S", "7.6 s until VRRP"),
     ],
 )
 def test_a_slow_timer_is_found_and_named(
-    good: str, findings: Findings, changed: Mapping[str, float], letter: str, told: str
+    good: str, findings: Findings, changed: Mapping[str, float], letter: str, fragment: str
 ) -> None:
     found = budgets(findings(good, timers=LAB.but(changed)))[f"class {letter}"]
-    assert told in found.why
-    assert f"What shortens it: {next(iter(changed))}" in found.why
+    assert fragment in found.why
+    assert f"contributors: {next(iter(changed))}" in found.why
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,7 @@ def test_bounds_are_those_of_drills(
     assert f" {expected:.1f}".removesuffix(".0") + " s until" in found.why
 
 
-def test_a_disk_that_moves_costs_what_its_takeover_does(good: str, findings: Findings) -> None:
+def test_active_backup_failover_includes_the_disk_takeover(good: str, findings: Findings) -> None:
     two = (
         good.replace("ctl[1-3]", "ctl[1-2]")
         .replace("[11-13]", "[11-12]")
@@ -98,52 +98,56 @@ def test_a_disk_that_moves_costs_what_its_takeover_does(good: str, findings: Fin
     moved = "services:\n  galera: {strategy: active-backup}\n  rabbitmq: {strategy: active-backup}\n"
     text = two.replace("services:\n", moved)
     found = budgets(findings(text))
-    assert "48.5 s until the database runs on another host" in found["class C"].why
-    assert "the VIP has moved with the database" in found["class D"].why
-    assert "47.5 s until the broker runs on another host" in found["class E"].why
+    assert "48.5 s until the database" in found["class C"].why
+    assert "with the database" in found["class D"].why
+    assert "47.5 s until the broker" in found["class E"].why
     clients = {each.subject: each for each in findings(text, "TIME-CLIENT")}
-    assert "the broker is away for 47.5 s" in clients["rpc_response"].why
-    assert "comes after up to 52.5 s (fence, disk_takeover)" in clients["agent_down"].why
+    assert "broker is down for 47.5 s" in clients["rpc_response"].why
+    assert "52.5 s apart (fence, disk_takeover)" in clients["agent_down"].why
 
 
 @pytest.mark.parametrize(
-    ("timers", "who", "told"),
+    ("timers", "subject", "fragment"),
     [
-        (METAL.but({"database_read": 4}), "database_read", "commits wait for 5 s"),
-        (METAL.but({"connect": 12}), "database_read", "tries a dead member for 12 s"),
-        (METAL.but({"rabbit_ticktime": 25}), "rpc_response", "no leader for 31.2 s"),
-        (METAL.but({"agent_down": 15}), "agent_down", "comes after up to 23.8 s (rabbit_ticktime)"),
-        (METAL.but({"service_report": 10}), "service_down", "comes after up to 28.8 s (rabbit_ticktime)"),
-        (METAL.but({"osd_heartbeat_grace": 290}), "HAProxy before glance and radosgw", "wait for up to 310 s"),
+        (METAL.but({"database_read": 4}), "database_read", "5 s (evs_suspect + evs_install)"),
+        (METAL.but({"connect": 12}), "database_read", "12 s (connect)"),
+        (METAL.but({"rabbit_ticktime": 25}), "rpc_response", "31.2 s (rabbit_ticktime)"),
+        (METAL.but({"agent_down": 15}), "agent_down", "23.8 s apart (rabbit_ticktime)"),
+        (METAL.but({"service_report": 10}), "service_down", "28.8 s apart (rabbit_ticktime)"),
+        (METAL.but({"osd_heartbeat_grace": 290}), "HAProxy for glance and radosgw", "up to 310 s"),
     ],
 )
-def test_a_client_that_gives_up_too_soon(good: str, findings: Findings, timers: Timers, who: str, told: str) -> None:
+def test_a_client_timeout_shorter_than_the_failover(
+    good: str, findings: Findings, timers: Timers, subject: str, fragment: str
+) -> None:
     found = {each.subject: each for each in findings(good, "TIME-CLIENT", timers)}
-    assert found[who].severity == "warning"
-    assert told in found[who].why
+    assert found[subject].severity == "warning"
+    assert fragment in found[subject].why
     assert not findings(good, "TIME-CLIENT")
 
 
-def test_a_network_of_one_dhcp_agent_waits_until_another_is_given_it(good: str, findings: Findings) -> None:
-    assert "class G" not in budgets(findings(good)), "two agents serve each network at the same time"
-    alone = good.replace("services:\n", "services:\n  neutron: {dhcp_agents_per_network: 1}\n")
-    found = budgets(findings(alone))["class G"]
-    assert "62 s until another DHCP agent is given its networks, where the budget is 15 s (dhcp)" in found.why
-    assert "What shortens it: agent_down" in found.why
+def test_a_network_with_one_dhcp_agent_waits_for_rescheduling(good: str, findings: Findings) -> None:
+    assert "class G" not in budgets(findings(good)), "two agents serve each network concurrently"
+    one_agent = good.replace("services:\n", "services:\n  neutron: {dhcp_agents_per_network: 1}\n")
+    found = budgets(findings(one_agent))["class G"]
+    assert all(value in found.why for value in ("62 s until", "DHCP agent", "15 s (dhcp)"))
+    assert "contributors: agent_down" in found.why
     one_host = (
-        alone.replace("net[1-3]", "net1").replace("[21-23]", "21").replace("r[1-3]\n    networks:", "r1\n    networks:")
+        one_agent.replace("net[1-3]", "net1")
+        .replace("[21-23]", "21")
+        .replace("r[1-3]\n    networks:", "r1\n    networks:")
     )
-    assert "class G" not in budgets(findings(one_host)), "nobody else could be given it"
+    assert "class G" not in budgets(findings(one_host)), "there is no other agent to reschedule to"
 
 
-def test_how_long_calls_wait_is_as_rendered(tmp_path: Path) -> None:
+def test_the_rpc_timeout_is_the_rendered_one(tmp_path: Path) -> None:
     file = tmp_path / "small.yaml"
     file.write_text(SMALL.read_text().replace("services:\n", "services:\n  heat: {}\n"))
     cloud = load(file, catalogue())
     for service in (Nova(), Neutron(), Heat()):
         files = service.files(cloud, cloud.hosts[0], Vault(tmp_path))
-        said = [sections["DEFAULT"]["rpc_response_timeout"] for sections in files.values() if "DEFAULT" in sections]
-        assert said == [cloud.timers.rpc_response]
+        rendered = [sections["DEFAULT"]["rpc_response_timeout"] for sections in files.values() if "DEFAULT" in sections]
+        assert rendered == [cloud.timers.rpc_response]
 
 
 @pytest.mark.parametrize(

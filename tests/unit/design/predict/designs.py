@@ -1,4 +1,4 @@
-"""The clouds that tests predict, and changes of them."""
+"""The clouds that the prediction tests use, with optional overrides."""
 
 from __future__ import annotations
 
@@ -16,27 +16,27 @@ REPOSITORY = Path(__file__).parents[4]
 FILES = {
     "lab": REPOSITORY / "clouds/lab.yaml",
     "small": REPOSITORY / "clouds/small.yaml",
-    "good": REPOSITORY / "tests/unit/design/checks/good.yaml",
+    "good": REPOSITORY / "tests/support/good.yaml",
 }
 
 
 @cache
 def cloud(name: str, *changes: str) -> Cloud:
-    """The one of that name, with these changes as `--set` takes them."""
+    """The named cloud, with overrides in the form of `--set`."""
     return load_with_places(FILES[name], catalogue(), changes)[0]
 
 
 def changed(file: Path, text: str, changes: Sequence[str] = ()) -> Cloud:
-    """That text as a cloud, by way of the file."""
+    """Write `text` to `file` and load it as a cloud."""
     file.write_text(text)
     return load_with_places(file, catalogue(), changes)[0]
 
 
 def analysed(service: str, name: str, *changes: str) -> Analysis:
-    """That service of that cloud."""
+    """The analysis of one service of the named cloud."""
     return next(each for each in analyse(cloud(name, *changes)) if each.visible.name == service)
 
 
 def predicted(service: str, name: str, *changes: str, years: int = 1000, seed: int = 0) -> Prediction:
-    """The same with its failovers."""
+    """The prediction, including failovers, for one service of the named cloud."""
     return Prediction(analysed(service, name, *changes), cloud(name, *changes), years, seed)

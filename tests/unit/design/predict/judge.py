@@ -1,7 +1,7 @@
-"""Is a service up while these parts are down? From a cloud's hosts, placements and needs alone: no gate, no tree.
+"""A test oracle: whether a service is up while given parts are down, from hosts, placements and needs, with no tree.
 
-A host is up with its rack, a feed and a switch; a member with its host, its own parts and all that it needs; a service
-with enough members. Parts are known by the names that predictions give them, and by nothing else of theirs.
+A host needs its rack, one feed and one switch; a member needs its host, its own parts and its dependencies; a service
+needs enough members. Only the names of parts are shared with the code under test.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from fournines.model.cloud import Cloud, Host, Needs, Placement
 
 
 class Judge:
-    """Of one state; remembers what it has found out."""
+    """Evaluates one set of failed parts, with memoization."""
 
     def __init__(self, cloud: Cloud, down: Collection[str], *, changes: bool) -> None:
         self.cloud = cloud
@@ -37,17 +37,17 @@ class Judge:
         if need.soft or (need.changes and not self.changes) or placement is None or not placement.hosts:
             return True
         if need.alive == "one":
-            # A given one, or any other that takes over from it.
-            takers = placement.hosts if placement.failover else placement.hosts[:1]
-            return any(self.host(host) for host in takers)
+            # One specific host, or any host if the service fails over.
+            candidates = placement.hosts if placement.failover else placement.hosts[:1]
+            return any(self.host(host) for host in candidates)
         live = {host.name for host in placement.hosts if self.member(placement, host)}
         if need.alive == "any":
             return bool(live)
         if need.alive == "all":
             return len(live) == len(placement.hosts)
         if need.alive == "majority":
-            third = placement.tie_breaker
-            return len(live) + (third is not None and self.host(third)) >= least_of_majority(placement)
+            tie_breaker = placement.tie_breaker
+            return len(live) + (tie_breaker is not None and self.host(tie_breaker)) >= quorum_size(placement)
         domains = {domain(self.cloud, host) for host in placement.hosts if host.name not in live}
         return len(domains) <= copies_to_spare(self.cloud)
 
@@ -76,7 +76,7 @@ class Judge:
         return self._hosts[host.name]
 
     def _host(self, host: Host) -> bool:
-        if not self.down.isdisjoint((f"host {host.name}", f"rack {host.rack}", f"all {likes(host)} at once")):
+        if not self.down.isdisjoint((f"host {host.name}", f"rack {host.rack}", f"all {role_group(host)} at once")):
             return False
         return self._one_left("feed", host.feeds) and self._one_left("switch", host.switches)
 
@@ -86,12 +86,12 @@ class Judge:
         return at_once(kind) not in self.down and any(f"{kind} {name}" not in self.down for name in names)
 
 
-def least_of_majority(placement: Placement) -> int:
+def quorum_size(placement: Placement) -> int:
     members = len(placement.hosts)
     if placement.tie_breaker:
         return (members + 1) // 2 + 1
     if placement.strategy.alive == "any":
-        return 1  # One runs at a time, and any of them may be the one.
+        return 1  # Active-backup: any one member suffices.
     if placement.name in ("corosync", "pacemaker") and members == 2:
         return 1  # two_node
     return members // 2 + 1
@@ -106,11 +106,11 @@ def domain(cloud: Cloud, host: Host) -> str | None:
     return host.rack if cloud.services["ceph"].options["failure_domain"] == "rack" else host.name
 
 
-def likes(host: Host) -> str:
+def role_group(host: Host) -> str:
     return " and ".join(sorted(host.roles)) + " hosts"
 
 
-def hangs(host: Host, kind: str) -> tuple[str, ...]:
+def feeds_or_switches(host: Host, kind: str) -> tuple[str, ...]:
     return host.feeds if kind == "feed" else host.switches
 
 
@@ -119,11 +119,11 @@ def at_once(kind: str) -> str:
 
 
 def parts(cloud: Cloud) -> list[str]:
-    """Everything in it that can fail, and what fails together. Of one alone nothing fails together."""
-    return list(dict.fromkeys(chain(_things(cloud), together(cloud))))
+    """Every part that can fail, including the common causes of groups with at least two members."""
+    return list(dict.fromkeys(chain(_components(cloud), common_causes(cloud))))
 
 
-def _things(cloud: Cloud) -> Iterator[str]:
+def _components(cloud: Cloud) -> Iterator[str]:
     for host in cloud.hosts:
         yield f"host {host.name}"
         yield from ([f"rack {host.rack}"] if host.rack else [])
@@ -137,11 +137,11 @@ def _things(cloud: Cloud) -> Iterator[str]:
             yield f"shared disk of {placement.name}"
 
 
-def together(cloud: Cloud) -> Iterator[str]:
-    """The groups."""
-    roles = [likes(host) for host in cloud.hosts]
+def common_causes(cloud: Cloud) -> Iterator[str]:
+    """The common-cause events."""
+    roles = [role_group(host) for host in cloud.hosts]
     yield from (f"all {each} at once" for each in dict.fromkeys(roles) if roles.count(each) > 1)
     for kind in ("feed", "switch"):
-        if len({name for host in cloud.hosts for name in hangs(host, kind)}) > 1:
+        if len({name for host in cloud.hosts for name in feeds_or_switches(host, kind)}) > 1:
             yield at_once(kind)
     yield from (f"all of {each.name} at once" for each in cloud.services.values() if len(each.hosts) > 1)

@@ -1,5 +1,7 @@
-"""The file of a cloud of many hosts: racks of forty, rows of twenty racks with two feeds of their own, two switches a
-rack; one host in a hundred for networks, one in ten for storage, the rest for guests."""
+"""Generates a large cloud file: 40 hosts and two switches per rack, 20 racks and two feeds per row.
+
+1 % of the hosts are network hosts, 10 % storage hosts, and the rest compute hosts.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +9,7 @@ IN_RACK, RACKS_IN_ROW, CONTROLLERS, DISKS = 40, 20, 3, 4
 
 
 def text(hosts: int, controllers: int = CONTROLLERS) -> str:
-    """`hosts` is at least about a hundred."""
+    """`hosts` must be at least about 100."""
     racks = hosts // IN_RACK
     rows = -(-racks // RACKS_IN_ROW)
     network, storage = max(3, hosts // 100), hosts // 10

@@ -1,4 +1,4 @@
-"""Clouds of many hosts: their diagrams stay small, and where they cannot, that is said."""
+"""Large clouds: their BDDs stay small, or the prediction fails with a clear error."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def structures(cloud: Cloud) -> dict[str, Structure]:
     return {visible.name: made.of(visible) for visible in offered(cloud)}
 
 
-def test_diagrams_grow_with_hosts_and_no_faster(large: Cloud, tmp_path: Path) -> None:
+def test_bdds_grow_linearly_with_hosts(large: Cloud, tmp_path: Path) -> None:
     double = changed(tmp_path / "cloud.yaml", large_cloud.text(2 * HOSTS))
     assert (len(large.hosts), len(double.hosts)) == (HOSTS, 2 * HOSTS)
     small, twice = structures(large), structures(double)
@@ -47,10 +47,10 @@ def test_diagrams_grow_with_hosts_and_no_faster(large: Cloud, tmp_path: Path) ->
 
 def test_every_service_is_predicted(large: Cloud) -> None:
     for found in predict(large, years=100):
-        told = found.as_json()
-        assert 0.99 < told["availability"] < 1, found.name
-        assert len(told["cut_sets"]) == 20
-        assert [*found.analysis.structure.singles] == minimal(found.analysis.structure.bdd, 1).singles()
+        output = found.as_json()
+        assert 0.99 < output["availability"] < 1, found.name
+        assert len(output["cut_sets"]) == 20
+        assert [*found.analysis.structure.spofs] == minimal(found.analysis.structure.bdd, 1).singles()
 
 
 def test_a_bad_order_makes_the_same_tree_explode(large: Cloud) -> None:
@@ -68,7 +68,7 @@ def test_an_order_that_is_only_a_hint_does_no_harm(large: Cloud) -> None:
     chances = dict.fromkeys(found.parts, 1e-3)
     badly = Bdd.of(found.tree, hint=shuffled, most=400_000)
     assert badly.probability(chances) == pytest.approx(found.bdd.probability(chances), rel=1e-9)
-    unknown = Bdd.of(found.tree, hint=["what nobody knows"], most=400_000)
+    unknown = Bdd.of(found.tree, hint=["no such event"], most=400_000)
     assert unknown.probability(chances) == pytest.approx(found.bdd.probability(chances), rel=1e-9)
 
 
@@ -78,32 +78,33 @@ def test_a_hint_is_tried_first() -> None:
         assert tuple(Bdd.of(tree, hint=hint).order) == hint
 
 
-def test_so_many_voters_that_no_order_helps_are_told_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_too_many_voters_fail_without_building_a_bdd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     many = changed(tmp_path / "cloud.yaml", large_cloud.text(160, controllers=12))
 
     def tried(tree: FaultTree, *, hint: Sequence[str]) -> Bdd:
         pytest.fail(f"a diagram of {tree.top} was tried")
 
     monkeypatch.setattr(Bdd, "of", staticmethod(tried))
-    with pytest.raises(NinesError, match="12 hosts decide together") as told:
+    with pytest.raises(NinesError, match="12 hosts") as caught:
         [found.availability for found in predict(many)]
-    assert "control to seven hosts or fewer" in told.value.remedy
-    assert "QUORUM-MANY" in told.value.remedy
-    assert "QUORUM-MANY" in {found.code for found in run(Design(many))}, "checks need no diagram"
+    assert caught.value.code == "PREDICT-QUORUM-TOO-LARGE"
+    assert all(value in caught.value.remedy for value in ("control", "seven", "QUORUM-MANY"))
+    assert "QUORUM-MANY" in {found.code for found in run(Design(many))}, "checks need no BDD"
 
 
-def test_a_diagram_that_grows_too_large_all_the_same_is_told(large: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
-    usual = Bdd.of
+def test_a_bdd_that_exceeds_the_node_limit_is_reported(large: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    original = Bdd.of
 
     def bounded(tree: FaultTree, *, hint: Sequence[str]) -> Bdd:
-        return usual(tree, most=500, hint=hint)
+        return original(tree, most=500, hint=hint)
 
     monkeypatch.setattr(Bdd, "of", staticmethod(bounded))
-    with pytest.raises(NinesError, match="3 hosts decide together"):
+    with pytest.raises(NinesError, match=" 3 hosts") as caught:
         [found.availability for found in predict(large)]
+    assert caught.value.code == "PREDICT-QUORUM-TOO-LARGE"
 
 
-def test_each_two_more_voters_make_diagrams_five_times_as_large_at_most(tmp_path: Path) -> None:
+def test_two_more_voters_grow_the_bdd_at_most_fivefold(tmp_path: Path) -> None:
     sizes: list[int] = []
     for controllers in (3, 5, 7, 9):
         cloud = changed(tmp_path / "cloud.yaml", large_cloud.text(160, controllers=controllers))

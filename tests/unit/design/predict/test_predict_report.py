@@ -1,4 +1,4 @@
-"""Predictions as people read them."""
+"""The text output of predictions."""
 
 from __future__ import annotations
 
@@ -44,24 +44,36 @@ def test_figures_of_the_worst_cloud_fit_too() -> None:
 def test_each_service_has_a_line_and_its_worst_causes() -> None:
     found = predictions("good")
     lines = report.table(found, cloud("good"))
-    assert lines[0] == "good: promised 99.9 %, 525.6 minutes a year"
+    assert re.fullmatch(r"good: SLO 99\.9 %.* 525\.6 minutes.*", lines[0])
+    assert lines[2].split() == [
+        "service",
+        "nines",
+        "availability",
+        "min/year",
+        "SLO",
+        "P(SLO",
+        "met)",
+        "p50",
+        "p90",
+        "p95",
+    ]
     for each in found:
         (row,) = [line for line in lines if re.match(rf"{each.name} +[0-9]", line)]
         words = row.split()
         assert float(words[1]) == pytest.approx(report.nines(each.availability), abs=0.05)
         assert float(words[4]) == pytest.approx(each.downtime_s / 60, abs=0.05)
         assert words[5] == ("met" if each.sla_met else "NOT")
-        at = lines.index(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year")
-        told = [line for line in lines[at + 1 : at + 8] if re.match(r" {1,7}[0-9]+\.[0-9][0-9]  ", line)]
-        for line, cause in zip(told, each.causes[: report.CAUSES], strict=False):
+        at = lines.index(f"{each.name}: {each.analysis.visible.label}, {each.downtime_s / 60:.1f} min/year")
+        shown = [line for line in lines[at + 1 : at + 8] if re.match(r" {1,7}[0-9]+\.[0-9][0-9]  ", line)]
+        for line, cause in zip(shown, each.causes[: report.CAUSES], strict=False):
             assert line.split()[0] == f"{cause.yearly_s / 60:.2f}"
 
 
-def test_each_remedy_has_a_letter_and_is_told_once() -> None:
+def test_each_fix_has_a_letter_and_is_listed_once() -> None:
     found = predictions("small")
     text = " ".join(" ".join(report.table(found, cloud("small"))).split())
-    causes, _, remedies = text.partition("What to do:")
-    fixes = dict(re.findall(r"\[([a-z]+)\] ([^\[]+?)(?= \[| Given)", remedies))
+    causes, _, remedies = text.partition("Fixes:")
+    fixes = dict(re.findall(r"\[([a-z]+)\] ([^\[]+?)(?= \[| Based on)", remedies))
     assert [*fixes] == [chr(ord("a") + number) for number in range(len(fixes))]
     assert len({*fixes.values()}) == len(fixes) == len({cause.fix for each in found for cause in each.causes[:3]})
     for each in found:
@@ -70,53 +82,53 @@ def test_each_remedy_has_a_letter_and_is_told_once() -> None:
             assert fixes[letter] == cause.fix
 
 
-def test_what_it_stands_on_is_said() -> None:
+def test_assumptions_are_listed() -> None:
     text = " ".join(report.table(predictions("lab"), cloud("lab")))
     text = " ".join(text.split())
-    assert "of which nobody published: rack, feed, failover." in text
-    assert "Not counted: the whole site (0.25 a year); a major human error that stops the cloud (0.17 a year)." in text
-    assert "A prediction is no proof" in text
+    assert "no published source: rack, feed, failover." in text
+    assert re.search(r"Not counted: [^;]*site \(0\.25 per year\); [^;]*human error[^;]*\(0\.17 per year\)\.", text)
+    assert "not proof" in text
     text = " ".join(" ".join(report.table(predictions("lab", "rates.rack.counted=false"), cloud("lab"))).split())
-    assert "of which nobody published: feed, failover." in text
+    assert "no published source: feed, failover." in text
     own = [f"rates.{kind}={{per_year: 0.1, counted: true}}" for kind in ("rack", "feed", "site", "operator")]
     own.append("rates.failover.coverage=0.9")
     text = " ".join(report.table(predictions("lab", *own), cloud("lab")))
-    assert "nobody published" not in text
+    assert "published" not in text
     assert "Not counted" not in text
 
 
-def test_what_is_not_known_to_fail_together_is_said() -> None:
-    for changes, said in (((), 0), (("racks.r1.feeds=",), 1)):
+def test_undeclared_failure_domains_are_mentioned() -> None:
+    for changes, count in (((), 0), (("racks.r1.feeds=",), 1)):
         lines = report.table(predictions("good", *changes), cloud("good", *changes))
-        assert " ".join(lines).count("Of 6 of 18 hosts it is not said on which rack, feeds and switches") == said
+        assert len(re.findall(r"6 of 18 hosts.*DOMAIN-UNKNOWN", " ".join(lines))) == count
 
 
-def test_a_cloud_that_offers_nothing_says_so() -> None:
-    assert report.table([], cloud("lab")) == ["lab offers nothing that users see"]
+def test_a_cloud_without_user_visible_services() -> None:
+    assert report.table([], cloud("lab")) == ["lab has no user-visible services"]
 
 
-def test_a_comparison_says_what_the_second_design_makes_of_the_first() -> None:
+def test_a_comparison_shows_each_services_change() -> None:
     before, after = predictions("good", "sla=99.997", "racks.r1.switches=[s1]"), predictions("good", "sla=99.997")
     lines = report.comparison(before, after)
     assert len(lines) == 1 + len(after)
     assert {*map(len, lines)} == {len(lines[0])}
     assert len(lines[0]) <= 80
     for old, new, line in zip(before, after, lines[1:], strict=True):
-        name, was, becomes, difference, gain, _, promise = line.split(maxsplit=6)
+        name, was, becomes, difference, gain, _, slo = line.split(maxsplit=6)
         assert name == new.name
         assert (float(was), float(becomes)) == pytest.approx((old.downtime_s / 60, new.downtime_s / 60), abs=0.05)
-        for told, really, digits in (
+        for shown, exact, digits in (
             (difference, (new.downtime_s - old.downtime_s) / 60, 1),
             (gain, 100 * (new.availability - old.availability), 4),
         ):
-            assert float(told.lstrip("~")) == pytest.approx(really, abs=0.5 * 10**-digits + 1e-9)
-            assert told[0] == ("0" if not really else "~" if not round(really, digits) else "+" if really > 0 else "-")
+            assert float(shown.lstrip("~")) == pytest.approx(exact, abs=0.5 * 10**-digits + 1e-9)
+            assert shown[0] == ("0" if not exact else "~" if not round(exact, digits) else "+" if exact > 0 else "-")
         words = {True: "met", False: "NOT met"}
         same = old.sla_met == new.sla_met
-        assert promise == (words[new.sla_met] if same else f"{words[old.sla_met]} -> {words[new.sla_met]}")
+        assert slo == (words[new.sla_met] if same else f"{words[old.sla_met]} -> {words[new.sla_met]}")
 
 
-def test_a_promise_that_is_met_now_and_was_not_is_told() -> None:
+def test_a_changed_slo_verdict_is_shown() -> None:
     one_switch = "racks.r1.switches=[s1]"
     was, now = (predictions("good", *more)[0].availability for more in ((one_switch,), ()))
     sla = f"sla={50 * (was + now):.10f}"
@@ -125,7 +137,7 @@ def test_a_promise_that_is_met_now_and_was_not_is_told() -> None:
     assert report.comparison(after, before)[1].endswith(" met -> NOT met")
 
 
-def test_services_that_come_and_go_are_told() -> None:
+def test_added_and_removed_services_are_shown() -> None:
     without, lab = predictions("lab", "hosts.g1=", "hosts.g2="), predictions("lab")
     lines = report.comparison(without, lab)
     (new,) = [line for line in lines if line.startswith("create-guest")]
@@ -133,27 +145,27 @@ def test_services_that_come_and_go_are_told() -> None:
     assert new.endswith("new")
     (gone,) = [line for line in report.comparison(lab, without) if line.startswith("create-guest")]
     assert gone.split()[2] == "-"
-    assert gone.endswith("gone")
+    assert gone.endswith("removed")
 
 
-def test_rates_are_told_with_their_sources() -> None:
+def test_rates_are_listed_with_their_sources() -> None:
     known = rates(cloud("lab", "rates.disk.per_year=0.5"))
     lines = report.rates_table(known.values(), 80)
     assert max(map(len, lines)) <= 80
     text = "\n".join(lines)
     assert [line.split(":")[0] for line in lines if not line.startswith(" ")] == [*known]
     assert "site: the whole site (not counted)" in text
-    assert (
-        "disk: a disk\n    0.5 a year, back after 6 h, 1% in common; range 2 - 24 h down, 0.1 - 5 %\n      common\n"
-        "    yours: the cloud file" in text
-    )
-    assert "range 90 - 99.9 % work, 0.1 - 2 h down" in text
-    assert "succeeds in 99.0%; else 0.5 h" in text
+    disk = " ".join(text[text.index("disk: ") : text.index("rack: ")].split())
+    for value in ("rate 0.5 per year", "MTTR 6 h", "(beta) 1%", "range 2 - 24 h MTTR, 0.1 - 5 % beta"):
+        assert value in disk
+    assert "yours: the cloud file" in disk
+    assert "range 90 - 99.9 % coverage, 0.1 - 2 h MTTR" in " ".join(text.split())
+    assert "99.0% succeed, otherwise MTTR 0.5 h" in text
     assert "Backblaze" not in text
     assert "Uptime Institute" in text
 
 
-def test_letters_go_on_after_z() -> None:
+def test_letters_continue_after_z() -> None:
     letters = report._letters()  # pyright: ignore[reportPrivateUsage]
     first = [next(letters) for _ in range(26 + 26 * 26 + 1)]
     assert (first[0], first[25], first[26], first[-1]) == ("a", "z", "aa", "aaa")

@@ -1,4 +1,4 @@
-"""What must never run twice leaves a silent host only once that is off: a prediction must not count on more."""
+"""Singleton resources fail over only after fencing, and predictions must not assume otherwise."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def unfenced() -> str:
     return text
 
 
-def test_without_a_bmc_nobody_takes_over_a_volume_manager(tmp_path: Path, unfenced: str):
+def test_without_a_bmc_a_volume_manager_does_not_fail_over(tmp_path: Path, unfenced: str):
     fenced, not_fenced = (
         losses_of(
             tmp_path, text.replace("services:\n", "services:\n  cinder: {strategy: active-backup}\n"), "attach-volume"
@@ -43,21 +43,20 @@ def test_without_a_bmc_nobody_takes_over_a_volume_manager(tmp_path: Path, unfenc
     assert not_fenced["cinder", "hosts"].yearly_s > 10 * fenced["cinder", "hosts"].yearly_s
 
 
-def test_a_cloud_whose_cluster_manager_would_start_nothing_says_so(tmp_path: Path, unfenced: str):
-    """FENCE-NONE tells the same."""
+def test_a_cloud_without_fence_devices_gets_a_remark(tmp_path: Path, unfenced: str):
     file = tmp_path / "cloud.yaml"
-    for text, said in ((GOOD.read_text(), False), (unfenced, True)):
+    for text, expected in ((GOOD.read_text(), False), (unfenced, True)):
         file.write_text(text)
-        assert any("No controller can be fenced" in told for told in remarks(load(file, catalogue()))) == said
+        assert any("FENCE-NONE" in remark for remark in remarks(load(file, catalogue()))) == expected
 
 
-def test_an_address_a_daemon_that_ended_and_a_database_that_votes_need_no_fence(tmp_path: Path, unfenced: str):
+def test_vip_daemon_and_galera_failovers_need_no_fencing(tmp_path: Path, unfenced: str):
     found = losses_of(tmp_path, unfenced)
     assert {found["haproxy", "hosts"].coverage, found["haproxy", "daemons"].coverage} == {0.99}
     assert found["galera", "hosts"].coverage == 0.99
 
 
-def test_guests_of_a_lost_host_run_elsewhere_only_once_it_is_off(tmp_path: Path):
+def test_evacuation_needs_fencing(tmp_path: Path):
     text = GOOD.read_text()
     unfenced, found = re.subn(r"(roles: \[compute\]\n(?:    .*\n)*?)    bmc: .*\n", r"\1", text)
     assert found == 3

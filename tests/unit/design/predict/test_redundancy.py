@@ -1,4 +1,4 @@
-"""More of something never makes a service's parts less available together."""
+"""Adding redundancy never lowers a service's structural availability."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ LEVELS: dict[str, tuple[tuple[str, ...], ...]] = {
     "copies": (("services.ceph.size=2",), ()),
     "racks apart": (("services.ceph.failure_domain=host",), ()),
 }
-"""What good.yaml may have less or more of, the least first."""
+"""Levels of redundancy for good.yaml, lowest first."""
 
 
 def down(chosen: dict[str, int]) -> dict[str, float]:
-    """Service -> unavailability of its structure."""
+    """Service -> structural unavailability."""
     changes = [change for name, level in chosen.items() for change in LEVELS[name][level]]
     return {each.visible.name: each.unavailability for each in analyse(cloud("good", *changes))}
 
@@ -51,7 +51,7 @@ LEAST = dict.fromkeys(LEVELS, 0)
 @example(LEAST, "feeds of r2")
 @example(LEAST, "compute hosts")
 @example(LEAST, "controllers")
-def test_one_step_more_makes_nothing_worse(chosen: dict[str, int], what: str) -> None:
+def test_more_redundancy_makes_no_service_worse(chosen: dict[str, int], what: str) -> None:
     high = max(1, chosen[what])
     before, after = down({**chosen, what: high - 1}), down({**chosen, what: high})
     assert before.keys() == after.keys()
@@ -60,14 +60,14 @@ def test_one_step_more_makes_nothing_worse(chosen: dict[str, int], what: str) ->
 
 
 @pytest.mark.parametrize("what", ["switches=[s1]", "feeds=[a]"])
-def test_a_second_switch_or_feed_helps_all_that_users_see(what: str) -> None:
+def test_a_second_switch_or_feed_helps_every_service(what: str) -> None:
     one = [f"racks.r{rack}.{what}" for rack in (1, 2, 3)]
     for each in analyse(cloud("good")):
         service = each.visible.name
         assert predicted(service, "good").downtime_s < 0.99 * predicted(service, "good", *one).downtime_s, service
 
 
-def test_a_third_network_host_helps_who_stands_on_it_and_nobody_else() -> None:
+def test_a_third_network_host_helps_only_its_dependents() -> None:
     two = "hosts.net3="
     for service in ("floating-ip", "dhcp"):
         assert predicted(service, "good").downtime_s < predicted(service, "good", two).downtime_s
@@ -84,12 +84,12 @@ def test_a_fourth_controller_is_one_more_that_may_fail() -> None:
 
 
 @pytest.mark.parametrize("service", ["token", "api-write", "create-guest"])
-def test_two_more_controllers_cost_nobody_more_failovers(service: str) -> None:
+def test_two_more_controllers_add_no_downtime(service: str) -> None:
     assert predicted(service, "good", CONTROLLERS).downtime_s <= predicted(service, "good").downtime_s
 
 
-def test_copies_that_share_a_rack_are_lost_with_it() -> None:
+def test_replicas_that_share_a_rack_are_lost_with_it() -> None:
     apart, together = (analysed("volume-io", "good", *more) for more in ((), ("services.ceph.failure_domain=host",)))
     assert apart.unavailability < together.unavailability
-    assert "rack r1" in together.structure.singles
-    assert "rack r1" not in apart.structure.singles
+    assert "rack r1" in together.structure.spofs
+    assert "rack r1" not in apart.structure.spofs

@@ -1,4 +1,4 @@
-"""Which rate matters most, and how that is drawn."""
+"""Sensitivity analysis and its tornado chart."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ BARS, NOW = (WIDE, NARROW), 20.0
 
 
 def drawn(text: str) -> tuple[list[tuple[str, float, float]], float]:
-    """Of a picture: each bar's name, left end and right end from the top down, and where today's line is."""
+    """From an SVG: each bar's label, left end and right end, top to bottom, and the x of the current-value line."""
     root = ElementTree.fromstring(text)
     assert root.tag == f"{SVG}svg"
     names = [
@@ -27,7 +27,7 @@ def drawn(text: str) -> tuple[list[tuple[str, float, float]], float]:
     ]
     bars = [each for each in root.iter(f"{SVG}rect") if each.get("x") is not None]
     bars.sort(key=lambda each: number(each, "y"))
-    assert len({number(each, "y") for each in bars}) == len(bars), "none hides another"
+    assert len({number(each, "y") for each in bars}) == len(bars), "bars do not overlap"
     ends = [(number(each, "x"), number(each, "x") + number(each, "width")) for each in bars]
     (line,) = root.iter(f"{SVG}line")
     assert line.get("x1") == line.get("x2")
@@ -55,12 +55,12 @@ def test_bars_are_the_figures_at_the_ends_of_each_range_the_widest_first() -> No
             other = predicted("token", "lab", f"rates.{bar.kind}.{bar.figure}={value}")
             assert minutes == pytest.approx(other.downtime_s / 60, rel=1e-12), bar.label
         if bar.figure == "coverage":
-            assert bar.at_low > found.downtime_s / 60 > bar.at_high, "the better they succeed"
+            assert bar.at_low > found.downtime_s / 60 > bar.at_high, "higher coverage means less downtime"
         else:
             assert bar.at_low < found.downtime_s / 60 < bar.at_high
 
 
-def test_what_the_operator_knows_or_does_not_count_has_no_bar() -> None:
+def test_overridden_or_uncounted_parameters_have_no_bar() -> None:
     kinds = {bar.kind for bar in sensitivities(predicted("token", "lab", "rates.hardware.per_year=2"))}
     assert {"hardware", "daemon"} <= kinds
     for figure in COMMON:
@@ -68,38 +68,39 @@ def test_what_the_operator_knows_or_does_not_count_has_no_bar() -> None:
         assert {bar.figure for bar in found if bar.kind == "hardware"} == {*COMMON} - {figure}
     assert "site" not in kinds
     assert "site" in {bar.kind for bar in sensitivities(predicted("token", "lab", "rates.site.counted=true"))}
-    assert "disk" not in kinds, "a token does not stand on any"
+    assert "disk" not in kinds, "tokens depend on no disk"
 
 
 @pytest.mark.parametrize("width", [60, 80, 120])
-def test_text_fills_a_line_from_the_least_to_the_most(width: int) -> None:
+def test_text_bars_span_the_line_width(width: int) -> None:
     wide, narrow = tornado.text(BARS, NOW, width)
     assert max(map(len, (wide, narrow))) <= width
     assert len(wide) > width - 12
-    assert wide.startswith("daemon: 2 - 24 a year")
-    assert narrow.startswith("failover: 90 - 99.9 % work")
+    assert wide.startswith("daemon: 2 - 24 per year")
+    assert narrow.startswith("failover: 90 - 99.9 % coverage")
     assert re.search(r" 5\.0 [=|]+ +65\.0$", wide)
-    assert re.search(r" 10\.0 +[=|]+ +40\.0$", narrow), "the lower figure stands on the left, whichever end gives it"
-    assert wide.index("|") == narrow.index("|"), "today's figure is at one place"
+    assert re.search(r" 10\.0 +[=|]+ +40\.0$", narrow), "the lower downtime is on the left, whichever bound gives it"
+    assert wide.index("|") == narrow.index("|"), "the current value is in the same column"
     of_wide, of_narrow = (len(re.findall("[=|]", line)) for line in (wide, narrow))
     assert of_narrow == pytest.approx(of_wide / 2, abs=1)
 
 
-def test_a_figure_off_all_bars_is_drawn_at_the_edge() -> None:
+def test_a_current_value_outside_all_bars_is_drawn_at_the_edge() -> None:
     for now in (-100.0, 1e6):
         for line in tornado.text(BARS, now, 80):
             assert line.count("|") == 1
             assert len(line) <= 80
 
 
-def test_no_bars_are_said_to_be_none() -> None:
-    assert tornado.text([], 3.0) == ["no figure with a range makes a difference"]
-    text = tornado.svg([], 3.0, "a token")
+def test_a_chart_without_bars_has_a_message() -> None:
+    (line,) = tornado.text([], 3.0)
+    assert "no uncertain parameter" in line
+    text = tornado.svg([], 3.0, "token")
     assert drawn(text)[0] == []
-    assert "no figure with a range makes a difference" in text
+    assert line in text
 
 
-def test_one_figure_alone_is_drawn() -> None:
+def test_a_single_zero_width_bar_is_drawn() -> None:
     flat = Bar("rack", "per_year", "a rack", 0.1, 0.2, 5.0, 5.0)
     (line,) = tornado.text([flat], 5.0)
     assert line.count("|") == 1
@@ -107,16 +108,16 @@ def test_one_figure_alone_is_drawn() -> None:
     assert left <= now <= right
 
 
-def test_a_picture_has_one_bar_each_in_order_and_to_scale() -> None:
+def test_svg_bars_are_in_order_and_to_scale() -> None:
     ((wide, narrow), now) = drawn(tornado.svg(BARS, NOW, "a <token> & more"))
-    assert [wide[0], narrow[0]] == ["daemon: 2 - 24 a year", "failover: 90 - 99.9 % work"]
+    assert [wide[0], narrow[0]] == ["daemon: 2 - 24 per year", "failover: 90 - 99.9 % coverage"]
     scale = (wide[2] - wide[1]) / 60
     assert narrow[1] - wide[1] == pytest.approx(5 * scale, abs=0.2)
     assert narrow[2] - wide[1] == pytest.approx(35 * scale, abs=0.2)
     assert now - wide[1] == pytest.approx(15 * scale, abs=0.2)
 
 
-def test_a_picture_names_itself_and_each_bar_and_stays_inside() -> None:
+def test_svg_has_titles_and_stays_in_its_viewbox() -> None:
     root = ElementTree.fromstring(tornado.svg(BARS, NOW, "a <token> & more"))
     assert [each.text for each in root.iter(f"{SVG}title")] == [
         "a <token> & more",
