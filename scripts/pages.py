@@ -1,18 +1,18 @@
-"""Writes the generated parts of the pages in docs/clouds: what `nines check` and `nines predict` say of each cloud.
+"""Regenerates the output of `nines check` and `nines predict` in the pages of docs/examples.
 
     .venv/bin/python scripts/pages.py [--check] [FOLDER]
 
-A page is named after its cloud file. What stands between `<!-- made by scripts/pages: WHAT -->` and `<!-- end -->` is
-made; all else is written by hand. WHAT is one of:
+Each page is named after its cloud file. The text between `<!-- made by scripts/pages: WHAT -->` and `<!-- end -->` is
+generated, and the rest is left unchanged. WHAT is one of:
 
-    picture            the hosts over the racks
-    check              the output of `nines check`; of many findings only errors in full
-    predict            the table of `nines predict`, and the causes of the worst three services
+    picture            the hosts in each rack
+    check              the output of `nines check`; with many findings, only errors are shown in full
+    predict            the table of `nines predict`, and the causes for the three least available services
     compare ONE OTHER  the output of `nines predict ONE OTHER`
-    index              a line for each page beside it
+    index              a table row for every other page in the folder
 
-Of predictions the last four columns are simulated: another version of numpy may draw other numbers. `--check` leaves
-them out of the comparison.
+The last four columns of a prediction are simulated, and another numpy version may draw different numbers, so
+`--check` ignores them.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from functools import cache
 from pathlib import Path
 
 REPOSITORY = Path(__file__).parents[1]
-os.chdir(REPOSITORY)  # places are told as clouds/NAME.yaml:LINE:COLUMN
+os.chdir(REPOSITORY)  # so that locations print as clouds/NAME.yaml:LINE:COLUMN
 
 from fournines.cli import findings  # noqa: E402
 from fournines.cli.clouds import Places, load_placed  # noqa: E402
@@ -38,53 +38,53 @@ from fournines.model.cloud import Host  # noqa: E402
 
 WIDTH = 80
 WORST = 3
-"""Services whose causes are shown."""
+"""Number of services whose causes are shown."""
 MANY = 12
-"""Findings, of which no more are shown in full but errors."""
+"""With more findings than this, only errors are shown in full."""
 PART = re.compile(r"(?<=<!-- made by scripts/pages: )([a-z0-9 -]+)( -->\n).*?(?=<!-- end -->)", re.DOTALL)
 SIMULATED = re.compile(r"(?<=met)(?: +[0-9.]+){4}$", re.MULTILINE)
 
 
 @cache
-def placed(name: str) -> tuple[Cloud, Places]:
+def loaded(name: str) -> tuple[Cloud, Places]:
     return load_placed(name)
 
 
 @cache
 def predictions(name: str) -> Sequence[Prediction]:
-    return tuple(predict(placed(name)[0]))
+    return tuple(predict(loaded(name)[0]))
 
 
 @cache
-def found(name: str) -> Sequence[findings.Placed]:
-    return findings.placed(*placed(name))
+def found(name: str) -> Sequence[findings.Located]:
+    return findings.locate(*loaded(name))
 
 
 def worst(name: str, most: int) -> Sequence[Prediction]:
     return sorted(predictions(name), key=lambda each: -each.downtime_s)[:most]
 
 
-# --- the parts of a page ---
+# --- generated blocks ---
 
 
 def check(page: Path) -> str:
     name = page.stem
-    *blocks, total = _sections(findings.text(placed(name)[0].name, found(name), WIDTH, colored=False))
+    *blocks, total = _sections(findings.text(loaded(name)[0].name, found(name), WIDTH, colored=False))
     if len(blocks) > MANY:
         errors = [block for block in blocks if block[0].startswith("error")]
         others = [block[0] for block in blocks if block not in errors]
-        blocks = [*errors, ["[of the others the first lines]", *others]]
+        blocks = [*errors, ["[other findings, first lines only]", *others]]
     return _block(f"nines check {name}", _joined([*blocks, total]))
 
 
 def predicted(page: Path) -> str:
     name = page.stem
-    cloud = placed(name)[0]
+    cloud = loaded(name)[0]
     table = _sections(report.table(predictions(name), cloud, WIDTH))
-    # Promise; table; what its columns are; causes; what to do about them; what it all stands on: the index says that.
+    # Sections: SLO, table, legend, causes, fixes, assumptions. The index page states the assumptions.
     causes, fixes = _sections(report.table(worst(name, WORST), cloud, WIDTH))[3:5]
-    kept = [*table[:3], [f"[causes of the worst {WORST} services]", *causes], fixes]
-    return _block(f"nines predict {name}", _joined(kept))
+    sections = [*table[:3], [f"[causes for the {WORST} least available services]", *causes], fixes]
+    return _block(f"nines predict {name}", _joined(sections))
 
 
 def compare(_: Path, one: str, other: str) -> str:
@@ -92,8 +92,8 @@ def compare(_: Path, one: str, other: str) -> str:
 
 
 def picture(page: Path) -> str:
-    """A column a rack, a line for hosts of the same roles, then what all of a rack hangs on."""
-    cloud = placed(page.stem)[0]
+    """A column for each rack; a row for each set of roles, then the racks' feeds and switches."""
+    cloud = loaded(page.stem)[0]
     by_rack: dict[str, list[Host]] = {}
     for host in cloud.hosts:
         by_rack.setdefault(host.rack or "no rack", []).append(host)
@@ -102,14 +102,14 @@ def picture(page: Path) -> str:
     for roles in dict.fromkeys(_roles(host) for host in cloud.hosts):
         cells = [listed((host.name for host in by_rack[rack] if _roles(host) == roles), most=2) for rack in racks]
         lines.append([roles, *(cell or "-" for cell in cells)])
-    hangs: tuple[tuple[str, Callable[[Host], Iterable[str]]], ...] = (
+    shared: tuple[tuple[str, Callable[[Host], Iterable[str]]], ...] = (
         ("feeds", lambda host: host.feeds),
         ("switches", lambda host: host.switches),
-        # Where they are not their host's.
-        ("BMCs' feeds", lambda host: (host.bmc and host.bmc.feeds) or ()),
-        ("BMCs' switches", lambda host: (host.bmc and host.bmc.switches) or ()),
+        # Only where they differ from the host's.
+        ("BMC feeds", lambda host: (host.bmc and host.bmc.feeds) or ()),
+        ("BMC switches", lambda host: (host.bmc and host.bmc.switches) or ()),
     )
-    for title, of in hangs:
+    for title, of in shared:
         cells = [listed(each for host in by_rack[rack] for each in of(host)) for rack in racks]
         if any(cells):
             lines.append([title, *(cell or "-" for cell in cells)])
@@ -119,9 +119,9 @@ def picture(page: Path) -> str:
 
 
 def index(page: Path) -> str:
-    rows = ["| cloud | hosts | promise | check | worst service |", "|---|---|---|---|---|"]
+    rows = ["| cloud | hosts | SLO | check | least available service |", "|---|---|---|---|---|"]
     for name in sorted(each.stem for each in page.parent.glob("*.md") if each != page):
-        cloud, bad = placed(name)[0], worst(name, 1)[0]
+        cloud, bad = loaded(name)[0], worst(name, 1)[0]
         hosts = Counter(_roles(host) for host in cloud.hosts)
         many = ", ".join(f"{number} {roles}" for roles, number in hosts.items())
         rows.append(
@@ -131,7 +131,7 @@ def index(page: Path) -> str:
     return "\n".join(rows) + "\n"
 
 
-MAKERS: dict[str, Callable[..., str]] = {
+GENERATORS: dict[str, Callable[..., str]] = {
     "check": check,
     "compare": compare,
     "index": index,
@@ -145,8 +145,8 @@ def _roles(host: Host) -> str:
 
 
 def _counts(name: str) -> str:
-    told = findings.text(placed(name)[0].name, found(name), WIDTH, colored=False)[-1]
-    return told.partition(": ")[2]
+    summary = findings.text(loaded(name)[0].name, found(name), WIDTH, colored=False)[-1]
+    return summary.partition(": ")[2]
 
 
 def _sections(lines: Iterable[str]) -> list[list[str]]:
@@ -164,34 +164,34 @@ def _block(command: str, lines: Iterable[str]) -> str:
 # --- pages ---
 
 
-def written(page: Path) -> str:
-    """The page's text with all its parts made anew."""
+def regenerated(page: Path) -> str:
+    """The page's text with every generated block refreshed."""
 
     def make(part: re.Match[str]) -> str:
         what, *words = part[1].split()
-        if what not in MAKERS:
-            sys.exit(f"{page}: there is no part {what!r}; there is {', '.join(MAKERS)}")
-        return part[1] + part[2] + MAKERS[what](page, *words)
+        if what not in GENERATORS:
+            sys.exit(f"{page}: unknown block {what!r}; choose from {', '.join(GENERATORS)}")
+        return part[1] + part[2] + GENERATORS[what](page, *words)
 
     return PART.sub(make, page.read_text(encoding="utf-8"))
 
 
 def comparable(text: str) -> str:
-    """Without what is simulated."""
+    """The text without the simulated columns."""
     return SIMULATED.sub("", text)
 
 
 def main() -> int:
     words = [word for word in sys.argv[1:] if word != "--check"]
-    folder = Path(words[0]) if words else REPOSITORY / "docs/clouds"
+    folder = Path(words[0]) if words else REPOSITORY / "docs/examples"
     stale = 0
     for page in sorted(folder.glob("*.md")):
-        before, after = page.read_text(encoding="utf-8"), written(page)
+        before, after = page.read_text(encoding="utf-8"), regenerated(page)
         if comparable(before) == comparable(after) and ("--check" in sys.argv or before == after):
             continue
         stale += 1
         if "--check" in sys.argv:
-            print(f"{page} is not as scripts/pages writes it")
+            print(f"{page} is out of date; run scripts/pages")
         else:
             page.write_text(after, encoding="utf-8")
             print(f"{page} written")

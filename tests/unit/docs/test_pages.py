@@ -1,7 +1,7 @@
-"""Pages of docs/clouds are as scripts/pages would write them now.
+"""The pages in docs/examples are up to date with scripts/pages.
 
-What is simulated is left out of the comparison, for other versions of numpy may draw other numbers. All else follows
-from the cloud files, the rates and the text of findings alone.
+Simulated columns are not compared, since other numpy versions may draw different numbers. Everything else is determined
+by the cloud files, the rates and the texts of findings.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 REPOSITORY = Path(__file__).parents[3]
-PAGES = REPOSITORY / "docs/clouds"
+PAGES = REPOSITORY / "docs/examples"
 
 
 def pages(*words: str | Path, hash_seed: int = 0) -> subprocess.CompletedProcess[str]:
@@ -31,7 +31,7 @@ def pages(*words: str | Path, hash_seed: int = 0) -> subprocess.CompletedProcess
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """With the page of one cloud, as it is."""
+    """A folder with a copy of one page."""
     shutil.copy(PAGES / "lab.md", tmp_path)
     return tmp_path
 
@@ -42,7 +42,7 @@ def test_every_page_is_fresh(hash_seed: int) -> None:
     assert (done.returncode, done.stdout, done.stderr) == (0, "", ""), "run scripts/pages"
 
 
-def test_every_page_is_of_a_cloud_and_in_the_index() -> None:
+def test_every_page_has_a_cloud_file_and_is_in_the_index() -> None:
     index = (PAGES / "README.md").read_text()
     for page in PAGES.glob("*.md"):
         if page.name != "README.md":
@@ -59,20 +59,21 @@ def test_every_page_is_of_a_cloud_and_in_the_index() -> None:
         ("NO-SPARE", "SPARE"),
     ],
 )
-def test_a_stale_page_is_told_and_written_anew(folder: Path, old: str, new: str) -> None:
+def test_a_stale_page_is_reported_and_regenerated(folder: Path, old: str, new: str) -> None:
     page = folder / "lab.md"
     fresh = page.read_text()
     stale = re.sub(old, new, fresh)
     assert stale != fresh
     page.write_text(stale)
     done = pages("--check", folder)
-    assert (done.returncode, done.stdout) == (1, f"{page} is not as scripts/pages writes it\n")
+    (line,) = done.stdout.splitlines()
+    assert (done.returncode, line.split()[0]) == (1, str(page))
     assert page.read_text() == stale
     assert pages(folder).returncode == 0
     assert pages("--check", folder).returncode == 0
 
 
-def test_what_is_simulated_may_differ(folder: Path) -> None:
+def test_simulated_columns_may_differ(folder: Path) -> None:
     page = folder / "lab.md"
     simulated = re.compile(r"(?<= met)(?: +[0-9.]+){4}$", re.MULTILINE)
     text, number = simulated.subn("  0.500  1.0  1.5  2.0", page.read_text())
@@ -81,18 +82,18 @@ def test_what_is_simulated_may_differ(folder: Path) -> None:
     assert pages("--check", folder).returncode == 0
 
 
-def test_what_is_written_by_hand_stays(folder: Path) -> None:
+def test_prose_outside_the_blocks_is_preserved(folder: Path) -> None:
     page = folder / "lab.md"
-    page.write_text(page.read_text().replace("## Check", "By hand.\n\n## Check"))
+    page.write_text(page.read_text().replace("## Check", "Prose.\n\n## Check"))
     assert pages("--check", folder).returncode == 0
     page.write_text(page.read_text().replace("0 errors", "7 errors"))
     assert pages(folder).returncode == 0
-    assert "By hand.\n\n## Check" in page.read_text()
+    assert "Prose.\n\n## Check" in page.read_text()
 
 
-def test_a_part_that_nobody_makes_is_told(folder: Path) -> None:
+def test_an_unknown_block_is_an_error(folder: Path) -> None:
     page = folder / "lab.md"
     page.write_text(page.read_text().replace("scripts/pages: check", "scripts/pages: chec"))
     done = pages("--check", folder)
     assert done.returncode == 1
-    assert "there is no part 'chec'" in done.stderr
+    assert "unknown block 'chec'" in done.stderr
