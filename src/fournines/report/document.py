@@ -135,9 +135,27 @@ def _service(each: ServiceVerdict) -> dict[str, Any]:
     }
 
 
+_YEAR_NAMES = {
+    "token": "a token",
+    "api-read": "reading by the APIs",
+    "api-write": "changing by the APIs",
+    "create-guest": "creating a guest",
+    "attach-volume": "attaching a volume",
+    "volume-io": "reading and writing volumes",
+    "floating-ip": "guests by floating IP",
+    "dhcp": "guests' addresses by DHCP",
+    "image-download": "downloading an image",
+    "s3": "objects by S3",
+    "dashboard": "the dashboard",
+    "guest": "one guest",
+}
+"""The released values of `year.services[].name`, by which programs find a service. Titles may be reworded."""
+
+
 def _slo(service: Service) -> dict[str, Any]:
     return {
-        "name": service.title,
+        "name": _YEAR_NAMES.get(service.name, service.name),
+        "title": service.title,
         "p_sla_met": service.met.mean,
         "interval_95": [service.met.low, service.met.high],
         "p_if_nothing_were_drilled": service.met_assumed,

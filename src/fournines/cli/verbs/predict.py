@@ -147,7 +147,7 @@ def _write_svg(found: list[Prediction], service: str | None, file: Path) -> None
     if service is None:
         raise typer.BadParameter("requires --service", param_hint="--svg")
     (prediction,) = found
-    title = f"{prediction.analysis.visible.label} ({prediction.name})"
+    title = f"{prediction.analysis.visible.title} ({prediction.name})"
     picture = tornado.svg(sensitivities(prediction), prediction.downtime_s / 60, title)
     try:
         file.write_text(picture, encoding="utf-8")

@@ -46,7 +46,7 @@ def affected(cloud: Cloud, services: Iterable[str]) -> tuple[str, ...]:
     """Labels of the user-visible services that are down while these services are, in display order."""
     down = set(services)
     return tuple(
-        each.label
+        each.title
         for each in offered(cloud)
         if not down.isdisjoint(_hard_dependencies(cloud, each.needs, changes=each.changes))
     )

@@ -73,7 +73,7 @@ class Spof(Check):
             for name in analysis.structure.spofs:
                 part = analysis.structure.parts[name]
                 if part.kind in CODES:
-                    lost.setdefault(part, []).append(analysis.visible.label)
+                    lost.setdefault(part, []).append(analysis.visible.title)
         for part, services in lost.items():
             names = listed(services, most=len(services))
             text = f"{part.name} is a single point of failure: while it is down, clients lose {names}."

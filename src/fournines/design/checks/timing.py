@@ -117,7 +117,7 @@ def _bounds(design: Design) -> Iterable[_Bound]:
     if router := costs.get("neutron-l3"):
         for letter in ("G", "S"):
             yield _Bound(letter, ("fip",), router, "VRRP fails over to another host")
-    if alone(design.cloud):
+    if one_agent_per_network(design.cloud):
         yield _Bound("G", ("dhcp",), Timers.network_reassigned, "its networks are rescheduled to another DHCP agent")
 
 

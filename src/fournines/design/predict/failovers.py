@@ -46,7 +46,7 @@ class Loss:
 def losses(analysis: Analysis, cloud: Cloud) -> Iterator[Loss]:
     """The failovers of every dependency that has a failover time."""
     rate = analysis.rates["failover"]
-    for placement in analysis.structure.stands_on if rate.counted else ():
+    for placement in analysis.structure.dependencies if rate.counted else ():
         if placement.failover and len(placement.hosts) > 1:
             yield from _service_losses(placement, placement.failover, analysis, cloud, rate)
 

@@ -51,7 +51,7 @@ def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> l
     remedies = dict.fromkeys(cause.fix for each in predictions for cause in each.causes[:CAUSES])
     letters = dict(zip(remedies, _letters(), strict=False))
     for each in predictions:
-        lines.append(f"{each.name}: {each.analysis.visible.label}, {each.downtime_s / 60:.1f} min/year")
+        lines.append(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year")
         for cause in each.causes[:CAUSES]:
             summary = f"{cause.yearly_s / 60:8.2f}  {cause.what} [{letters[cause.fix]}]"
             lines += wrap(summary, width, subsequent_indent=" " * 10)

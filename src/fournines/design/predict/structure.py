@@ -42,13 +42,13 @@ class Structure:
     tree: FaultTree
     parts: Mapping[str, Part]
     """Event -> the part."""
-    stands_on: Sequence[Placement]
+    dependencies: Sequence[Placement]
     """The services that it depends on, each once. Their failovers affect its clients."""
     ordering: Callable[[], Sequence[str]]
     """Computes `order` on demand."""
     membership: Callable[[], Mapping[str, Sequence[Sequence[str]]]]
     """Computes `members` on demand."""
-    known: Known = field(default_factory=dict[str, Collection[str]])
+    known: SinglesCache = field(default_factory=dict[str, Collection[str]])
     """A cache of the single points of failure below each gate, shared by all trees of a cloud."""
 
     @cached_property
@@ -64,7 +64,7 @@ class Structure:
     @cached_property
     def bdd(self) -> Bdd:
         """Raises NinesError if the BDD is too large, without an attempt when there are too many voters."""
-        voters = max((len(each.hosts) for each in self.stands_on if each.strategy.alive == "majority"), default=0)
+        voters = max((len(each.hosts) for each in self.dependencies if each.strategy.alive == "majority"), default=0)
         if voters <= _MAX_VOTERS:
             try:
                 return Bdd.of(self.tree, hint=self.order)
@@ -128,15 +128,15 @@ class Structures:
             for need in visible.needs
             if self._counts(need, visible.changes)
         ]
-        stands_on = {placement.name: placement for placement in met.values()}
+        dependencies = {placement.name: placement for placement in met.values()}
         top = self._gate(f"no {visible.name}", "or", [*inputs, *map(self._part, self.everywhere)])
         gates, parts = self._below(top)
         return Structure(
             FaultTree(top, gates, dict.fromkeys(parts, 0.0)),
             parts,
-            tuple(stands_on.values()),
+            tuple(dependencies.values()),
             partial(self._order, parts),
-            lambda: {name: self._member_parts(placement) for name, placement in stands_on.items()},
+            lambda: {name: self._member_parts(placement) for name, placement in dependencies.items()},
             self._known,
         )
 

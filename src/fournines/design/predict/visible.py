@@ -17,33 +17,13 @@ class Visible:
 
     name: str
     title: str
-    """Identifies the service in `nines report --json` (`year.services[].name`), so it must not change."""
+    """The name for people, used in findings, tables and reports."""
     column: Column
     """The column of the budget table that applies to it."""
     needs: tuple[Needs, ...]
     """Its dependencies. A cloud offers the service if it has all that are not optional."""
     changes: bool = False
     """Whether it modifies state, and so also depends on needs marked `Needs.changes`."""
-
-    @property
-    def label(self) -> str:
-        """The name for people, used in findings and tables."""
-        return _LABELS.get(self.name, self.title)
-
-
-_LABELS = {
-    "token": "token issuance",
-    "api-read": "API reads",
-    "api-write": "API writes",
-    "create-guest": "guest creation",
-    "attach-volume": "volume attachment",
-    "volume-io": "volume I/O",
-    "floating-ip": "floating IPs",
-    "dhcp": "DHCP",
-    "image-download": "image downloads",
-    "s3": "S3 storage",
-    "guest": "one running guest",
-}
 
 
 def _apis(*names: str) -> tuple[Needs, ...]:
@@ -54,26 +34,26 @@ _API = _apis("keystone", "placement", "glance", "neutron", "nova", "cinder")
 _BLOCKS = Needs("ceph-osd", "all-but-one")
 
 VISIBLE: tuple[Visible, ...] = (
-    Visible("token", "a token", "token", (Needs("keystone"),)),
-    Visible("api-read", "reading by the APIs", "read", _API),
-    Visible("api-write", "changing by the APIs", "write", _API, changes=True),
+    Visible("token", "token issuance", "token", (Needs("keystone"),)),
+    Visible("api-read", "API reads", "read", _API),
+    Visible("api-write", "API writes", "write", _API, changes=True),
     Visible(
         "create-guest",
-        "creating a guest",
+        "guest creation",
         "create",
         (*_apis("keystone", "placement", "glance", "neutron", "nova", "neutron-dhcp"), Needs("nova-compute")),
         changes=True,
     ),
-    Visible("attach-volume", "attaching a volume", "attach", (*_API, Needs("nova-compute"), _BLOCKS), changes=True),
-    Visible("volume-io", "reading and writing volumes", "volume-io", (_BLOCKS,)),
-    Visible("floating-ip", "guests by floating IP", "fip", (Needs("neutron-l3"),)),
-    Visible("dhcp", "guests' addresses by DHCP", "dhcp", (Needs("neutron-dhcp"),)),
-    Visible("image-download", "downloading an image", "image", (Needs("glance"), Needs("ceph-osd", "all-but-one"))),
-    Visible("s3", "objects by S3", "s3", (Needs("radosgw"),)),
+    Visible("attach-volume", "volume attachment", "attach", (*_API, Needs("nova-compute"), _BLOCKS), changes=True),
+    Visible("volume-io", "volume I/O", "volume-io", (_BLOCKS,)),
+    Visible("floating-ip", "floating IPs", "fip", (Needs("neutron-l3"),)),
+    Visible("dhcp", "DHCP", "dhcp", (Needs("neutron-dhcp"),)),
+    Visible("image-download", "image downloads", "image", (Needs("glance"), Needs("ceph-osd", "all-but-one"))),
+    Visible("s3", "S3 storage", "s3", (Needs("radosgw"),)),
     Visible("dashboard", "the dashboard", "ui", (Needs("horizon"),)),
     Visible(
         "guest",
-        "one guest",
+        "one running guest",
         "fip",
         # QEMU keeps running without libvirt and the agents, so a guest needs only their host.
         (

@@ -77,7 +77,7 @@ def _shares(found: Iterable[Mapping[str, float]]) -> Mapping[str, float]:
 
 def _takeover(loss: Loss, prediction: Prediction) -> Takeover:
     analysis = prediction.analysis
-    placement = next(each for each in analysis.structure.stands_on if each.name == loss.service)
+    placement = next(each for each in analysis.structure.dependencies if each.name == loss.service)
     parts, kinds = analysis.structure.parts, _Kinds(analysis.rates, Part.per_year)
     lost = {
         name: parts[name]

@@ -45,11 +45,11 @@ def test_database_connections_per_service(tmp_path: Path) -> None:
     def of(name: str) -> ConnectionCount:
         return connection_count(catalogue()[name], cloud)
 
-    assert of("keystone") == Opened(4, 4), "one process; four threads in a lab"
-    assert of("neutron") == Opened(5 + 5, 8 + 25), "the API and one RPC worker"
+    assert of("keystone") == ConnectionCount(4, 4), "one process; four threads in a lab"
+    assert of("neutron") == ConnectionCount(5 + 5, 8 + 25), "the API and one RPC worker"
     # Two single-request APIs and three workers, each with three databases: API, cell and cell0.
-    assert of("nova") == Opened(3 * (2 + 3 * 5), 3 * (2 + 3 * 25))
-    assert of("haproxy") == Opened(0, 0)
+    assert of("nova") == ConnectionCount(3 * (2 + 3 * 5), 3 * (2 + 3 * 25))
+    assert of("haproxy") == ConnectionCount(0, 0)
     file = tmp_path / "lab.yaml"
     file.write_text(LAB.read_text() + "services: {nova: {conductor_workers: 4}, keystone: {processes: 3}}\n")
     cloud = load(file, catalogue())

@@ -63,7 +63,7 @@ def test_each_service_has_a_line_and_its_worst_causes() -> None:
         assert float(words[1]) == pytest.approx(report.nines(each.availability), abs=0.05)
         assert float(words[4]) == pytest.approx(each.downtime_s / 60, abs=0.05)
         assert words[5] == ("met" if each.sla_met else "NOT")
-        at = lines.index(f"{each.name}: {each.analysis.visible.label}, {each.downtime_s / 60:.1f} min/year")
+        at = lines.index(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year")
         shown = [line for line in lines[at + 1 : at + 8] if re.match(r" {1,7}[0-9]+\.[0-9][0-9]  ", line)]
         for line, cause in zip(shown, each.causes[: report.CAUSES], strict=False):
             assert line.split()[0] == f"{cause.yearly_s / 60:.2f}"

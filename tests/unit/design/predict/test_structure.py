@@ -185,7 +185,7 @@ def test_only_writing_services_depend_on_the_message_bus() -> None:
     lost = "rabbitmq on ctl1", "rabbitmq on ctl2"
     for visible, each in trees("good").items():
         assert ("all of rabbitmq at once" in each.parts) == visible.changes, visible.name
-        assert any(placement.name == "rabbitmq" for placement in each.stands_on) == visible.changes
+        assert any(placement.name == "rabbitmq" for placement in each.dependencies) == visible.changes
     assert fails("good", "api-write", *lost)
     assert not fails("good", "api-write", *lost[:1])
 
@@ -281,7 +281,7 @@ def test_with_instance_ha_a_guest_depends_on_no_single_host() -> None:
     assert len(hosts) > 1
     assert {name for name in without_routers.parts if name.startswith("host ")} == {f"host {name}" for name in hosts}
     assert not {f"host {name}" for name in hosts} & {*without_routers.spofs}
-    assert [placement.name for placement in without_routers.stands_on] == ["compute-agent"], "its failovers count"
+    assert [placement.name for placement in without_routers.dependencies] == ["compute-agent"], "its failovers count"
     assert not any("agent" in name for name in without_routers.parts)
 
 
@@ -293,7 +293,7 @@ def guest_needs(*targets: str) -> list[Needs]:
 def test_an_external_service_never_fails() -> None:
     found = trees("an external database")
     assert not any("galera" in name for each in found.values() for name in each.parts)
-    assert not any(placement.name == "galera" for each in found.values() for placement in each.stands_on)
+    assert not any(placement.name == "galera" for each in found.values() for placement in each.dependencies)
 
 
 def test_fully_external_services_are_not_predicted() -> None:
