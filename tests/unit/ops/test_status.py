@@ -115,7 +115,7 @@ def test_lines_have_every_problem_and_remark_with_its_code(
 ) -> None:
     remarks = [Remark("a note", code="A-NOTE"), Remark("[red]bad", True, "A-PROBLEM"), Remark("uncoded", True)]
     monkeypatch.setattr(status, "_remarks", lambda *_: remarks)
-    monkeypatch.setattr(status, "clocks", lambda _: [HostError("g1", "skew", code="A-CLOCK")])
+    monkeypatch.setattr(status, "clock_skew_errors", lambda _: [HostError("g1", "skew", code="A-CLOCK")])
     found = of(cloud, state, views(g2=GONE), off="g2")
     assert found["lines"] == [
         {"code": "HOST-POWERED-OFF", "text": "g2 is powered off", "problem": True},
