@@ -12,7 +12,7 @@ import pytest
 from bare_hosts import DISK
 from bare_site import RACK
 from shared_install import shared_install
-from standing_lab import NINES, until
+from standing_lab import NINES, error_codes, status_lines, until
 from test_drain import lost, probed
 from test_drills import LATE, complaints
 
@@ -83,6 +83,7 @@ def test_plan_tells_every_problem_at_once_and_installs_nothing(site, tmp_path):
     said = site.nines("plan", file=file, exits=(5,)).stderr
     for cause in ("/dev/vdz", "401", "KVM", "hostnamectl hostname x1"):
         assert cause in said
+    assert error_codes(said) >= {"DEVICE-UNSUITABLE", "BMC-LOGIN-FAILED", "PREFLIGHT-BLOCKED", "PREFLIGHT-HOSTNAME"}
     assert packages(site, "c1") == before
     site.nines("check")
 
@@ -118,8 +119,8 @@ def test_a_guest_answers(site):
 
 def test_status_is_well_and_every_patch_fits_the_installed_code(site):
     status = site.well()
-    assert [remark for remark in status["remarks"] if "patch" in remark] == []
-    assert len([remark for remark in status["remarks"] if "emulation" in remark]) == 2
+    assert status_lines(status, "PATCH-CODE-CHANGED") == []
+    assert len(status_lines(status, "KVM-EMULATED")) == 2
 
 
 def test_a_second_apply_changes_nothing(site):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import json
+import re
 import subprocess
 import time
 from collections.abc import Callable, Sequence
@@ -31,6 +32,18 @@ def until(holds: Callable[[], bool], what: str, bound: float = 120) -> None:
     while not holds():
         assert time.monotonic() < end, f"not within {bound:g} s: {what}"
         time.sleep(0.2)
+
+
+def error_codes(stderr: str) -> set[str]:
+    """The codes on the `code:` line with which a failed `nines` ends."""
+    lines = re.findall(r"^code: ([A-Z0-9, -]+)", stderr, re.MULTILINE)
+    assert lines, stderr
+    return set(lines[-1].replace(",", " ").split())
+
+
+def status_lines(status: dict[str, Any], code: str) -> list[str]:
+    """The texts with that code in the output of `nines status --json`."""
+    return [line["text"] for line in status["lines"] if line["code"] == code]
 
 
 def changed(text: str, file: Path, *changes: tuple[str, str]) -> Path:

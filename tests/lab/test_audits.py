@@ -74,9 +74,9 @@ def scratch(standing: Standing) -> Generator[str]:
 def test_a_row_that_one_member_has_alone_is_seen(standing: Standing, scratch: str) -> None:
     assert look(standing, "tables-equal")[0] == "ok"
     alone(standing, "c2", f"INSERT INTO {scratch} VALUES (4, 'c')")
-    assert look(standing, "tables-equal") == ("fail", f"{scratch} on c2 against c1: rows more: 1")
+    assert look(standing, "tables-equal") == ("fail", f"{scratch} on c2 differs from c1: extra rows: 1")
     alone(standing, "c2", f"DELETE FROM {scratch} WHERE id = 4; UPDATE {scratch} SET word = 'NULL' WHERE id = 3")
-    assert look(standing, "tables-equal") == ("fail", f"{scratch} on c2 against c1: other contents: 1")
+    assert look(standing, "tables-equal") == ("fail", f"{scratch} on c2 differs from c1: changed rows: 1")
     alone(standing, "c2", f"UPDATE {scratch} SET word = NULL WHERE id = 3")
     assert look(standing, "tables-equal")[0] == "ok"
 

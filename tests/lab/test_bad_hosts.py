@@ -12,7 +12,7 @@ from collections.abc import Generator
 from contextlib import contextmanager
 
 import pytest
-from standing_lab import Standing
+from standing_lab import Standing, error_codes
 
 pytestmark = [
     pytest.mark.lab,
@@ -41,9 +41,8 @@ def test_a_port_that_a_foreign_process_holds(standing: Standing):
     standing.on("c2", "systemctl", "stop", "memcached")
     with foreign_listener(standing, "c2") as pid:
         told = standing.nines("apply", exits=(5,)).stderr
-        assert re.search(
-            rf"c2: memcached: .*: port 11211 of \S+ is held by python3 \(pid {pid}, squatter.service\)", told
-        ), told
+        assert "UNIT-PORT-IN-USE" in error_codes(told), told
+        assert re.search(rf"c2: memcached: .*port 11211 .* python3 \(pid {pid}, squatter.service\)", told), told
         assert "systemctl disable --now squatter.service" in told
     standing.nines("up")
     standing.well()
@@ -69,8 +68,9 @@ def test_a_full_disk_is_told_before_anything_is_written(standing: Standing):
     with small_disk(standing, "c3", "/etc/haproxy"):
         for verb in ("plan", "apply"):
             told = standing.nines(verb, exits=(5,)).stderr
-            assert re.search(r"c3: the disk is full: \d MiB free in /etc/haproxy, where haproxy", told), told
-            assert "make room in /etc/haproxy" in told
+            assert "DEPLOY-DISK-FULL" in error_codes(told), told
+            assert re.search(r"c3: .* \d MiB free in /etc/haproxy, .* haproxy", told), told
+            assert "inodes in /etc/haproxy" in told, "the remedy names the folder"
     assert standing.on("c3", "cat", "/etc/haproxy/local.cfg") == was
     assert standing.json("apply")["moved"] == []
 
@@ -80,7 +80,8 @@ def test_a_host_that_is_off(standing: Standing):
     began = time.monotonic()
     told = standing.nines("apply", exits=(5,)).stderr
     assert time.monotonic() - began < 90
-    assert re.search(r"\bc3: .*(off|no answer)", told), told
+    assert error_codes(told) & {"LAB-HOST-OFF", "HOST-UNREACHABLE"}, told
+    assert re.search(r"\bc3: ", told), told
     standing.nines("up")
     standing.well()
 
@@ -96,7 +97,8 @@ def test_a_package_of_another_version_than_elsewhere(standing: Standing):
     try:
         standing.on("c1", "python3", "-c", script)
         told = standing.nines("plan", exits=(5,)).stderr
-        assert re.search(r"c1: memcached: half upgraded: memcached \S+\+other \(others: ", told), told
+        assert "PREFLIGHT-MIXED-VERSIONS" in error_codes(told), told
+        assert re.search(r"c1: memcached: .* memcached \S+\+other \(others: ", told), told
         assert "apt-get install memcached=" in told
     finally:
         standing.on("c1", "mv", "/var/lib/dpkg/status.kept", "/var/lib/dpkg/status")

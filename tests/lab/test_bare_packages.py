@@ -56,6 +56,7 @@ def test_a_failing_maintainer_script_is_quoted_and_the_next_run_goes_on(host):
     run(host, ["mkdir", "/etc/passwd.lock"])
     with pytest.raises(HostError) as caught:
         install(host, "memcached")
+    assert caught.value.code == "APT-INSTALL-FAILED"
     assert "package memcached" in caught.value.message
     assert "/etc/passwd" in caught.value.message
     assert LOG in caught.value.remedy

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from standing_lab import Standing, until
+from standing_lab import Standing, error_codes, status_lines, until
 
 pytestmark = [
     pytest.mark.lab,
@@ -88,8 +88,8 @@ def test_status_tells_of_storage(standing: Standing) -> None:
     standing.well()
     found = standing.json("status")
     assert found["quorum"]["ceph"]["members"] == 3
-    assert any("HEALTH_OK" in remark for remark in found["remarks"]), found["remarks"]
-    assert any("no host to spare" in remark for remark in found["remarks"]), found["remarks"]
+    assert any("HEALTH_OK" in line for line in status_lines(found, "CEPH-HEALTH")), found["lines"]
+    assert any("no host to spare" in line for line in status_lines(found, "CEPH-USAGE")), found["lines"]
 
 
 def with_disks(standing: Standing, folder: Path, disks: str) -> Path:
@@ -111,7 +111,8 @@ def test_somebodys_disk_is_refused_and_disks_are_replaced_without_loss(
         file.truncate(8 << 30)
     replaced = with_disks(standing, tmp_path, "{a: {}, c: {}}")
     told = standing.nines("up", file=replaced, exits=(5,)).stderr
-    assert "s2: ceph-osd: /srv/disks/c: it holds somebody's data" in told
+    assert "DEVICE-NOT-EMPTY" in error_codes(told), told
+    assert "s2: ceph-osd: /srv/disks/c: " in told
     assert "--wipe s2-c" in told
     assert standing.on("s1", "ceph", "osd", "ls").split() == ["0", "1", "2", "3", "4", "5"], "something was touched"
 
@@ -129,8 +130,9 @@ def test_somebodys_disk_is_refused_and_disks_are_replaced_without_loss(
         (standing.state.lab / "hosts/s3/disks/b").unlink()
         standing.on("s3", "systemctl", "kill", "--signal=KILL", "ceph-osd@5.service")
         standing.nines("apply")
-        problems = standing.json("status", exits=(0, 1))["problems"]
-        assert any("/srv/disks/b of osd.5 is dead" in problem for problem in problems), problems
+        status = standing.json("status", exits=(0, 1))
+        dead = [line for line in status_lines(status, "CEPH-DISK-DEAD") if line in status["problems"]]
+        assert any("/srv/disks/b of osd.5 " in line for line in dead), status["lines"]
         standing.nines("up", "--wipe", "s2-c", file=replaced)
         assert standing.on("s1", "ceph", "osd", "ls").split() == ["0", "2", "4", "6", "7", "8"]
         assert checksums(standing, *kept) == before
@@ -148,4 +150,5 @@ def test_too_many_disks_taken_away_are_refused(standing: Standing, tmp_path: Pat
     head = "  s[1-3]:\n    roles: [storage]\n    rack: r[1-3]\n"
     fewer = standing.changed(tmp_path, (head, head.replace("[1-3]", "[1-2]")), ("[31-33]", "[31-32]"))
     told = standing.nines("plan", file=fewer, exits=(2,)).stderr
+    assert "FILE-SERVICE-CONFIG" in error_codes(told), told
     assert "3 copies in 3 different hosts, and 2 hosts have the role storage" in told

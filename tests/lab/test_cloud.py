@@ -231,8 +231,9 @@ def test_an_unknown_option_would_be_noticed_by_the_validator_and_is_refused_by_n
     wrong = replace(file, content=file.content.replace("provider = fernet", "providr = fernet"))
     stage = Stage(name="keystone", after=(), parts=(HostPart(host="c1", resources=(wrong,), health=None),))
     before = standing.on("c1", "cat", file.path)
-    with pytest.raises(HostError, match=r"\[token\] providr in .* is no option of keystone; did you mean provider\?"):
+    with pytest.raises(HostError, match=r"\[token\] providr in .* of keystone; did you mean provider\?") as caught:
         plan((stage,), standing.fleet)
+    assert caught.value.code == "OSLO-OPTION-UNKNOWN"
     assert standing.on("c1", "cat", file.path) == before
 
 

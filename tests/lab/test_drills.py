@@ -27,7 +27,7 @@ pytestmark = [
 ]
 
 
-LATE = re.compile(r"the prober (was|stood still)|requests were bad \(deadline \d+\)")
+LATE = re.compile(r"the prober (was|stalled)|requests were bad \(deadline \d+\)")
 """What a drill says of a machine that answers too late before there is any fault; of a wrong answer it says more."""
 
 

@@ -120,7 +120,7 @@ def test_one_that_lost_packets_and_left_with_more_than_the_others_brings_it_back
     awaited(mended, ["c3"], "down")
     heal(mended, EVERY)
     awaited(mended, TWO, SYNCED)
-    assert "too few others serve: back to service" in said(mended, "c3")[before:]
+    assert "too few peers in service: returning to service" in said(mended, "c3")[before:]
     heal(mended, ["c3"], LOSS)
     # Until the loss ended, c3 could eject itself again. It reports Synced while it drains.
     mended.well(600)
@@ -134,7 +134,7 @@ def test_two_wait_for_one_that_is_off_and_may_hold_more(mended: Standing) -> Non
 
     def has_decided(host: str) -> bool:
         size = mended.on(host, "mariadb", "-N", "-e", "SHOW STATUS LIKE 'wsrep_cluster_size'").split()[1]
-        return size == "2" and status(mended, host).endswith("c3 cannot be asked")
+        return size == "2" and status(mended, host).endswith("no response from c3")
 
     until(lambda: all(map(has_decided, TWO)), "c1 and c2 to be together, and to wait for c3")
     mended.nines("up", "--no-guest", timeout=900)

@@ -151,8 +151,9 @@ def test_an_ssh_user_other_than_root_is_refused_clearly(stand: Stand) -> None:
 
 def test_a_command_ends_with_its_caller(stand: Stand) -> None:
     host = stand.host("c1")
-    with pytest.raises(HostError, match="no end after 1 s"):
+    with pytest.raises(HostError, match=" 1 s") as caught:
         run(host, ["sleep", "4242"], timeout=1)
+    assert caught.value.code == "HOST-COMMAND-TIMEOUT"
     listed = run(host, ["ps", "-eo", "stat,args"])
     assert not [line for line in listed.splitlines() if "sleep 4242" in line]
 
@@ -222,8 +223,9 @@ def test_power_off_is_silent_and_leaves_no_address(stand: Stand) -> None:
             socket.create_connection((address, 22), timeout=1.5)
         neighbour = subprocess.run(["ip", "neigh", "show", "to", address], capture_output=True, text=True, check=True)
         assert "lladdr" not in neighbour.stdout
-    with pytest.raises(HostError, match="the host is off"):
+    with pytest.raises(HostError) as caught:
         run(victim, ["true"])
+    assert caught.value.code == "LAB-HOST-OFF"
     victim.power_off()
     victim.power_on()
     assert victim.power() == "on"
@@ -363,8 +365,9 @@ def test_a_host_with_cut_mains_stays_off(stand: Stand) -> None:
     reached.power_off()
     with pytest.raises(HostError, match="503"):
         reached.power_on()
-    with pytest.raises(HostError, match="mains"):
+    with pytest.raises(HostError) as caught:
         machine.power_on()
+    assert caught.value.code == "LAB-MAINS-CUT"
     assert machine.power() == "off"
     machine.restore_mains()
     assert machine.power() == "off"
@@ -388,8 +391,9 @@ def test_a_host_that_is_fenced_on_its_way_back_is_booted_again(stand: Stand) -> 
 
 def test_up_restarts_a_dead_bmc(stand: Stand) -> None:
     lab.bmc.stop(stand.state)
-    with pytest.raises(HostError, match="does not answer"):
+    with pytest.raises(HostError) as caught:
         ssh_fleet(stand)["c1"].power()
+    assert caught.value.code == "BMC-UNREACHABLE"
     stand.up()
     assert ssh_fleet(stand)["c1"].power() == "on"
 

@@ -66,7 +66,7 @@ def test_who_is_dead_after_a_blackout_is_given_up_by_a_human_alone(mended: Stand
         for on in [pool.submit(mended.power(host).power_on) for host in ("c1", "c2")]:
             on.result()
     for host in ("c1", "c2"):
-        until(lambda name=host: status(mended, name).endswith("c3 cannot be asked"), f"{host} to wait for c3", 300)
+        until(lambda name=host: status(mended, name).endswith("no response from c3"), f"{host} to wait for c3", 300)
     mended.nines("lost", "c3", timeout=900)
     serve(mended, "c1", "c2")
     mended.power("c3").power_on()

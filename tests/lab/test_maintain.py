@@ -13,7 +13,7 @@ from ipaddress import IPv4Address
 from pathlib import Path
 
 import pytest
-from standing_lab import Standing
+from standing_lab import Standing, error_codes
 from test_drain import lost, probed
 
 from fournines.clients.demo.ask import ask
@@ -94,11 +94,12 @@ def test_a_compute_host_leaves_its_guest_running_elsewhere(standing: Standing) -
         assert standing.json("status", exits=(0, 1))["maintenance"] == {host: ["compute"]}
         assert standing.json("maintain")["maintenance"] == {host: ["compute"]}
         # The other one has to carry it now.
-        assert "one host at a time" in standing.nines("maintain", again["host"], exits=(1,)).stderr
+        refusal = standing.nines("maintain", again["host"], exits=(1,)).stderr
+        assert error_codes(refusal) == {"MAINTAIN-IN-PROGRESS"}, refusal
         # Again, as after a run that was killed.
         assert standing.json("maintain", host)["in_maintenance"] is True
     assert standing.json("status", exits=(0, 1))["maintenance"] == {}
-    assert "nothing to do" in standing.nines("maintain", host, "--done").stdout
+    assert standing.json("maintain", host, "--done")["duties"] == []
 
 
 def test_a_network_host_leaves_its_routers_to_another_one(standing: Standing) -> None:
@@ -152,4 +153,6 @@ def test_a_storage_host_that_is_switched_off_costs_no_token(standing: Standing, 
 def test_two_storage_hosts_at_a_time_are_refused(standing: Standing) -> None:
     with given_back(standing, "s3"):
         standing.nines("maintain", "s3")
-        assert "s3 is in maintenance" in standing.nines("maintain", "s1", exits=(1,)).stderr
+        refusal = standing.nines("maintain", "s1", exits=(1,)).stderr
+        assert error_codes(refusal) == {"MAINTAIN-IN-PROGRESS"}, refusal
+        assert "nines maintain s3 --done" in refusal

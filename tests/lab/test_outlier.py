@@ -49,8 +49,8 @@ def test_a_controller_that_loses_packets_leaves_and_returns(standing: Standing):
     (sick,) = report["hosts"]
     # A drill that was void was made anew: then another one may have been the writer.
     *_, left, _, calm, back, _ = said(standing, sick)
-    assert left.startswith("out of service: packets are lost, ")
-    assert (calm, back) == ("no packet is lost any more: back to service", "back in service")
+    assert left.startswith("out of service: packet loss: ")
+    assert (calm, back) == ("packet loss has ended: returning to service", "back in service")
     for name in before.keys() - {sick}:
         assert not [line for line in said(standing, name)[before[name] :] if line.startswith("out of service")], name
         lost = dict.fromkeys(before.keys() - {name}, 0)
@@ -77,7 +77,7 @@ def test_a_starved_controller_leaves_its_clients_to_the_others_and_ends_nothing(
         until(lambda: f" {standing.cloud.vip}/" not in standing.on(sick, *addresses), "the VIP has left", 120)
     finally:
         fault.heal([host])
-    until(lambda: said(standing, sick)[-1] == "unfit: no longer", "it is back", 240)
+    until(lambda: said(standing, sick)[-1] == "unfit: cleared", "it is back", 240)
     assert not refused()
     assert "unfit: cpu" in said(standing, sick)[before:]
     assert standing.main_process(sick, "mariadb") == database
@@ -95,7 +95,7 @@ def test_the_vip_leaves_a_certificate_that_nobody_trusts(standing: Standing):
     # Which of them met it is chance: it was shown for less than a second.
     assert set().union(*(probe["kinds"] for probe in probes.values())) <= {"tls", "deadline"}
     assert probes["token"]["outage"]["upper_s"] < 10
-    assert said(standing, sick)[-2:] == ["unfit: certificate", "unfit: no longer"]
+    assert said(standing, sick)[-2:] == ["unfit: certificate", "unfit: cleared"]
 
 
 def test_the_vip_leaves_a_host_that_clients_do_not_reach(standing: Standing):

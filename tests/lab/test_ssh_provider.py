@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import time
 from pathlib import Path
@@ -44,7 +45,7 @@ def test_a_change_rolls_through_hosts_driven_by_ssh(standing: Standing, by_ssh: 
     for file in (by_ssh, standing.file):
         standing.nines("apply", file=file)
         settled = standing.nines("plan", "--json", file=file).stdout
-        assert '"changes": []' in settled
+        assert json.loads(settled)["changes"] == []
         standing.well()
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ipaddress import IPv4Address
 from typing import Any
 
-from standing_lab import Standing, until
+from standing_lab import Standing, error_codes, status_lines, until
 from test_instance_ha import BOUND_S, booted_anew, counted, processes, well
 from test_instance_ha import pytestmark as pytestmark
 
@@ -28,9 +28,17 @@ def seen(standing: Standing, host: str) -> dict[str, Any]:
     return next((each for each in instance_ha(standing).get("hosts", ()) if each["name"] == host), {})
 
 
+def assert_lost_is_refused(standing: Standing, host: str) -> None:
+    refusal = standing.nines("lost", host, exits=(1,)).stderr
+    assert error_codes(refusal) & {"LOST-HOST-REACHABLE", "LOST-HOST-POWERED-ON"}, refusal
+    assert f"{host} is on" in refusal
+
+
 def await_failed_fence(standing: Standing, host: str) -> None:
     def named_by_status() -> bool:
-        return any(f"nines lost {host}" in each for each in standing.json("status", exits=(0, 1))["problems"])
+        status = standing.json("status", exits=(0, 1))
+        failed = [line for line in status_lines(status, "INSTANCE-HA-FENCE-FAILED") if line in status["problems"]]
+        return any(f"nines lost {host}" in line for line in failed)
 
     until(named_by_status, f"status names nines lost {host}", BOUND_S)
     assert not seen(standing, host)["barred"], "it was given up without a fence or a confirmation"
@@ -40,7 +48,7 @@ def test_the_guest_returns_after_a_confirmation_that_holds_for_one_outage(standi
     demo = standing.json("demo")
     address, name = IPv4Address(demo["address"]), demo["host"]
     before, hosts = ask(address, timeout=10), [standing.fleet[name]]
-    assert f"{name} is on" in standing.nines("lost", name, exits=(1,)).stderr
+    assert_lost_is_refused(standing, name)
 
     fault = equipped(standing, "power-and-bmc-loss", name)
     fault.inject(hosts)
@@ -75,7 +83,7 @@ def test_a_host_that_is_only_cut_off_cannot_be_confirmed(standing: Standing) -> 
     try:
         isolation.inject(hosts)
         await_failed_fence(standing, name)
-        assert f"{name} is on" in standing.nines("lost", name, exits=(1,)).stderr
+        assert_lost_is_refused(standing, name)
         assert not seen(standing, name)["confirmed"]
         assert ask(address, timeout=10).boot_id == before.boot_id
     finally:

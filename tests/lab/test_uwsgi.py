@@ -115,7 +115,7 @@ def test_a_server_that_could_not_load_is_started_again_at_once(standing: Standin
             time.sleep(0.5)
         said = standing.on("c1", "journalctl", "-u", name, "-o", "cat", "--no-pager")
         assert "no etcd" in said, "it did fail once"
-        assert f"the server of 127.0.0.1:{PORT} has ended" in said
+        assert f"the server on 127.0.0.1:{PORT} has exited" in said
     finally:
         stop = f"systemctl stop {name}; rm -r {FOLDER} /run/systemd/system/{name}.service; systemctl daemon-reload"
         standing.on("c1", "sh", "-c", stop)

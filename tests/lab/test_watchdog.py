@@ -29,6 +29,6 @@ def test_a_daemon_that_hangs_is_started_again(standing: Standing, unit: str) -> 
         return standing.main_process("c2", unit) not in (before, "0")
 
     until(started, f"{unit} to be started again", 300)
-    assert f"nothing of {unit}.service for 30 s" in told
-    assert told.count("started again") == 1, "one that was well was started again too"
+    assert f"no heartbeat from {unit}.service for 30 s" in told
+    assert told.count("restarting it") == 1, "one that was well was started again too"
     standing.well()
