@@ -1,4 +1,4 @@
-"""What the tests on bare hosts and those in labs share."""
+"""Options, fixtures and hooks for all tests."""
 
 import os
 import sys
@@ -7,18 +7,18 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
-# The same examples each time, and no verdict by the clock.
+# Reproducible examples, and no failures that depend on CPU speed.
 settings.register_profile("fixed", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("fixed")
 
 
 def pytest_addoption(parser):
-    parser.addoption("--keep", action="store_true", help="leave test hosts running, and use those that a run has left")
+    parser.addoption("--keep", action="store_true", help="leave test hosts running, and reuse those of an earlier run")
 
 
 @pytest.fixture(scope="session")
 def lab_state():
-    """The state folder that scripts/test chose, else one that keeps its images between runs."""
+    """The state folder that scripts/test chose, else one that caches images between runs."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("NINES_STATE", os.environ.get("NINES_STATE") or str(Path.home() / ".cache/nines-test"))
         yield
@@ -26,6 +26,6 @@ def lab_state():
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_logreport(report):
-    """Tells of a failure on hosts at once: the summary may be half an hour away."""
+    """Print a lab test's failure at once: the summary may be half an hour away."""
     if report.failed and "lab" in report.keywords:
         sys.stderr.write(f"\n{report.nodeid} ({report.when})\n{report.longreprtext[-6000:]}\n")

@@ -1,7 +1,7 @@
-"""Hosts as an operator hands them over: minimal Debian 13 with sshd, a user with sudo, empty disks and a Redfish BMC.
+"""Bare hosts as an operator provides them: minimal Debian 13 with sshd, a sudo user, empty disks and a Redfish BMC.
 
-They are containers, made with the lab's machinery under a name of their own. Nothing here knows what will run on them:
-no package, unit, mask or name of the cloud is prepared, and a host does not even resolve its own name.
+They are containers, built with the lab's code under a separate name. Nothing is prepared for the cloud: no package,
+unit, mask or name. A host does not even resolve its own name.
 """
 
 import os
@@ -33,7 +33,7 @@ DISK = "/dev/vdb"
 DISK_BYTES = 20 << 30
 BMC_USER = "fence"
 BMC_PORTS = 7000
-"""Plus the number of the host."""
+"""A host's BMC listens on this port plus the host's number."""
 PROXY_PORT = 3142
 
 
@@ -48,8 +48,10 @@ class BareHost:
 
 @dataclass(frozen=True)
 class Rack:
-    """Hosts on the networks 10.NUMBER.0.0/24 to 10.NUMBER.3.0/24, in the order of NETWORKS. This machine has the first
-    address: gateway, BMCs and package cache are there."""
+    """Hosts on the networks 10.NUMBER.0.0/24 to 10.NUMBER.3.0/24, in the order of NETWORKS.
+
+    This machine has the first address, and serves as gateway, BMCs and package cache.
+    """
 
     name: str
     number: int
@@ -75,7 +77,7 @@ class Rack:
         return Machine.of(self.state, host)
 
     def install(self):
-        """Make and boot what is missing of it."""
+        """Create and boot the hosts. Idempotent."""
         root, names = image.ensure(MINIMAL, silent), Names.of(self.state)
         networks = {
             name: Network(
@@ -110,7 +112,7 @@ class Rack:
             await_port(f"10.{self.number}.0.{host.number}", 22)
 
     def remove(self):
-        """Every trace of it; the minimal root and downloaded packages stay."""
+        """Remove the hosts and their disks. The base image and downloaded packages stay."""
         lab.down(self.name, self.state, silent, keep_data=True)
         for file in self.state.lab.glob("hosts/*/disk"):
             for loop in _output("losetup", "--noheadings", "--output", "NAME", "--associated", file).split():
@@ -125,7 +127,7 @@ class Rack:
         await_port(self.gateway, PROXY_PORT)
 
     def _personalise(self, upper, root, name):
-        """What an installer does."""
+        """Write the host's identity, user and apt proxy, as an OS installer would."""
 
         def write(path, text, mode=0o644):
             (upper / path).parent.mkdir(parents=True, exist_ok=True)
@@ -149,12 +151,12 @@ class Rack:
         for key in ("ssh_host_ed25519_key", "ssh_host_ed25519_key.pub"):
             (upper / "etc/ssh" / key).unlink()
         layers.make_key(upper / "etc/ssh/ssh_host_ed25519_key", f"root@{name}")
-        # A container has no console to log in at.
+        # A container has no login console.
         (upper / "etc/systemd/system").mkdir(parents=True)
         (upper / "etc/systemd/system/console-getty.service").symlink_to("/dev/null")
 
     def _disk(self, machine):
-        """A loop device, by a node of the host's own: what the host does to its owner and mode stays there."""
+        """A loop device with a private device node, so that the host's chown and chmod do not affect this machine."""
         file, node = machine.folder / "disk", machine.folder / "disk-node"
         with open(file, "wb") as empty:
             empty.truncate(DISK_BYTES)
@@ -163,8 +165,8 @@ class Rack:
         return f"{node}:{DISK}"
 
 
-def await_port(address, port, bound=300):
-    end = time.monotonic() + bound
+def await_port(address, port, timeout=300):
+    end = time.monotonic() + timeout
     while True:
         try:
             return socket.create_connection((address, port), 2).close()

@@ -1,4 +1,4 @@
-"""The gate's hosts and their cloud file. As a program: `install` prints the file's path, `remove` ends all."""
+"""The gate's hosts and cloud file. As a program, `install` prints the file's path and `remove` deletes everything."""
 
 import shutil
 import sys
@@ -19,7 +19,7 @@ RACK = Rack(
 
 
 def install():
-    """The cloud file, once its hosts run. Hosts that were kept keep their file, with what tests changed in it."""
+    """Start the hosts and return the cloud file. With --keep, the file retains the edits of earlier tests."""
     RACK.install()
     text, file = Path(__file__).with_name("site.yaml").read_text(), RACK.state.folder / "site.yaml"
     text = text.replace("key: SSH_KEY", f"key: {RACK.ssh_key}")
@@ -29,7 +29,7 @@ def install():
 
 
 def remove():
-    """With the cloud's state folder, which fits no other hosts."""
+    """Remove the hosts and the cloud's state folder, which is valid only for them."""
     RACK.remove()
     shutil.rmtree(RACK.state.folder)
     shutil.rmtree(State("site").folder)

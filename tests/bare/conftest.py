@@ -1,18 +1,18 @@
-"""One cloud on bare hosts for all tests of this folder, which run in their order."""
+"""One cloud on bare hosts, shared by all tests of this folder. The tests run in order."""
 
 import bare_site
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 
 @pytest.fixture(scope="session")
 def site(lab_state, request):
-    """The hosts, bare at first, and their cloud file."""
+    """The initially bare hosts and their cloud file."""
     keep = request.config.getoption("--keep")
     if not keep:
         bare_site.remove()
     try:
-        yield Standing(bare_site.install())
+        yield RunningLab(bare_site.install())
     finally:
         if not keep:
             bare_site.remove()

@@ -1,7 +1,7 @@
-"""A caching HTTP proxy for Debian's archives, as a site has one: `python package_cache.py ADDRESS PORT FOLDER`.
+"""A caching HTTP proxy for Debian's archives: `python package_cache.py ADDRESS PORT FOLDER`.
 
-Test hosts reach nothing but this machine. Packages are downloaded once and kept; indexes are kept for one run, so that
-all hosts see the same versions.
+Test hosts can reach only this machine. Packages are cached permanently. Indexes are cached for one run, so that all
+hosts see the same versions.
 """
 
 import os
@@ -31,12 +31,12 @@ def serve(address, port, folder):
         with downloading[file]:
             if not file.exists():
                 with (
-                    urllib.request.urlopen(url, timeout=120) as answer,
+                    urllib.request.urlopen(url, timeout=120) as response,
                     tempfile.NamedTemporaryFile(dir=indexes, delete=False) as part,
                 ):
-                    shutil.copyfileobj(answer, part)
-                    if answer.length:
-                        raise OSError(f"{answer.length} bytes are missing")
+                    shutil.copyfileobj(response, part)
+                    if response.length:
+                        raise OSError(f"{response.length} bytes are missing")
                 os.rename(part.name, file)
         return file
 
@@ -46,7 +46,7 @@ def serve(address, port, folder):
 
         def do_GET(self):
             if urlsplit(self.path).netloc not in ARCHIVES:
-                return self.send_error(403, "not an archive of Debian")
+                return self.send_error(403, "not a Debian archive")
             try:
                 file = cached(self.path)
             except urllib.error.HTTPError as error:
@@ -61,7 +61,7 @@ def serve(address, port, folder):
             return None
 
         def log_request(self, code="-", size="-"):
-            """Errors alone are logged."""
+            """Log only errors."""
 
     ThreadingHTTPServer((address, port), Proxy).serve_forever()
 

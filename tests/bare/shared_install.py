@@ -1,8 +1,8 @@
-"""Lets hosts of the same roles share one real installation of packages: five at once take two cores twice as long.
+"""Shares one real package installation among hosts with the same roles. Five at once take twice as long on two cores.
 
-To whoever installs, a follower looks like a new host that is busy with its own upgrades: its dpkg lock is held. When
-dpkg has finished on the donor, the files that it wrote are copied to the followers, which keep running, and the locks
-are released. Nothing here knows which packages those are.
+To `nines`, a follower looks like a new host that is running its own upgrades: its dpkg lock is held. When dpkg has
+finished on the donor, the files that it wrote are copied to the running followers, and the locks are released. This
+module does not know which packages are installed.
 """
 
 import fcntl
@@ -14,8 +14,8 @@ from pathlib import Path
 
 _HOOK = "etc/apt/apt.conf.d/99shared-install"
 _INSTALLED = "run/shared-install"
-"""The hook makes this file on the donor, and holds apt until it is gone."""
-_OWN = (
+"""The hook creates this file on the donor, and blocks apt until it is removed."""
+_HOST_SPECIFIC = (
     _HOOK,
     "etc/hostname",
     "etc/hosts",
@@ -31,13 +31,13 @@ _OWN = (
     "var/log/journal",
     "var/tmp",
 )
-"""Not copied: a host's identity, and the state of whoever installs."""
+"""Not copied: a host's identity, and the state of apt and nines."""
 
 
 @contextmanager
 def shared_install(rack, followers):
-    """For the first installation on each donor inside the `with`. `followers`: donor -> names of its followers."""
-    over = threading.Event()
+    """Share each donor's first installation inside the `with`. `followers`: donor -> names of its followers."""
+    stop = threading.Event()
     with ThreadPoolExecutor(len(followers)) as pool:
         copies = []
         for donor, names in followers.items():
@@ -47,20 +47,20 @@ def shared_install(rack, followers):
                 fcntl.lockf(lock, fcntl.LOCK_EX)
             wait = f"touch /{_INSTALLED}; while [ -e /{_INSTALLED} ]; do sleep 0.2; done"
             (_root(rack.machine(donor)) / _HOOK).write_text(f'DPkg::Post-Invoke {{ "{wait}"; }};\n')
-            copies.append(pool.submit(_share, rack.machine(donor), machines, locks, over))
+            copies.append(pool.submit(_share, rack.machine(donor), machines, locks, stop))
         try:
             yield
         finally:
-            over.set()
+            stop.set()
     for each in copies:
         each.result()
 
 
-def _share(donor, followers, locks, over):
+def _share(donor, followers, locks, stop):
     root = _root(donor)
     with locks:
         while not (root / _INSTALLED).exists():
-            if over.wait(0.5):
+            if stop.wait(0.5):
                 return
         try:
             with ThreadPoolExecutor(len(followers)) as pool:
@@ -71,8 +71,8 @@ def _share(donor, followers, locks, over):
 
 
 def _copy(donor, follower):
-    """The donor's writable layer but for its whiteouts. Folders in /run are no files of a package, and are made."""
-    pruned = [word for path in _OWN for word in ("-path", f"./{path}", "-prune", "-o")]
+    """Copy the donor's writable layer without its whiteouts, then create the packages' folders in /run."""
+    pruned = [word for path in _HOST_SPECIFIC for word in ("-path", f"./{path}", "-prune", "-o")]
     find = ["find", ".", "-mindepth", "1", *pruned, "!", "-type", "c", "-print0"]
     upper = donor.folder / "upper"
     names = subprocess.run(find, cwd=upper, capture_output=True, check=True).stdout

@@ -1,6 +1,6 @@
-"""The gate: from bare Debian hosts to a cloud with a guest, which is then changed, maintained and drilled.
+"""The CI gate: from bare Debian hosts to a cloud with a guest, which is then changed, maintained and drilled.
 
-Only the command line is used, as an operator would. Each test stands on the one before.
+The cloud is operated only through the command line. Each test depends on the previous one.
 """
 
 import json
@@ -11,10 +11,10 @@ from ipaddress import IPv4Address
 import pytest
 from bare_hosts import DISK
 from bare_site import RACK
+from drill_support import TOO_SLOW, failed_audits
+from probe_support import failed_requests, probe_during
+from running_lab import NINES, error_codes, status_lines, wait_until
 from shared_install import shared_install
-from standing_lab import NINES, error_codes, status_lines, until
-from test_drain import lost, probed
-from test_drills import LATE, complaints
 
 from fournines.clients.demo.ask import ask
 
@@ -44,60 +44,60 @@ def packages(site, host):
 
 
 def guest(site):
-    """Its host, and what it says of itself once it has mounted its disk."""
+    """The guest's host and status, once the guest has mounted its disk."""
     found = site.json("demo", timeout=1800)
     address = IPv4Address(found["address"])
-    until(lambda: ask(address, timeout=60).counter is not None, "the guest to mount its disk", 300)
+    wait_until(lambda: ask(address, timeout=60).counter is not None, "the guest to mount its disk", 300)
     return found["host"], ask(address, timeout=60)
 
 
-def drilled(site, *words):
-    """The report of a drill in which all audits ran and are ok.
+def run_drill(site, *args):
+    """Run a drill, assert that all audits ran and passed, and return the report.
 
-    Outages are not judged: they are this machine's speed. Audits hold also where the prober was late (exit 7). A drill
-    that did not strike, because requests were late before it, is repeated at a lower rate.
+    Outage durations depend on this machine's speed, and are not checked. Audits are valid even if the prober was late
+    (exit 7). If late baseline requests prevented the fault, the drill is repeated at a lower rate.
     """
     for speed in ("0.15", "0.1", "0.05", "0.05"):
-        done = site.nines("drill", *words, "--speed", speed, "--json", timeout=3000, exits=(0, 1, 7))
-        if done.stdout or not LATE.search(done.stderr):
+        done = site.nines("drill", *args, "--speed", speed, "--json", timeout=3000, exits=(0, 1, 7))
+        if done.stdout or not TOO_SLOW.search(done.stderr):
             break
     assert done.stdout, done.stderr
     report = json.loads(done.stdout)
-    assert complaints(report) == []
+    assert failed_audits(report) == []
     assert {audit["name"] for audit in report["audits"]} >= AUDITS
     assert report["fidelity"] == "container"
     return report
 
 
-def test_plan_tells_every_problem_at_once_and_installs_nothing(site, tmp_path):
+def test_plan_reports_all_problems_and_installs_nothing(site, tmp_path):
     before = packages(site, "c1")
     assert len(before) < 150
     (tmp_path / "password").write_text("wrong\n")
-    file = site.changed(
+    file = site.edited_file(
         tmp_path,
         (DISK, "/dev/vdz"),
         (str(RACK.bmc_password_file), str(tmp_path / "password")),
         ("allow_emulation: true", "allow_emulation: false"),
         ("  g[1-2]:", "  x[1-2]:"),
     )
-    said = site.nines("plan", file=file, exits=(5,)).stderr
+    output = site.nines("plan", file=file, exits=(5,)).stderr
     for cause in ("/dev/vdz", "401", "KVM", "hostnamectl hostname x1"):
-        assert cause in said
-    assert error_codes(said) >= {"DEVICE-UNSUITABLE", "BMC-LOGIN-FAILED", "PREFLIGHT-BLOCKED", "PREFLIGHT-HOSTNAME"}
+        assert cause in output
+    assert error_codes(output) >= {"DEVICE-UNSUITABLE", "BMC-LOGIN-FAILED", "PREFLIGHT-BLOCKED", "PREFLIGHT-HOSTNAME"}
     assert packages(site, "c1") == before
     site.nines("check")
 
 
-def test_up_converges_after_kill_during_the_installation_of_packages(site):
+def test_up_converges_after_kill_during_package_installation(site):
     with shared_install(RACK, {"c3": ("c1", "c2"), "g1": ("g2",)}):
         with subprocess.Popen([NINES, "up", site.file], stderr=subprocess.PIPE, text=True) as first:
-            said = []
+            output = []
             for line in first.stderr:
-                said.append(line)
+                output.append(line)
                 if re.search(r" c3 .* [1-9]\d+/\d+ unpacked", line):
                     break
             first.kill()
-        assert first.returncode == -9, "".join(said)
+        assert first.returncode == -9, "".join(output)
         done = site.nines("up", "--json", timeout=3500)
     (RACK.state.folder / "up.log").write_text(done.stderr)
     up = json.loads(done.stdout)
@@ -111,14 +111,14 @@ def test_up_converges_after_kill_during_the_installation_of_packages(site):
         assert site.on(host, "find", "/usr/sbin", "-name", "policy-rc.d*") == ""
 
 
-def test_a_guest_answers(site):
+def test_the_guest_responds(site):
     host, status = guest(site)
     assert host in ("g1", "g2")
     assert status.disk_error == ""
 
 
-def test_status_is_well_and_every_patch_fits_the_installed_code(site):
-    status = site.well()
+def test_status_is_healthy_and_all_patches_match_the_installed_code(site):
+    status = site.wait_healthy()
     assert status_lines(status, "PATCH-CODE-CHANGED") == []
     assert len(status_lines(status, "KVM-EMULATED")) == 2
 
@@ -128,17 +128,17 @@ def test_a_second_apply_changes_nothing(site):
     assert (applied["changes"], applied["moved"], applied["steps"]) == ([], [], [])
 
 
-def test_a_rolling_change_costs_no_request(site, tmp_path):
-    site.file.write_text(site.changed(tmp_path, services="  keystone: {threads: 15}\n").read_text())
+def test_a_rolling_change_loses_no_request(site, tmp_path):
+    site.file.write_text(site.edited_file(tmp_path, services="  keystone: {threads: 15}\n").read_text())
     applied = {}
-    assert lost(probed(site, tmp_path, lambda: applied.update(site.json("apply", timeout=1800)))) == []
-    # HAProxy sends each server as many requests as it has threads.
+    assert failed_requests(probe_during(site, tmp_path, lambda: applied.update(site.json("apply", timeout=1800)))) == []
+    # HAProxy is reloaded too: its connection limit for a server equals the server's threads.
     moves = (("haproxy.service", "reload"), ("keystone.service", "restart"))
     moved = sorted((move["host"], move["unit"], move["action"]) for move in applied["moved"])
     assert moved == [(host, *move) for host in CONTROLLERS for move in moves]
 
 
-def test_maintenance_migrates_the_guest_live(site):
+def test_maintenance_live_migrates_the_guest(site):
     host, before = guest(site)
     assert site.json("maintain", host, timeout=1800)["duties"] == ["compute"]
     now, after = guest(site)
@@ -147,16 +147,16 @@ def test_maintenance_migrates_the_guest_live(site):
     site.nines("maintain", host, "--done", timeout=1800)
 
 
-def test_the_guest_returns_after_power_loss_of_its_host(site):
+def test_the_guest_is_evacuated_after_power_loss_of_its_host(site):
     host, before = guest(site)
-    assert drilled(site, "compute-power-loss")["hosts"] == [host]
+    assert run_drill(site, "compute-power-loss")["hosts"] == [host]
     now, after = guest(site)
     assert now != host
     assert after.boot_id != before.boot_id
-    assert after.counter >= before.counter, "it has another disk"
+    assert after.counter >= before.counter, "the guest lost its disk"
 
 
-def test_power_loss_of_the_vip_holder_and_its_boot(site):
-    (holder,) = drilled(site, "power-loss", "--target", "vip")["hosts"]
-    assert site.well(900)["vip"]["holders"] != [holder]
-    assert site.json("plan")["changes"] == [], "a boot undid something"
+def test_power_loss_and_reboot_of_the_vip_holder(site):
+    (holder,) = run_drill(site, "power-loss", "--target", "vip")["hosts"]
+    assert site.wait_healthy(900)["vip"]["holders"] != [holder]
+    assert site.json("plan")["changes"] == [], "the reboot caused drift"

@@ -1,4 +1,4 @@
-"""One standing lab with the whole cloud and a guest for all tests that need one: a cloud costs minutes, a drill one."""
+"""One lab with a whole cloud, shared by all tests: a build takes many times as long as a drill."""
 
 from __future__ import annotations
 
@@ -10,13 +10,15 @@ from typing import Any
 import pytest
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
-from standing_lab import NUMBER, REPOSITORY, Standing, changed, with_services
+from running_lab import NUMBER, REPOSITORY, RunningLab, with_services, write_edited
 
 
 @pytest.fixture(scope="session")
 def file(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Path:
-    """clouds/lab.yaml under a name and subnets of its own. It has hosts for guests, and Heat, where a test of this run
-    is marked `guests` or `heat`."""
+    """clouds/lab.yaml with its own name and subnets.
+
+    It has network and compute hosts only if a selected test is marked `guests`, and Heat only if one is marked `heat`.
+    """
     marks = {mark.name for item in request.session.items for mark in item.iter_markers()}
     text, path = (REPOSITORY / "clouds/lab.yaml").read_text(), tmp_path_factory.mktemp("cloud") / "test.yaml"
     if "guests" not in marks:
@@ -24,49 +26,49 @@ def file(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureReques
         assert number == 2
     if "heat" in marks:
         text = with_services(text, "  heat: {}\n")
-    return changed(text, path, ("name: lab\n", "name: test\n"), ("10.71.", f"10.{NUMBER}."))
+    return write_edited(text, path, ("name: lab\n", "name: test\n"), ("10.71.", f"10.{NUMBER}."))
 
 
 @pytest.fixture(scope="session")
-def built(file: Path, lab_state: None, request: pytest.FixtureRequest) -> Generator[Standing]:
-    standing, keep = Standing(file), request.config.getoption("--keep")
+def built_lab(file: Path, lab_state: None, request: pytest.FixtureRequest) -> Generator[RunningLab]:
+    lab, keep = RunningLab(file), request.config.getoption("--keep")
     if not keep:
-        standing.nines("down")
+        lab.nines("down")
     try:
-        standing.nines("up", timeout=1500)
-        yield standing
+        lab.nines("up", timeout=1500)
+        yield lab
     finally:
         if not keep:
-            standing.nines("down")
+            lab.nines("down")
 
 
 @pytest.fixture(scope="session")
-def lost() -> list[str]:
-    """After which test `nines up` could not heal the lab. Every later test would wait for it in vain."""
+def unrecoverable() -> list[str]:
+    """The test at which `nines up` failed to repair the lab, if any. Later tests then fail at once."""
     return []
 
 
 @pytest.fixture
-def standing(built: Standing, lost: list[str], request: pytest.FixtureRequest) -> Standing:
-    """The lab up and well, whatever the test before did to it. Its guest is as that test left it."""
-    if lost:
-        pytest.fail(f"the lab is lost since {lost[0]}", pytrace=False)
-    if (said := built.nines("status", exits=(0, 1))).returncode:
-        lost.append(request.node.nodeid)
-        scene = f"before that `up`:\n{said.stdout}\n{built.scene()}"
+def lab(built_lab: RunningLab, unrecoverable: list[str], request: pytest.FixtureRequest) -> RunningLab:
+    """The healthy lab, repaired if the previous test left it broken. The guest is not repaired."""
+    if unrecoverable:
+        pytest.fail(f"the lab is unrecoverable since {unrecoverable[0]}", pytrace=False)
+    if (status := built_lab.nines("status", exits=(0, 1))).returncode:
+        unrecoverable.append(request.node.nodeid)
+        diagnostics = f"state before `up`:\n{status.stdout}\n{built_lab.diagnostics()}"
         try:
-            built.nines("up", "--no-guest", timeout=1500)
+            built_lab.nines("up", "--no-guest", timeout=1500)
         except AssertionError as error:
-            error.add_note(scene)
+            error.add_note(diagnostics)
             raise
-        lost.clear()
-    return built
+        unrecoverable.clear()
+    return built_lab
 
 
 @pytest.fixture
-def sdk(standing: Standing) -> Generator[Any]:
-    """A client of the cloud, as its administrator."""
-    files = OpenStackConfig(config_files=[str(standing.state.clouds_yaml)], load_envvars=False)
-    made: Any = Connection(config=files.get_one(cloud=standing.cloud.name))
-    yield made
-    made.close()
+def sdk(lab: RunningLab) -> Generator[Any]:
+    """An OpenStack client with the admin account."""
+    files = OpenStackConfig(config_files=[str(lab.state.clouds_yaml)], load_envvars=False)
+    connection: Any = Connection(config=files.get_one(cloud=lab.cloud.name))
+    yield connection
+    connection.close()

@@ -1,9 +1,10 @@
-"""Clients of the database behind the proxy of their host, as the pools of OpenStack's daemons are: a connection is
-tried before each transaction, and made anew where it is gone.
+"""Database clients that behave like OpenStack's connection pools.
+
+They connect through the host's proxy, ping before each transaction, and reconnect if needed.
 
     python3 - LOGIN SECONDS < database_clients.py     LOGIN: an option file
 
-Says a line a transaction: when it ended, the member that had it, and its error, if it had one.
+Prints a line per transaction: its end time, the member that ran it, and its error, if any.
 """
 
 import random
@@ -18,9 +19,9 @@ CLIENTS = 12
 
 def work(number: int, login: str, end: float) -> None:
     connection = pymysql.connect(read_default_file=login, host="127.0.0.1", database="keystone")
-    member = "nobody"
+    member = "none"
     while time.time() < end:
-        # Never the last one's: another member may not have applied that yet.
+        # A new key each time: another member may not have applied the previous transaction yet.
         row = f"nines-test-{number}-{time.time():.3f}"
         try:
             connection.ping(reconnect=True)
@@ -38,8 +39,8 @@ def work(number: int, login: str, end: float) -> None:
 
 
 if __name__ == "__main__":
-    until = time.time() + float(sys.argv[2])
-    threads = [threading.Thread(target=work, args=(number, sys.argv[1], until)) for number in range(CLIENTS)]
+    deadline = time.time() + float(sys.argv[2])
+    threads = [threading.Thread(target=work, args=(number, sys.argv[1], deadline)) for number in range(CLIENTS)]
     for thread in threads:
         thread.start()
     for thread in threads:

@@ -1,4 +1,4 @@
-"""A DHCP server that speaks frames: QEMU's own knows neither MTU nor routes, and its leases last a day."""
+"""A DHCP server on raw Ethernet frames. QEMU's built-in one has no MTU or route options, and leases for a day."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ _DISCOVER, _OFFER, _REQUEST, _ACK = 1, 2, 3, 5
 
 
 class Server:
-    """Answers one QEMU's `-netdev socket,udp=...`, a frame a datagram, until it is closed.
+    """Serves one QEMU `-netdev socket,udp=...`, one frame per datagram, until closed.
 
-    It does not hear the first `deaf` messages, as one that is not there yet.
+    Ignores the first `ignore_first` DHCP messages, like a server that has not started yet.
     """
 
-    def __init__(self, options: dict[int, bytes], deaf: int) -> None:
+    def __init__(self, options: dict[int, bytes], ignore_first: int) -> None:
         self._options = options
-        self._deaf = deaf
+        self._ignore_first = ignore_first
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._socket.bind(("127.0.0.1", 0))
         self.port: int = self._socket.getsockname()[1]
         self.requests = 0
-        """How often a lease was asked for or renewed."""
+        """Number of DHCPREQUESTs, including renewals."""
         self._closing = threading.Event()
         self._socket.settimeout(0.2)
         self._thread = threading.Thread(target=self._serve, daemon=True)
@@ -44,8 +44,8 @@ class Server:
                 frame, sender = self._socket.recvfrom(2048)
             except OSError:
                 continue
-            if answer := self._arp(frame) or self._dhcp(frame):
-                self._socket.sendto(answer, sender)
+            if reply := self._arp(frame) or self._dhcp(frame):
+                self._socket.sendto(reply, sender)
 
     def _arp(self, frame: bytes) -> bytes | None:
         if frame[12:14] != b"\x08\x06" or frame[38:42] != SERVER.packed or frame[20:22] != b"\0\1":
@@ -59,17 +59,17 @@ class Server:
         udp = 14 + (frame[14] & 15) * 4
         if frame[udp + 2 : udp + 4] != struct.pack(">H", 67):
             return None
-        asked = frame[udp + 8 :]
-        kind = _options(asked[240:]).get(53, b"\0")[0]
+        request = frame[udp + 8 :]
+        kind = _options(request[240:]).get(53, b"\0")[0]
         if kind not in (_DISCOVER, _REQUEST):
             return None
-        if self._deaf > 0:
-            self._deaf -= 1
+        if self._ignore_first > 0:
+            self._ignore_first -= 1
             return None
         self.requests += kind == _REQUEST
-        told = {53: bytes([_OFFER if kind == _DISCOVER else _ACK]), 54: SERVER.packed, **self._options}
-        body = b"\2" + asked[1:12] + bytes(4) + CLIENT.packed + SERVER.packed + bytes(4) + asked[28:44] + bytes(192)
-        body += _COOKIE + b"".join(bytes([code, len(value)]) + value for code, value in told.items()) + b"\xff"
+        options = {53: bytes([_OFFER if kind == _DISCOVER else _ACK]), 54: SERVER.packed, **self._options}
+        body = b"\2" + request[1:12] + bytes(4) + CLIENT.packed + SERVER.packed + bytes(4) + request[28:44] + bytes(192)
+        body += _COOKIE + b"".join(bytes([code, len(value)]) + value for code, value in options.items()) + b"\xff"
         datagram = struct.pack(">HHHH", 67, 68, 8 + len(body), 0) + body
         head = struct.pack(">BBHHHBBH", 0x45, 0, 20 + len(datagram), 0, 0, 64, socket.IPPROTO_UDP, 0)
         head += SERVER.packed + b"\xff\xff\xff\xff"

@@ -1,4 +1,4 @@
-"""A guest under QEMU, which emulates its CPU: what Nova would start, on this machine alone."""
+"""Runs the guest image on this machine under QEMU's emulation, as Nova would start it."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from fournines.clients.demo.guest import status
 from fournines.clients.demo.guest.status import GuestStatus
 from fournines.errors import NinesError
 
-BOUND = 120.0
-"""Seconds for anything awaited: on shared cores a boot takes ten times as long as on idle ones."""
+TIMEOUT_S = 120.0
+"""Seconds for any wait: on shared cores a boot takes ten times as long as on idle ones."""
 
 _Found = TypeVar("_Found")
 
@@ -32,7 +32,7 @@ def free_port(kind: socket.SocketKind = socket.SOCK_STREAM) -> int:
 
 
 class Machine:
-    """One run of QEMU. Its console is collected in `console`."""
+    """One QEMU process. `console` collects its serial output."""
 
     def __init__(self, disk: Path, net: str, port: int = 0) -> None:
         self._port = port
@@ -53,7 +53,7 @@ class Machine:
             stderr=subprocess.STDOUT,
             text=True,
             errors="replace",
-            # Python ignores SIGXFSZ, and so must QEMU when `disk_refuses`.
+            # Python ignores SIGXFSZ, and QEMU must inherit that for `fail_writes`.
             restore_signals=False,
         )
         self._reader = threading.Thread(target=self._read, daemon=True)
@@ -64,87 +64,87 @@ class Machine:
             self.console.append(line.rstrip())
 
     def power_loss(self) -> None:
-        """Gone at once. Safe to repeat."""
+        """Kill QEMU. Idempotent."""
         self._process.kill()
         self._process.wait()
         self._reader.join(10)
 
     def power_button(self) -> None:
-        """As Nova stops a guest: returns when the guest has switched itself off, which it is asked to."""
-        self._told("system_powerdown", {})
-        self._process.wait(BOUND)
+        """Press the ACPI power button, as Nova does, and wait until the guest has powered off."""
+        self._qmp("system_powerdown", {})
+        self._process.wait(TIMEOUT_S)
         self._reader.join(10)
 
-    def disk_refuses(self) -> None:
-        """From now on each write to the disk fails: the process may write to no file."""
+    def fail_writes(self) -> None:
+        """Make every further disk write fail, by a file size limit of 0."""
         resource.prlimit(self._process.pid, resource.RLIMIT_FSIZE, (0, 0))
 
     def plug(self, disk: Path, serial: str) -> None:
-        """While it runs, as Nova attaches a volume."""
+        """Hot-plug a disk, as Nova attaches a volume."""
         file = {"driver": "file", "filename": str(disk)}
-        self._told("blockdev-add", {"driver": "raw", "node-name": "plugged", "file": file})
-        self._told("device_add", {"driver": "virtio-blk-pci", "id": "plugged", "drive": "plugged", "serial": serial})
+        self._qmp("blockdev-add", {"driver": "raw", "node-name": "plugged", "file": file})
+        self._qmp("device_add", {"driver": "virtio-blk-pci", "id": "plugged", "drive": "plugged", "serial": serial})
 
     def unplug(self) -> None:
-        """What was plugged: returns when the guest has let it go, which it is asked to."""
-        self._told("device_del", {"id": "plugged"}, until="DEVICE_DELETED")
-        self._told("blockdev-del", {"node-name": "plugged"})
+        """Hot-unplug that disk, and wait until the guest has released it."""
+        self._qmp("device_del", {"id": "plugged"}, until="DEVICE_DELETED")
+        self._qmp("blockdev-del", {"node-name": "plugged"})
 
-    def _told(self, command: str, arguments: dict[str, Any], until: str = "") -> None:
-        """By QMP, to QEMU itself; with its answer, and that event of the device."""
+    def _qmp(self, command: str, arguments: dict[str, Any], until: str = "") -> None:
+        """Run a QMP command. Waits for its response, and for the plugged device's event `until` if given."""
         with socket.socket(socket.AF_UNIX) as control:
-            control.settimeout(BOUND)
+            control.settimeout(TIMEOUT_S)
             control.connect(self._control)
             with control.makefile("rw") as lines:
-                said = (json.loads(line) for line in lines)
-                next(said)  # its greeting
+                messages = (json.loads(line) for line in lines)
+                next(messages)  # the greeting
                 events: list[dict[str, Any]] = []
-                for execute, given in (("qmp_capabilities", {}), (command, arguments)):
-                    lines.write(json.dumps({"execute": execute, "arguments": given}) + "\n")
+                for execute, parameters in (("qmp_capabilities", {}), (command, arguments)):
+                    lines.write(json.dumps({"execute": execute, "arguments": parameters}) + "\n")
                     lines.flush()
-                    while "event" in (answer := next(said)):
-                        events.append(answer)
-                    assert "return" in answer, answer
+                    while "event" in (response := next(messages)):
+                        events.append(response)
+                    assert "return" in response, response
                 while until and not any(
                     each["event"] == until and each["data"].get("device") == "plugged" for each in events
                 ):
-                    events.append(next(said))
+                    events.append(next(messages))
 
     def get(self, path: str = "/", timeout: float = 10) -> tuple[int, str]:
-        """HTTP's status and body. Raises OSError or HTTPException when there is no answer."""
+        """The HTTP status and body. Raises OSError or HTTPException if there is no response."""
         connection = http.client.HTTPConnection("127.0.0.1", self._port, timeout=timeout)
         with contextlib.closing(connection):
             connection.request("GET", path)
-            answer = connection.getresponse()
-            return answer.status, answer.read().decode()
+            response = connection.getresponse()
+            return response.status, response.read().decode()
 
     def status(self) -> GuestStatus:
         code, body = self.get()
         assert code == 200, body
         return status.parse(body)
 
-    def wait(self, what: str, look: Callable[[], _Found | None]) -> _Found:
-        """What `look` finds, which may raise as long as there is no answer."""
+    def wait(self, what: str, poll: Callable[[], _Found | None]) -> _Found:
+        """Poll until `poll` returns something other than None. Connection errors are retried."""
         last: object = None
-        end = time.monotonic() + BOUND
+        end = time.monotonic() + TIMEOUT_S
         while time.monotonic() < end:
             try:
-                if (found := look()) is not None:
+                if (found := poll()) is not None:
                     return found
             except (OSError, http.client.HTTPException, NinesError) as error:
                 last = error
-            assert self._process.poll() is None, f"QEMU ended: {self.console[-5:]}"
+            assert self._process.poll() is None, f"QEMU exited: {self.console[-5:]}"
             time.sleep(0.1)
         raise AssertionError(
-            f"{what}: not within {BOUND:g} s; {last!r}; the console:\n" + "\n".join(self.console[-30:])
+            f"timed out after {TIMEOUT_S:g} s waiting for {what}; {last!r}; console:\n" + "\n".join(self.console[-30:])
         )
 
-    def wait_status(self, what: str, good: Callable[[GuestStatus], bool]) -> GuestStatus:
-        def look() -> GuestStatus | None:
+    def wait_status(self, what: str, condition: Callable[[GuestStatus], bool]) -> GuestStatus:
+        def poll() -> GuestStatus | None:
             seen = self.status()
-            return seen if good(seen) else None
+            return seen if condition(seen) else None
 
-        return self.wait(what, look)
+        return self.wait(what, poll)
 
     def wait_line(self, part: str) -> str:
         return self.wait(part, lambda: next((line for line in self.console if part in line), None))
@@ -152,18 +152,18 @@ class Machine:
 
 @contextlib.contextmanager
 def machine(disk: Path, *more: str, net: str = "") -> Generator[Machine]:
-    """QEMU over that disk; it ends with a power loss. `more` goes to QEMU's own network, unless `net` is another."""
+    """Boot that disk, and kill QEMU on exit. `more`: options for QEMU's user network, which `net` replaces."""
     port = free_port()
-    own = ",".join(["user", "restrict=on", f"hostfwd=tcp:127.0.0.1:{port}-:80", *more])
-    made = Machine(disk, net or own, port)
+    user_net = ",".join(["user", "restrict=on", f"hostfwd=tcp:127.0.0.1:{port}-:80", *more])
+    guest = Machine(disk, net or user_net, port)
     try:
-        yield made
+        yield guest
     finally:
-        made.power_loss()
+        guest.power_loss()
 
 
-def copied(image: Path, to: Path, size: int | None = None) -> Path:
-    """A disk of that image's content, larger when `size` (bytes) says so: as Nova and Cinder make them."""
+def copy_disk(image: Path, to: Path, size: int | None = None) -> Path:
+    """Copy the image to a disk, optionally grown to `size` bytes, as Nova and Cinder do."""
     subprocess.run(["cp", "--sparse=always", image, to], check=True, timeout=60)
     if size:
         os.truncate(to, size)

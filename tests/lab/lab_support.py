@@ -1,4 +1,7 @@
-"""A small cloud without services for the lab's own tests; as a program, `up NAME NUMBER` in a process to be killed."""
+"""A small cloud without services, for tests of the lab itself.
+
+As a program, `up|down NAME NUMBER` runs that verb in a process that a test can kill.
+"""
 
 from __future__ import annotations
 
@@ -16,16 +19,16 @@ from fournines.state import State
 
 NETWORKS = ("management", "tunnel", "storage", "external")
 PACKAGES = ("fence-agents-redfish",)
-"""The agent under test; no service."""
+"""Only the fence agent under test."""
 
 
 def cloud(name: str, number: int, hosts: int = 3, key: Path | None = None) -> Cloud:
-    """A cloud in 10.NUMBER.0.0/16; with a key, one that is reached by ssh."""
+    """A cloud in 10.NUMBER.0.0/16. With a key, it uses the SSH provider."""
     networks = {
         network: Network(network, IPv4Network(f"10.{number}.{i}.0/24"), None, IPv4Address(f"10.{number}.{i}.1"), 1500)
         for i, network in enumerate(NETWORKS)
     }
-    made = tuple(
+    members = tuple(
         Host(
             name=f"c{index}",
             index=index,
@@ -40,14 +43,14 @@ def cloud(name: str, number: int, hosts: int = 3, key: Path | None = None) -> Cl
         )
         for index in range(1, hosts + 1)
     )
-    return Cloud(name, "RegionOne", "cell1", 0.999, "ssh" if key else "lab", networks, made, {})
+    return Cloud(name, "RegionOne", "cell1", 0.999, "ssh" if key else "lab", networks, members, {})
 
 
 def traces(root: Path, labs: Sequence[str]) -> list[str]:
-    """What these labs of that state folder left on this machine, searched for without the lab's own code for it."""
+    """Everything that these labs left on this machine, found independently of the lab's own cleanup code."""
     names = [Names(lab, root) for lab in labs]
     prefix = names[0].prefix
-    assert prefix.startswith("nines-"), "a state folder of the test's own"
+    assert prefix.startswith("nines-"), "the test needs its own state folder"
 
     def lines(*argv: str) -> list[str]:
         return subprocess.run(argv, capture_output=True, text=True, check=True).stdout.splitlines()
@@ -69,11 +72,11 @@ def _processes(prefix: str, root: str) -> list[str]:
     for path in Path("/proc").glob("[0-9]*"):
         try:
             inside = f"/{prefix}." in (path / "cgroup").read_text()
-            words = (path / "cmdline").read_bytes().decode(errors="replace").replace("\0", " ")
+            command = (path / "cmdline").read_bytes().decode(errors="replace").replace("\0", " ")
         except OSError:
             continue
-        if inside or root in words:
-            found.append(f"{path.name}: {words}")
+        if inside or root in command:
+            found.append(f"{path.name}: {command}")
     return found
 
 

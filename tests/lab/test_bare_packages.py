@@ -1,11 +1,11 @@
-"""Debian's real apt and dpkg on one bare host: an installation cut off by a power loss, and a script that fails."""
+"""Real apt and dpkg on one bare host: a power loss during an installation, and a failing maintainer script."""
 
 import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from bare_hosts import BareHost, Rack
-from standing_lab import until
+from running_lab import wait_until
 
 from fournines.deploy.agent.packages import LOG
 from fournines.deploy.transport import call
@@ -40,10 +40,10 @@ def install(host, *names):
 def test_an_installation_is_finished_after_a_power_loss(host):
     log = host.machine.folder / "upper" / LOG.lstrip("/")
     with ThreadPoolExecutor(1) as pool:
-        cut_off = pool.submit(install, host, "polkitd", "memcached")
-        until(lambda: log.exists() and log.read_text().count("Unpacking ") > 2, "dpkg to unpack", 600)
+        interrupted = pool.submit(install, host, "polkitd", "memcached")
+        wait_until(lambda: log.exists() and log.read_text().count("Unpacking ") > 2, "dpkg to unpack", 600)
         host.power_off()
-        assert isinstance(cut_off.exception(), HostError)
+        assert isinstance(interrupted.exception(), HostError)
     host.power_on()
     assert run(host, ["dpkg", "--audit"]) != ""
     install(host, "polkitd", "memcached")
@@ -52,7 +52,7 @@ def test_an_installation_is_finished_after_a_power_loss(host):
     assert "org.freedesktop.systemd1.manage-units" in run(host, ["pkaction"]), "polkit is on the system bus"
 
 
-def test_a_failing_maintainer_script_is_quoted_and_the_next_run_goes_on(host):
+def test_a_failing_maintainer_script_is_quoted_and_the_next_run_succeeds(host):
     run(host, ["mkdir", "/etc/passwd.lock"])
     with pytest.raises(HostError) as caught:
         install(host, "memcached")

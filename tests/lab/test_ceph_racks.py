@@ -1,4 +1,4 @@
-"""Ceph where a rack is what fails, its journals on faster devices: a lab of storage hosts alone."""
+"""Ceph with racks as failure domains and separate DB devices, in a lab of storage hosts only."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from standing_lab import changed, until, with_services
+from running_lab import wait_until, with_services, write_edited
 
 from fournines.deploy.apply import apply
 from fournines.deploy.stages import masked, packages, stages
@@ -29,9 +29,9 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
 
-# Of no file in clouds/: a killed test's lab is taken down by its name.
+# Not used by any file in clouds/: the lab of a killed test is removed by this name.
 NAME, NUMBER = "test-racks", 77
-ANOTHER = """
+EXTRA_HOST = """
   s4:
     roles: [storage]
     rack: r3
@@ -43,46 +43,45 @@ ANOTHER = """
 
 
 @dataclass(frozen=True)
-class Racked:
-    """The storage hosts of a design."""
+class Cluster:
+    """The storage hosts of the test's cloud."""
 
     hosts: Fleet
 
     def on(self, host: str, *command: str, stdin: str = "") -> str:
         return run(self.hosts[host], command, stdin=stdin)
 
-    def ask(self, *words: str) -> Any:
-        return json.loads(self.on("s1", "ceph", *words, "--format", "json"))
+    def ceph_json(self, *args: str) -> Any:
+        return json.loads(self.on("s1", "ceph", *args, "--format", "json"))
 
-    def placed(self) -> list[dict[str, Any]]:
-        """Every placement group: its state, and the OSDs that have its copies."""
-        return self.ask("pg", "dump", "pgs_brief")["pg_stats"]
+    def placement_groups(self) -> list[dict[str, Any]]:
+        """Every placement group, with its state and OSDs."""
+        return self.ceph_json("pg", "dump", "pgs_brief")["pg_stats"]
 
-    def with_copies(self) -> set[int]:
-        return {osd for group in self.placed() for osd in group["acting"]}
+    def acting_osds(self) -> set[int]:
+        return {osd for group in self.placement_groups() for osd in group["acting"]}
 
-    def settle(self) -> None:
-        """Until all copies are where they belong."""
-        until(
-            lambda: {group["state"] for group in self.placed()} == {"active+clean"},
+    def wait_clean(self) -> None:
+        """Wait until all placement groups are active+clean."""
+        wait_until(
+            lambda: {group["state"] for group in self.placement_groups()} == {"active+clean"},
             "all placement groups to be clean",
             300,
         )
 
-    def racks_of_copies(self) -> set[tuple[str, ...]]:
-        """Of the placement groups, each way that their copies lie."""
-        nodes = {node["id"]: node for node in self.ask("osd", "tree")["nodes"]}
-        above = {child: node for node in nodes.values() for child in node.get("children", ())}
-        rack = {osd: above[above[osd]["id"]]["name"] for osd, node in nodes.items() if node["type"] == "osd"}
-        return {tuple(sorted(rack[osd] for osd in group["acting"])) for group in self.placed()}
+    def replica_racks(self) -> set[tuple[str, ...]]:
+        """The distinct combinations of racks that hold a placement group's replicas."""
+        nodes = {node["id"]: node for node in self.ceph_json("osd", "tree")["nodes"]}
+        parent = {child: node for node in nodes.values() for child in node.get("children", ())}
+        rack = {osd: parent[parent[osd]["id"]]["name"] for osd, node in nodes.items() if node["type"] == "osd"}
+        return {tuple(sorted(rack[osd] for osd in group["acting"])) for group in self.placement_groups()}
 
 
-def built(file: Path, folder: Path, more: str = "") -> Racked:
-    """The standing lab's design with racks as failure domains and these hosts besides: its storage, with one pool, all
-    of it clean."""
+def build(file: Path, folder: Path, more: str = "") -> Cluster:
+    """Build only the storage of the test cloud, with rack failure domains, the hosts in `more` and one clean pool."""
     text = with_services(file.read_text() + more, "  ceph: {failure_domain: rack}\n")
     faster = ("disks: {a: {}, b: {}}", "disks: {a: {db_gigabytes: 1}, b: {db_gigabytes: 1}}")
-    design = changed(
+    design = write_edited(
         text, folder / "racks.yaml", ("name: test\n", f"name: {NAME}\n"), ("10.75.", f"10.{NUMBER}."), faster
     )
     whole, state = load(design, catalogue()), State(NAME)
@@ -90,11 +89,11 @@ def built(file: Path, folder: Path, more: str = "") -> Racked:
     cloud = replace(whole, hosts=whole.having("storage"), services={name: whole.services[name] for name in names})
     lab.up(cloud, packages(whole), masked(whole), state, silent)
     pool = ceph.provide(cloud, state.vault(), "this test", pools=[ceph.Pool("blocks")], users={})
-    made = Stage(name="pool", after=("ceph-osd",), parts=(), steps=(pool,))
-    racked = Racked(fleet(cloud, state))
-    apply((*stages(cloud, state.vault()), made), racked.hosts, silent, state.journal)
-    racked.settle()
-    return racked
+    pool_stage = Stage(name="pool", after=("ceph-osd",), parts=(), steps=(pool,))
+    cluster = Cluster(fleet(cloud, state))
+    apply((*stages(cloud, state.vault()), pool_stage), cluster.hosts, silent, state.journal)
+    cluster.wait_clean()
+    return cluster
 
 
 @pytest.fixture
@@ -104,28 +103,28 @@ def folder(lab_state: None, tmp_path: Path) -> Generator[Path]:
     lab.down(NAME, State(NAME), silent)
 
 
-def test_a_rack_is_lost_and_no_data_with_it(file: Path, folder: Path) -> None:
-    """Nor does a host that joins its rack later bring two copies together."""
-    racked = built(file, folder)
-    assert racked.racks_of_copies() == {("r1", "r2", "r3")}
-    assert [osd["bluefs_dedicated_db"] for osd in racked.ask("osd", "metadata")] == ["1"] * 6, (
-        "a journal on a slow disk"
+def test_losing_a_rack_loses_no_data(file: Path, folder: Path) -> None:
+    """Also checks that adding a host to a rack never puts two replicas in that rack."""
+    cluster = build(file, folder)
+    assert cluster.replica_racks() == {("r1", "r2", "r3")}
+    assert [osd["bluefs_dedicated_db"] for osd in cluster.ceph_json("osd", "metadata")] == ["1"] * 6, (
+        "an OSD has no dedicated DB device"
     )
-    racked.on("s1", "rados", "--pool", "blocks", "put", "before", "-", stdin="three racks")
+    cluster.on("s1", "rados", "--pool", "blocks", "put", "before", "-", stdin="three racks")
 
-    racked = built(file, folder, ANOTHER)
-    joined = set(racked.ask("osd", "ls")) - set(range(6))
+    cluster = build(file, folder, EXTRA_HOST)
+    joined = set(cluster.ceph_json("osd", "ls")) - set(range(6))
     assert len(joined) == 2
-    # Managers hear of a new place of copies every few seconds.
-    until(lambda: bool(joined & racked.with_copies()), "copies to move to the new host", 300)
-    racked.settle()
-    assert racked.racks_of_copies() == {("r1", "r2", "r3")}
+    # Managers learn of new placements only every few seconds.
+    wait_until(lambda: bool(joined & cluster.acting_osds()), "replicas to move to the new host", 300)
+    cluster.wait_clean()
+    assert cluster.replica_racks() == {("r1", "r2", "r3")}
 
     for host in ("s3", "s4"):
-        victim = racked.hosts[host]
+        victim = cluster.hosts[host]
         assert isinstance(victim, Power)
         victim.power_off()
     pool = ("timeout", "90", "rados", "--pool", "blocks")
-    assert racked.on("s1", *pool, "get", "before", "-") == "three racks"
-    racked.on("s1", *pool, "put", "after", "-", stdin="two racks")
-    assert racked.on("s2", *pool, "get", "after", "-") == "two racks"
+    assert cluster.on("s1", *pool, "get", "before", "-") == "three racks"
+    cluster.on("s1", *pool, "put", "after", "-", stdin="two racks")
+    assert cluster.on("s2", *pool, "get", "after", "-") == "two racks"

@@ -1,4 +1,4 @@
-"""The whole cloud of the README's first command: what stands, what a second run does, what a change does."""
+"""The cloud that `nines up` builds: its status, idempotence, drift and changes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from standing_lab import REPOSITORY, Standing, until
+from running_lab import REPOSITORY, RunningLab, wait_until
 
 from fournines.deploy import stages
 from fournines.deploy.agent.oslo import parsed
@@ -42,11 +42,11 @@ UNITS = (
 )
 
 
-def oslo_files(standing: Standing, host: str) -> list[File]:
-    """Every rendered oslo file of that host, whatever service it is of."""
+def oslo_files(lab: RunningLab, host: str) -> list[File]:
+    """All rendered oslo.config files of that host."""
     return [
         resource
-        for stage in stages.stages(standing.cloud, standing.state.vault())
+        for stage in stages.stages(lab.cloud, lab.state.vault())
         for part in stage.parts
         if part.host == host
         for resource in part.resources
@@ -54,45 +54,45 @@ def oslo_files(standing: Standing, host: str) -> list[File]:
     ]
 
 
-def validated(standing: Standing, host: str, file: File, path: str) -> list[str]:
-    """What oslo.config's own validator says against that file, as `section/option`."""
-    words = [f"--namespace={name}" for name in file.oslo]
-    # Sections that a file names itself are in no list of options; `oslo_groups` says what is in them.
-    words += [f"--exclude-group={section}" for section, _ in file.oslo_groups]
+def rejected_options(lab: RunningLab, host: str, file: File, path: str) -> list[str]:
+    """The options in that file that oslo-config-validator rejects, as `section/option`."""
+    args = [f"--namespace={name}" for name in file.oslo]
+    # The validator does not know sections that the file defines itself; `oslo_groups` lists them.
+    args += [f"--exclude-group={section}" for section, _ in file.oslo_groups]
     command = f'exit=0; oslo-config-validator "$@" --input-file {path} 2>&1 || exit=$?; echo "exit $exit"'
-    # An import of Cinder is 3 s of CPU, which a machine that tests share may take minutes for.
-    told = run(standing.fleet[host], ["sh", "-c", command, "sh", *words], timeout=300).splitlines()
-    wrong = [line.split()[0].removeprefix("ERROR:root:") for line in told if "not part of the sample config" in line]
-    assert told[-1] == ("exit 1" if wrong else "exit 0"), told
+    # Importing Cinder takes 3 s of CPU, which can be minutes on a shared machine.
+    output = run(lab.fleet[host], ["sh", "-c", command, "sh", *args], timeout=300).splitlines()
+    wrong = [line.split()[0].removeprefix("ERROR:root:") for line in output if "not part of the sample config" in line]
+    assert output[-1] == ("exit 1" if wrong else "exit 0"), output
     return wrong
 
 
-def starts(standing: Standing) -> dict[tuple[str, str], str]:
-    """(host, unit) -> which activation of it this is: another one after any restart."""
+def invocation_ids(lab: RunningLab) -> dict[tuple[str, str], str]:
+    """(host, unit) -> its InvocationID, which changes with every restart."""
     command = ("systemctl", "show", "--value", "-p", "InvocationID", *UNITS)
     found: dict[tuple[str, str], str] = {}
     for host in HOSTS:
-        for unit, activation in zip(UNITS, standing.on(host, *command).split(), strict=True):
+        for unit, activation in zip(UNITS, lab.on(host, *command).split(), strict=True):
             found[host, unit] = activation
     return found
 
 
-def test_status_says_that_all_is_well(standing: Standing):
-    standing.well()
-    status = standing.json("status")
+def test_status_is_healthy(lab: RunningLab):
+    lab.wait_healthy()
+    status = lab.json("status")
     assert status["ok"] is True
     assert status["problems"] == []
     assert len(status["vip"]["holders"]) == 1
-    for host in standing.cloud.hosts:
+    for host in lab.cloud.hosts:
         services = status["hosts"][host.name]["services"]
-        assert set(services) == {name for name, each in standing.cloud.services.items() if host in each.hosts}
+        assert set(services) == {name for name, each in lab.cloud.services.items() if host in each.hosts}
         assert all(service["ok"] for service in services.values())
     writers = {status["hosts"][host]["services"]["galera"]["facts"]["writer"] for host in HOSTS}
-    assert len(writers) == 1, "every host's database proxy leads to the same writer"
+    assert len(writers) == 1, "the hosts' database proxies use different writers"
 
 
-def test_a_stock_client_gets_a_token(standing: Standing):
-    path = standing.json("status")["clouds_yaml"]
+def test_a_stock_client_gets_a_token(lab: RunningLab):
+    path = lab.json("status")["clouds_yaml"]
     assert os.stat(path).st_mode & 0o777 == 0o600
     token = subprocess.run(
         [REPOSITORY / ".venv/bin/openstack", "--os-cloud", "test", "token", "issue", "-f", "json"],
@@ -106,43 +106,43 @@ def test_a_stock_client_gets_a_token(standing: Standing):
     assert json.loads(token.stdout)["id"].startswith("gAAAA"), "a fernet token"
 
 
-def test_a_second_apply_changes_nothing_and_restarts_nothing(standing: Standing):
-    before = starts(standing)
-    applied = standing.json("apply")
+def test_a_second_apply_changes_nothing_and_restarts_nothing(lab: RunningLab):
+    before = invocation_ids(lab)
+    applied = lab.json("apply")
     assert applied["changes"] == applied["moved"] == applied["steps"] == []
-    assert standing.json("plan")["changes"] == []
-    assert starts(standing) == before
+    assert lab.json("plan")["changes"] == []
+    assert invocation_ids(lab) == before
 
 
-def test_drift_is_shown_and_mended_without_a_restart(standing: Standing):
-    """No daemon has read what somebody wrote into its files since it was started: there is nothing to restart."""
-    standing.on("c2", "sh", "-c", "echo '-c 77' >> /etc/memcached.conf")
-    standing.on("c2", "sh", "-c", "echo 'debug = true' >> /etc/keystone/keystone.conf")
-    before = starts(standing)
-    shown = standing.nines("plan").stdout
+def test_drift_is_shown_and_repaired_without_a_restart(lab: RunningLab):
+    """No daemon has loaded the edited files, so nothing needs a restart."""
+    lab.on("c2", "sh", "-c", "echo '-c 77' >> /etc/memcached.conf")
+    lab.on("c2", "sh", "-c", "echo 'debug = true' >> /etc/keystone/keystone.conf")
+    before = invocation_ids(lab)
+    shown = lab.nines("plan").stdout
     assert "-c 77" in shown, "a unified diff"
     assert "secret changed" in shown
     assert "debug = true" not in shown, "keystone.conf holds a password: its diff is masked"
-    standing.nines("apply")
-    assert "-c 77" not in standing.on("c2", "cat", "/etc/memcached.conf")
-    assert standing.json("plan")["changes"] == []
-    assert starts(standing) == before
+    lab.nines("apply")
+    assert "-c 77" not in lab.on("c2", "cat", "/etc/memcached.conf")
+    assert lab.json("plan")["changes"] == []
+    assert invocation_ids(lab) == before
 
 
-def test_a_daemon_that_was_started_with_what_somebody_wrote_is_started_again(standing: Standing):
+def test_a_daemon_that_loaded_a_drifted_file_is_restarted(lab: RunningLab):
     def arguments() -> str:
-        return standing.on("c2", "ps", "-o", "args=", "-p", standing.main_process("c2", "memcached.service"))
+        return lab.on("c2", "ps", "-o", "args=", "-p", lab.main_pid("c2", "memcached.service"))
 
-    standing.on("c2", "sh", "-c", "echo '-c 77' >> /etc/memcached.conf; systemctl restart memcached")
-    # Debian's wrapper reads the file, and becomes memcached only then.
-    until(lambda: "-c 77" in arguments(), "memcached to run with what was written", 60)
-    moved = standing.json("apply")["moved"]
+    lab.on("c2", "sh", "-c", "echo '-c 77' >> /etc/memcached.conf; systemctl restart memcached")
+    # Debian's wrapper reads the file first, and only then execs memcached.
+    wait_until(lambda: "-c 77" in arguments(), "memcached to run with the edited option", 60)
+    moved = lab.json("apply")["moved"]
     assert [(move["unit"], move["action"]) for move in moved] == [("memcached.service", "restart")]
     assert "-l 127.0.0.1:11211" in arguments()
     assert "-c 77" not in arguments()
 
 
-_GONE = """
+_REMOVED_HOST_ROWS = """
 INSERT INTO nova.services (created_at, updated_at, last_seen_up, host, `binary`, topic, report_count, disabled,
         forced_down, version, uuid, deleted)
     SELECT created_at, created_at, '2026-01-01', 'gone', `binary`, topic, 1, 0, 0, version, UUID(), 0
@@ -153,36 +153,36 @@ INSERT INTO cinder.services (created_at, updated_at, host, `binary`, topic, repo
 """
 
 
-def test_daemons_of_a_host_that_left_are_forgotten(standing: Standing):
-    """They were down for ever, and `nines up` waited for them."""
-    standing.on("c1", "mariadb", stdin=_GONE)
-    assert len(standing.json("apply")["steps"]) == 2
+def test_service_records_of_a_removed_host_are_deleted(lab: RunningLab):
+    """Otherwise they stay down forever, and `nines up` waits for them."""
+    lab.on("c1", "mariadb", stdin=_REMOVED_HOST_ROWS)
+    assert len(lab.json("apply")["steps"]) == 2
     for service in ("nova", "cinder"):
         rows = f"SELECT host, deleted <> 0 FROM {service}.services WHERE host = 'gone'"
-        assert standing.on("c1", "mariadb", "-N", "-B", "-e", rows).split() in ([], ["gone", "1"])
-    assert standing.json("apply")["steps"] == []
+        assert lab.on("c1", "mariadb", "-N", "-B", "-e", rows).split() in ([], ["gone", "1"])
+    assert lab.json("apply")["steps"] == []
 
 
-def test_a_change_restarts_what_reads_it_one_member_at_a_time(standing: Standing, tmp_path: Path):
-    changed = standing.changed(tmp_path, services="  memcached: {megabytes: 48}\n")
-    before = starts(standing)
+def test_a_change_restarts_only_its_readers_one_member_at_a_time(lab: RunningLab, tmp_path: Path):
+    changed = lab.edited_file(tmp_path, services="  memcached: {megabytes: 48}\n")
+    before = invocation_ids(lab)
     try:
-        applied = json.loads(standing.nines("apply", "--json", file=changed).stdout)
+        applied = json.loads(lab.nines("apply", "--json", file=changed).stdout)
         assert [(move["unit"], move["action"]) for move in applied["moved"]] == [("memcached.service", "restart")] * 3
-        after = starts(standing)
+        after = invocation_ids(lab)
         assert {key for key in before if before[key] != after[key]} == {(host, "memcached") for host in HOSTS}
-        told = [json.loads(line) for line in standing.state.journal.read_text().splitlines()]
-        pid = told[-1]["pid"]
+        output = [json.loads(line) for line in lab.state.journal.read_text().splitlines()]
+        pid = output[-1]["pid"]
         order = [
             (event["host"], event["text"].split()[0])
-            for event in told
+            for event in output
             if event["pid"] == pid
             and event["stage"] == "memcached"
             and event["text"] in ("restart memcached.service", "healthy")
         ]
         assert order == [(host, what) for host in HOSTS for what in ("restart", "healthy")]
     finally:
-        standing.nines("apply")
+        lab.nines("apply")
 
 
 @pytest.mark.parametrize("host", HOSTS)
@@ -198,22 +198,22 @@ def test_a_change_restarts_what_reads_it_one_member_at_a_time(standing: Standing
     ],
     ids=lambda command: " ".join(command[:2]),
 )
-def test_the_daemons_own_checkers_accept_what_was_rendered(built: Standing, host: str, command: tuple[str, ...]):
-    built.on(host, *command)
+def test_the_daemons_own_checkers_accept_the_rendered_files(built_lab: RunningLab, host: str, command: tuple[str, ...]):
+    built_lab.on(host, *command)
 
 
-# The validator knows what a keystoneauth plugin takes in some sections only; `nines` knows it in all with an auth_type.
+# The validator knows keystoneauth's plugin options only in some sections; `nines` knows them in all with an auth_type.
 PLUGIN = {"auth_type", "auth_url", "username", "password", "project_name", "project_domain_name", "user_domain_name"}
 
 
-def test_the_validator_of_oslo_config_accepts_every_rendered_file(built: Standing):
-    """The second witness: `nines` itself refused what its own comparison does not know."""
-    files = oslo_files(built, "c1")
+def test_oslo_config_validator_accepts_every_rendered_file(built_lab: RunningLab):
+    """An independent check of the validation that `nines` does itself."""
+    files = oslo_files(built_lab, "c1")
     assert "/etc/keystone/keystone.conf" in [file.path for file in files]
     wrong = {
         file.path: [
             option
-            for option in validated(built, "c1", file, file.path)
+            for option in rejected_options(built_lab, "c1", file, file.path)
             if not ("auth_type" in parsed(file.content)[option.split("/")[0]] and option.split("/")[1] in PLUGIN)
         ]
         for file in files
@@ -221,44 +221,42 @@ def test_the_validator_of_oslo_config_accepts_every_rendered_file(built: Standin
     assert {path: options for path, options in wrong.items() if options} == {}
 
 
-def test_an_unknown_option_would_be_noticed_by_the_validator_and_is_refused_by_nines(standing: Standing):
-    """Guards the test above: a checker that accepts everything proves nothing."""
-    file = next(file for file in oslo_files(standing, "c1") if file.path == "/etc/keystone/keystone.conf")
+def test_an_unknown_option_is_rejected_by_the_validator_and_by_nines(lab: RunningLab):
+    """Control for the test above: the validator must be able to fail."""
+    file = next(file for file in oslo_files(lab, "c1") if file.path == "/etc/keystone/keystone.conf")
     script = "sed 's/^provider = fernet/providr = fernet/' /etc/keystone/keystone.conf > /tmp/wrong.conf"
-    standing.on("c1", "sh", "-ec", script)
-    assert validated(standing, "c1", file, "/tmp/wrong.conf") == ["token/providr"]
+    lab.on("c1", "sh", "-ec", script)
+    assert rejected_options(lab, "c1", file, "/tmp/wrong.conf") == ["token/providr"]
 
     wrong = replace(file, content=file.content.replace("provider = fernet", "providr = fernet"))
     stage = Stage(name="keystone", after=(), parts=(HostPart(host="c1", resources=(wrong,), health=None),))
-    before = standing.on("c1", "cat", file.path)
+    before = lab.on("c1", "cat", file.path)
     with pytest.raises(HostError, match=r"\[token\] providr in .* of keystone; did you mean provider\?") as caught:
-        plan((stage,), standing.fleet)
+        plan((stage,), lab.fleet)
     assert caught.value.code == "OSLO-OPTION-UNKNOWN"
-    assert standing.on("c1", "cat", file.path) == before
+    assert lab.on("c1", "cat", file.path) == before
 
 
-def test_the_image_brings_what_its_packages_know(standing: Standing):
-    """So that no host spends seconds of CPU on asking them: one look is quick, and none of the hosts wrote it."""
-    assert standing.on("c1", "stat", "-c", "%Y", "/var/lib/fournines/oslo.json") == standing.on(
+def test_the_image_contains_the_oslo_schema(lab: RunningLab):
+    """Generating the schema costs each host seconds of CPU. Equal timestamps show that no host generated it."""
+    assert lab.on("c1", "stat", "-c", "%Y", "/var/lib/fournines/oslo.json") == lab.on(
         "c2", "stat", "-c", "%Y", "/var/lib/fournines/oslo.json"
     )
 
 
-def test_secrets_are_nowhere_but_where_they_belong(standing: Standing):
-    folder = standing.state.folder
+def test_secrets_do_not_leak(lab: RunningLab):
+    folder = lab.state.folder
     vault = json.loads((folder / "vault/secrets.json").read_text())
     assert len(vault) > 8
     for path in (folder / "vault").iterdir():
         assert path.stat().st_mode & 0o077 == 0, path
-    told = (
-        standing.nines("plan").stdout + standing.nines("apply").stderr + standing.nines("status", exits=(0, 1)).stdout
-    )
-    logs = [standing.state.journal, *Path(standing.state.lab).glob("*.log")]
-    told += "".join(path.read_text(errors="replace") for path in logs)
-    for host in standing.cloud.hosts:
-        told += standing.on(host.name, "ps", "-eo", "args", "--no-headers", "-ww")
-        told += standing.on(host.name, "journalctl", "--no-pager", "-b", "-o", "cat")
+    output = lab.nines("plan").stdout + lab.nines("apply").stderr + lab.nines("status", exits=(0, 1)).stdout
+    logs = [lab.state.journal, *Path(lab.state.lab).glob("*.log")]
+    output += "".join(path.read_text(errors="replace") for path in logs)
+    for host in lab.cloud.hosts:
+        output += lab.on(host.name, "ps", "-eo", "args", "--no-headers", "-ww")
+        output += lab.on(host.name, "journalctl", "--no-pager", "-b", "-o", "cat")
     for host in HOSTS:
-        told += standing.on(host, "cibadmin", "--query")
-    shown = [name for name, secret in vault.items() if secret in told]
+        output += lab.on(host, "cibadmin", "--query")
+    shown = [name for name, secret in vault.items() if secret in output]
     assert shown == []

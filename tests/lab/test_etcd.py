@@ -1,4 +1,4 @@
-"""etcd as its clients have it: through their own host's proxy, while members die."""
+"""etcd through each host's local proxy, while members fail."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import os
 import time
 
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 from fournines.errors import HostError
 from fournines.services.etcd import service as etcd
@@ -20,53 +20,53 @@ pytestmark = [
 ]
 
 
-def put(standing: Standing, host: str, value: str, known: bool = True) -> str:
-    """Write through 127.0.0.1 of the host, without a second try. Raises HostError."""
-    files = (f"--cert={etcd.CLIENT_FILE}", f"--key={etcd.CLIENT_FILE}") if known else ()
-    trust = f"--cacert={authority_file(standing.cloud)}"
+def put(lab: RunningLab, host: str, value: str, with_certificate: bool = True) -> str:
+    """Write through the host's local proxy, without retries. Raises HostError."""
+    files = (f"--cert={etcd.CLIENT_FILE}", f"--key={etcd.CLIENT_FILE}") if with_certificate else ()
+    trust = f"--cacert={authority_file(lab.cloud)}"
     url = f"--endpoints=https://127.0.0.1:{etcd.PORT}"
-    return standing.on(host, "etcdctl", url, trust, *files, "--command-timeout=5s", "put", "test/key", value)
+    return lab.on(host, "etcdctl", url, trust, *files, "--command-timeout=5s", "put", "test/key", value)
 
 
-def leader(standing: Standing) -> str:
-    views = standing.views()
+def leader(lab: RunningLab) -> str:
+    views = lab.views()
     facts = [views[host].services["etcd"].facts or {} for host in ("c1", "c2", "c3") if views[host].reachable]
     (found,) = {str(each["leader"]) for each in facts}
     return found
 
 
-def served_again(standing: Standing, host: str, bound: float) -> float:
-    """Seconds until a write is taken."""
+def wait_writable(lab: RunningLab, host: str, timeout: float) -> float:
+    """Retry a write until it succeeds, and return the seconds that took."""
     began = time.monotonic()
     while True:
         with contextlib.suppress(HostError):
-            put(standing, host, "again")
+            put(lab, host, "again")
             return time.monotonic() - began
-        assert time.monotonic() - began < bound, f"no write within {bound:g} s"
+        assert time.monotonic() - began < timeout, f"no write within {timeout:g} s"
 
 
-def test_without_a_certificate_there_is_no_way_in(standing: Standing) -> None:
+def test_a_client_certificate_is_required(lab: RunningLab) -> None:
     for host in ("c1", "c2", "c3"):
-        assert put(standing, host, host).strip() == "OK"
+        assert put(lab, host, host).strip() == "OK"
     with pytest.raises(HostError):
-        put(standing, "c1", "none", known=False)
-    mode = standing.on("c1", "stat", "-c", "%A %U %G", etcd.CLIENT_FILE).split()
+        put(lab, "c1", "none", with_certificate=False)
+    mode = lab.on("c1", "stat", "-c", "%A %U %G", etcd.CLIENT_FILE).split()
     assert mode == ["-rw-r-----", "root", etcd.GROUP]
 
 
-def test_writes_go_on_when_the_leader_is_killed_and_when_its_host_loses_power(standing: Standing) -> None:
-    # An election, and one request that the dead leader took with it.
-    bound = 2 * standing.cloud.timers.etcd_election + 5 + 15
-    killed = leader(standing)
+def test_writes_resume_after_a_kill_or_power_loss_of_the_leader(lab: RunningLab) -> None:
+    # Time for an election, plus one request that was lost with the leader.
+    timeout = 2 * lab.cloud.timers.etcd_election + 5 + 15
+    killed = leader(lab)
     client = next(host for host in ("c1", "c2", "c3") if host != killed)
-    pid = standing.on(killed, "systemctl", "show", "--value", "-p", "MainPID", "etcd.service").strip()
-    standing.on(killed, "kill", "-9", pid)
-    served_again(standing, client, bound)
-    gone = leader(standing)
-    client = next(host for host in ("c1", "c2", "c3") if host != gone)
-    standing.power(gone).power_off()
+    pid = lab.on(killed, "systemctl", "show", "--value", "-p", "MainPID", "etcd.service").strip()
+    lab.on(killed, "kill", "-9", pid)
+    wait_writable(lab, client, timeout)
+    powered_off = leader(lab)
+    client = next(host for host in ("c1", "c2", "c3") if host != powered_off)
+    lab.power(powered_off).power_off()
     try:
-        served_again(standing, client, bound)
-        assert leader(standing) != gone
+        wait_writable(lab, client, timeout)
+        assert leader(lab) != powered_off
     finally:
-        standing.power(gone).power_on()
+        lab.power(powered_off).power_on()

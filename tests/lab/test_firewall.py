@@ -1,4 +1,4 @@
-"""Each host's firewall, tried from network namespaces that are on the lab's networks and are none of its hosts."""
+"""The hosts' firewalls, tested from network namespaces that are on the lab's networks but are not part of the cloud."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Generator
 from dataclasses import dataclass
 
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 from fournines.hosts.lab.names import Names, nic
 from fournines.model.cloud import Role
@@ -20,7 +20,7 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
 
-TRY = """
+CONNECT = """
 import json, socket, sys
 from concurrent.futures import ThreadPoolExecutor
 def one(target):
@@ -36,7 +36,7 @@ with ThreadPoolExecutor(64) as pool:
     print(json.dumps(list(pool.map(one, targets))))
 """
 
-# A socket that believes it has been connected for long, as a client of a VIP whose holder has died.
+# A socket that is established without a handshake, like that of a client whose VIP holder has died.
 LONG_CONNECTED = """
 import socket, sys
 TCP_REPAIR = 19
@@ -55,30 +55,29 @@ with socket.socket() as link:
 """
 
 
-LISTENS: dict[Role, set[int]] = {
+ROLE_PORTS: dict[Role, set[int]] = {
     "control": {2379, 2380, 3306, 4567, 5000, 9200, 25672},
     "network": set(),
     "storage": {3300},
     "compute": {16514},
 }
-"""Ports that hosts of a role have open for others, among more."""
-NOBODYS = 9
-"""No daemon listens there."""
+"""Some of the ports on which hosts of each role listen."""
+UNUSED_PORT = 9
 
 
-def ip(*words: str) -> None:
-    subprocess.run(["ip", *words], check=True, timeout=30)
+def ip(*args: str) -> None:
+    subprocess.run(["ip", *args], check=True, timeout=30)
 
 
 @dataclass(frozen=True)
-class Stranger:
-    """A machine on one network that is none of the cloud's."""
+class Outsider:
+    """A machine on one of the networks that is not part of the cloud."""
 
     netns: str
 
-    def python(self, program: str, *words: str, stdin: str = "") -> str:
+    def python(self, program: str, *args: str, stdin: str = "") -> str:
         return subprocess.run(
-            ["ip", "netns", "exec", self.netns, "python3", "-c", program, *words],
+            ["ip", "netns", "exec", self.netns, "python3", "-c", program, *args],
             input=stdin,
             capture_output=True,
             text=True,
@@ -86,119 +85,128 @@ class Stranger:
             check=True,
         ).stdout
 
-    def tries(self, address: str, ports: set[int]) -> dict[int, str]:
+    def connect(self, address: str, ports: set[int]) -> dict[int, str]:
         """Port -> open, refused or silent."""
         targets = [(address, port) for port in sorted(ports)]
-        return dict(zip(sorted(ports), json.loads(self.python(TRY, stdin=json.dumps(targets))), strict=True))
+        return dict(zip(sorted(ports), json.loads(self.python(CONNECT, stdin=json.dumps(targets))), strict=True))
 
 
 @pytest.fixture(scope="module")
-def strangers(built: Standing) -> Generator[dict[str, Stranger]]:
-    """One on each network, with the subnet's last address."""
-    names, made = Names.of(built.state), dict[str, Stranger]()
-    for network, its in built.cloud.networks.items():
+def outsiders(built_lab: RunningLab) -> Generator[dict[str, Outsider]]:
+    """One outsider on each network, with the subnet's last address."""
+    names, by_network = Names.of(built_lab.state), dict[str, Outsider]()
+    for network, settings in built_lab.cloud.networks.items():
         netns, port = names.netns(f"stranger-{network[:4]}"), f"st_{network[:8]}"
         ip("netns", "add", netns)
-        made[network] = Stranger(netns)
+        by_network[network] = Outsider(netns)
         ip("-netns", netns, "link", "add", "eth0", "type", "veth", "peer", "name", port, "netns", names.fabric)
-        ip("-netns", netns, "address", "add", f"{its.cidr.broadcast_address - 1}/{its.cidr.prefixlen}", "dev", "eth0")
+        ip(
+            "-netns",
+            netns,
+            "address",
+            "add",
+            f"{settings.cidr.broadcast_address - 1}/{settings.cidr.prefixlen}",
+            "dev",
+            "eth0",
+        )
         ip("-netns", netns, "link", "set", "eth0", "up")
         ip("-netns", names.fabric, "link", "set", port, "master", nic(network), "up")
-    yield made
-    for stranger in made.values():
-        ip("netns", "del", stranger.netns)
+    yield by_network
+    for outsider in by_network.values():
+        ip("netns", "del", outsider.netns)
 
 
-def listening(standing: Standing, host: str) -> set[int]:
-    """TCP ports that are open on addresses other than the host's own loopback, by the kernel's word."""
-    lines = standing.on(host, "ss", "-Htln").splitlines()
+def listening(lab: RunningLab, host: str) -> set[int]:
+    """The TCP ports on which the host listens, except on loopback."""
+    lines = lab.on(host, "ss", "-Htln").splitlines()
     return {int(line.split()[3].rsplit(":", 1)[1]) for line in lines if not line.split()[3].startswith("127.")}
 
 
 @pytest.mark.parametrize("network", ["external", "tunnel", "storage"])
-def test_other_networks_reach_nothing_and_hear_nothing(
-    standing: Standing, strangers: dict[str, Stranger], network: str
-) -> None:
-    cloud, stranger = standing.cloud, strangers[network]
+def test_other_networks_get_no_response(lab: RunningLab, outsiders: dict[str, Outsider], network: str) -> None:
+    cloud, outsider = lab.cloud, outsiders[network]
     for host in (host for host in cloud.hosts if network in host.addresses):
-        ports = listening(standing, host.name)
-        assert ports >= {22}.union(*(LISTENS[role] for role in host.roles))
+        ports = listening(lab, host.name)
+        assert ports >= {22}.union(*(ROLE_PORTS[role] for role in host.roles))
         own = str(host.addresses[network])
-        assert set(stranger.tries(own, ports).values()) == {"silent"}
-        # A neighbour may send packets for any address of the host to this interface.
-        ip("-netns", stranger.netns, "route", "replace", host.management, "via", own)
-        assert set(stranger.tries(host.management, ports).values()) == {"silent"}
+        assert set(outsider.connect(own, ports).values()) == {"silent"}
+        # A neighbour can send packets for any of the host's addresses to this interface.
+        ip("-netns", outsider.netns, "route", "replace", host.management, "via", own)
+        assert set(outsider.connect(host.management, ports).values()) == {"silent"}
 
 
-def test_silence_is_the_firewalls_doing(standing: Standing, strangers: dict[str, Stranger]) -> None:
-    """Guards the test above: without the rules the same stranger gets in."""
-    host = standing.cloud.host("c3")
+def test_ports_are_reachable_without_the_firewall(lab: RunningLab, outsiders: dict[str, Outsider]) -> None:
+    """Control for the test above: the same outsider can connect once the rules are removed."""
+    host = lab.cloud.host("c3")
     own = str(host.addresses["external"])
-    standing.on("c3", "systemctl", "stop", "fournines-firewall.service")
+    lab.on("c3", "systemctl", "stop", "fournines-firewall.service")
     try:
-        assert strangers["external"].tries(own, {22}) == {22: "open"}
+        assert outsiders["external"].connect(own, {22}) == {22: "open"}
     finally:
-        standing.on("c3", "systemctl", "start", "fournines-firewall.service")
-    assert strangers["external"].tries(own, {22}) == {22: "silent"}
+        lab.on("c3", "systemctl", "start", "fournines-firewall.service")
+    assert outsiders["external"].connect(own, {22}) == {22: "silent"}
 
 
-def test_the_management_network_reaches_what_is_published_and_is_refused_the_rest_at_once(
-    standing: Standing, strangers: dict[str, Stranger]
+def test_the_management_network_reaches_published_ports_and_others_are_refused(
+    lab: RunningLab, outsiders: dict[str, Outsider]
 ) -> None:
-    cloud, stranger = standing.cloud, strangers["management"]
+    cloud, outsider = lab.cloud, outsiders["management"]
     published = {port for each in cloud.endpoints.values() for port in each.vip_ports if each.public}
-    assert set(stranger.tries(cloud.vip, published).values()) == {"open"}
+    assert set(outsider.connect(cloud.vip, published).values()) == {"open"}
     internal = {port for each in cloud.endpoints.values() for port in each.vip_ports if not each.public}
-    assert set(stranger.tries(cloud.vip, internal).values()) <= {"refused"}
+    assert set(outsider.connect(cloud.vip, internal).values()) <= {"refused"}
     for host in cloud.hosts:
-        seen = stranger.tries(host.management, {*listening(standing, host.name), NOBODYS})
+        seen = outsider.connect(host.management, {*listening(lab, host.name), UNUSED_PORT})
         assert seen.pop(22) == "open"
         assert set(seen.values()) == {"refused"}
 
 
-def test_controllers_reach_each_others_members(standing: Standing) -> None:
-    ports = listening(standing, "c2") - {22}
-    targets = [(standing.cloud.host("c2").management, port) for port in sorted(ports)]
-    seen = json.loads(standing.on("c1", "python3", "-c", TRY, stdin=json.dumps(targets)))
+def test_controllers_reach_each_others_cluster_ports(lab: RunningLab) -> None:
+    ports = listening(lab, "c2") - {22}
+    targets = [(lab.cloud.host("c2").management, port) for port in sorted(ports)]
+    seen = json.loads(lab.on("c1", "python3", "-c", CONNECT, stdin=json.dumps(targets)))
     by_port = dict(zip(sorted(ports), seen, strict=True))
     for port in (2379, 2380, 2381, 3306, 4567, 5000, 9200, 25672):
         assert by_port[port] == "open", by_port
 
 
-def test_other_hosts_reach_a_controllers_broker_alone(standing: Standing) -> None:
-    ports = sorted(listening(standing, "c2") - {22})
-    targets = [(standing.cloud.host("c2").management, port) for port in ports]
-    seen = json.loads(standing.on("s1", "python3", "-c", TRY, stdin=json.dumps(targets)))
+def test_other_hosts_reach_only_a_controllers_broker(lab: RunningLab) -> None:
+    ports = sorted(listening(lab, "c2") - {22})
+    targets = [(lab.cloud.host("c2").management, port) for port in ports]
+    seen = json.loads(lab.on("s1", "python3", "-c", CONNECT, stdin=json.dumps(targets)))
     assert [port for port, how in zip(ports, seen, strict=True) if how == "open"] == [5671]
 
 
-def test_a_client_of_a_vip_that_has_moved_is_reset_at_once(standing: Standing, strangers: dict[str, Stranger]) -> None:
-    """No holder, now or before, knows anything of the connection: without an answer its client would wait for 13 s and
-    more. Each holder that the VIP left on purpose is asked first: one after the first move, two after the second."""
-    cloud, first = standing.cloud, standing.vip_holder()
+def test_a_connection_to_a_moved_vip_is_reset_at_once(lab: RunningLab, outsiders: dict[str, Outsider]) -> None:
+    """No holder knows the connection, and without a reset its client would wait for 13 s or more.
+
+    The packet first passes each former holder that the VIP left in a planned move: one after the first move, two after
+    the second.
+    """
+    cloud, first = lab.cloud, lab.vip_holder()
     others = [host.name for host in cloud.having("control") if host.name != first]
     for other in others:
         move = f"crm_resource --resource vip --move --node {other} && crm_resource --wait"
-        standing.on(other, "sh", "-c", f"{move}; crm_resource --resource vip --clear")
-        assert standing.vip_holder() == other
-        told = strangers["management"].python(LONG_CONNECTED, cloud.vip, str(cloud.endpoints["keystone"].vip_port))
-        assert told.strip() == "reset", other
+        lab.on(other, "sh", "-c", f"{move}; crm_resource --resource vip --clear")
+        assert lab.vip_holder() == other
+        output = outsiders["management"].python(LONG_CONNECTED, cloud.vip, str(cloud.endpoints["keystone"].vip_port))
+        assert output.strip() == "reset", other
 
 
-def test_rules_return_and_connections_live_on(standing: Standing) -> None:
-    """Somebody takes our rules out of the kernel: `plan` shows it, `apply` mends it, and the database loses no peer."""
+def test_deleted_rules_are_restored_without_dropping_connections(lab: RunningLab) -> None:
+    """`plan` shows the missing rules, `apply` restores them, and Galera's connections survive."""
 
     def peers() -> set[str]:
         return {
             " ".join(line.split()[3:5])
-            for line in standing.on("c2", "ss", "-Htn", "sport = 4567 or dport = 4567").splitlines()
+            for line in lab.on("c2", "ss", "-Htn", "sport = 4567 or dport = 4567").splitlines()
         }
 
     before = peers()
     assert before
-    standing.on("c2", "nft", "delete", "table", "inet", "fournines")
-    assert [step["name"] for step in standing.json("plan")["steps"]] == ["load the firewall"]
-    applied = standing.json("apply")
+    lab.on("c2", "nft", "delete", "table", "inet", "fournines")
+    assert [step["name"] for step in lab.json("plan")["steps"]] == ["load the firewall"]
+    applied = lab.json("apply")
     assert applied["steps"] == [{"host": "c2", "name": "load the firewall"}]
-    assert standing.json("plan")["steps"] == []
+    assert lab.json("plan")["steps"] == []
     assert peers() == before

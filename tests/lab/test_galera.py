@@ -1,4 +1,4 @@
-"""Galera's members as they mend themselves, on the standing lab."""
+"""Automatic recovery of Galera members."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from standing_lab import Standing, until
+from galera_support import member_status, wait_for_status
+from running_lab import RunningLab, wait_until
 
 from fournines.hosts import run
 from fournines.services.galera.onhost.galera_rule import FLAP_WINDOW_S
@@ -21,120 +22,115 @@ pytestmark = [
 ]
 
 
-def status(standing: Standing, host: str) -> str:
-    """As its health server tells it: also while mariadbd does not run."""
-    return standing.on(host, "sh", "-c", "curl -s http://$(hostname):9200/synced").strip()
+def accepts_clients(lab: RunningLab, host: str) -> bool:
+    """Whether the member passes the proxies' health check."""
+    return lab.on(host, "sh", "-c", "curl -so /dev/null -w '%{http_code}' http://$(hostname):9200/") == "200"
 
 
-def takes_clients(standing: Standing, host: str) -> bool:
-    """As the proxies ask it."""
-    return standing.on(host, "sh", "-c", "curl -so /dev/null -w '%{http_code}' http://$(hostname):9200/") == "200"
-
-
-def test_a_member_with_a_typo_in_its_configuration_does_not_open_its_data(standing: Standing) -> None:
-    """It did so without Galera, and only a port that the host's proxy held kept it from serving."""
+def test_a_member_with_a_configuration_typo_does_not_open_its_data(lab: RunningLab) -> None:
+    """Otherwise it would start standalone, without Galera."""
     file = "/etc/mysql/mariadb.conf.d/90-fournines.cnf"
-    standing.on("c3", "systemctl", "stop", "mariadb")
-    cursor = standing.on("c3", "journalctl", "-qn0", "--show-cursor").split()[-1]
+    lab.on("c3", "systemctl", "stop", "mariadb")
+    cursor = lab.on("c3", "journalctl", "-qn0", "--show-cursor").split()[-1]
 
-    def said() -> str:
-        return standing.on("c3", "journalctl", "-qu", "mariadb", "--after-cursor", cursor)
+    def output() -> str:
+        return lab.on("c3", "journalctl", "-qu", "mariadb", "--after-cursor", cursor)
 
     try:
-        standing.on("c3", "sed", "-i", "1i a typo {", file)
-        standing.on("c3", "systemctl", "start", "--no-block", "mariadb")
-        until(lambda: said().count("without preceding group") > 1, "two tries that say what is wrong")
-        assert "InnoDB" not in said()
+        lab.on("c3", "sed", "-i", "1i a typo {", file)
+        lab.on("c3", "systemctl", "start", "--no-block", "mariadb")
+        wait_until(lambda: output().count("without preceding group") > 1, "two failed starts that log the error")
+        assert "InnoDB" not in output()
     finally:
-        standing.on("c3", "sed", "-i", "/^a typo {$/d", file)
-    awaited(standing, ["c3"], "Primary Synced")
-    standing.well()
+        lab.on("c3", "sed", "-i", "/^a typo {$/d", file)
+    wait_for_status(lab, ["c3"], "Primary Synced")
+    lab.wait_healthy()
 
 
-def test_a_member_that_left_the_group_for_good_comes_back_by_itself(standing: Standing) -> None:
-    """Galera leaves one so when it could not hand over all that it had missed ("node restart required")."""
-    assert status(standing, "c3") == "running Primary Synced"
-    process = standing.main_process("c3", "mariadb.service")
-    standing.on("c3", "mariadb", "-e", "SET GLOBAL wsrep_cluster_address = ''")
-    # It leaves in steps ("non-Primary Synced" is one), and for good: only another process is a member again.
+def test_a_member_that_left_the_cluster_rejoins(lab: RunningLab) -> None:
+    """Galera leaves a member in this state after an incomplete state transfer ("node restart required")."""
+    assert member_status(lab, "c3") == "running Primary Synced"
+    process = lab.main_pid("c3", "mariadb.service")
+    lab.on("c3", "mariadb", "-e", "SET GLOBAL wsrep_cluster_address = ''")
+    # It leaves in steps, such as "non-Primary Synced". Only a new process can rejoin.
     end = time.monotonic() + 120
-    while (
-        standing.main_process("c3", "mariadb.service") == process or status(standing, "c3") != "running Primary Synced"
-    ):
-        assert time.monotonic() < end, status(standing, "c3")
+    while lab.main_pid("c3", "mariadb.service") == process or member_status(lab, "c3") != "running Primary Synced":
+        assert time.monotonic() < end, member_status(lab, "c3")
         time.sleep(0.5)
-    standing.well()
+    lab.wait_healthy()
 
 
 _CLIENT = "mariadb --defaults-extra-file=/etc/fournines/galera-client.cnf -N -e"
 
 
-def test_clients_stay_when_the_keeper_of_the_writer_dies(standing: Standing) -> None:
-    """Whoever asked for its health was refused for a second: all clients of the cloud were sent to another member, and
-    back. A controller's update ends it too."""
-    writer = standing.on("c1", "sh", "-c", f"{_CLIENT} 'SELECT @@hostname'").strip()
+def test_connections_survive_a_kill_of_the_writers_health_agent(lab: RunningLab) -> None:
+    """If health checks were refused during the agent's restart, all clients would fail over and back.
+
+    Updating a controller also restarts the agent.
+    """
+    writer = lab.on("c1", "sh", "-c", f"{_CLIENT} 'SELECT @@hostname'").strip()
     killed = "sleep 1; systemctl kill --signal=KILL galera-member"
-    said = standing.on(writer, "sh", "-ec", f"{_CLIENT} 'SELECT SLEEP(8)' & {killed}; wait $!")
-    assert said.strip() == "0", "it slept to its end"
-    standing.well()
+    output = lab.on(writer, "sh", "-ec", f"{_CLIENT} 'SELECT SLEEP(8)' & {killed}; wait $!")
+    assert output.strip() == "0", "the query was interrupted"
+    lab.wait_healthy()
 
 
-_ALONE = """table inet nines_test_alone {
+_ISOLATE = """table inet nines_test_alone {
   chain input { type filter hook input priority raw - 10; policy accept; tcp dport 4567 drop; tcp sport 4567 drop; }
 }
 """
 
 
-def test_a_member_that_does_not_find_back_to_its_group_is_started_again(standing: Standing) -> None:
-    """One went on "Joining" for ever, when what it had missed came in part and Galera asked for a restart."""
-    process = standing.main_process("c3", "mariadb.service")
+def test_a_member_that_cannot_rejoin_is_restarted(lab: RunningLab) -> None:
+    """After a partial state transfer, a member can stay "Joining" forever."""
+    process = lab.main_pid("c3", "mariadb.service")
     try:
-        standing.on("c3", "nft", "-f", "-", stdin=_ALONE)
+        lab.on("c3", "nft", "-f", "-", stdin=_ISOLATE)
         end = time.monotonic() + 240
-        while standing.main_process("c3", "mariadb.service") == process:
-            assert time.monotonic() < end, status(standing, "c3")
+        while lab.main_pid("c3", "mariadb.service") == process:
+            assert time.monotonic() < end, member_status(lab, "c3")
             time.sleep(0.5)
     finally:
-        standing.on("c3", "nft", "delete", "table", "inet", "nines_test_alone")
-    awaited(standing, ["c3"], "running Primary Synced")
-    standing.well()
+        lab.on("c3", "nft", "delete", "table", "inet", "nines_test_alone")
+    wait_for_status(lab, ["c3"], "running Primary Synced")
+    lab.wait_healthy()
 
 
-_HANGS = """
+_FREEZE_AND_POLL = """
 systemctl kill --signal=STOP mariadb
 sleep 8
 systemctl kill --signal=CONT mariadb
-well=0 end=$(($(date +%s) + 120))
-while [ $well -lt 40 ] && [ $(date +%s) -lt $end ]; do
+streak=0 end=$(($(date +%s) + 120))
+while [ $streak -lt 40 ] && [ $(date +%s) -lt $end ]; do
   code=$(curl -s -o /dev/null -w '%{http_code}' http://$(hostname):9200/)
-  [ $code = 200 ] && well=$((well + 1)) || well=0
+  [ $code = 200 ] && streak=$((streak + 1)) || streak=0
   echo $code
   sleep 0.1
 done
 """
 
 
-def test_a_member_that_hung_has_clients_again_when_its_group_has_it_back(standing: Standing) -> None:
-    """It takes itself for a member for seconds after: it was given the whole cloud's clients, and answered none."""
-    said = run(standing.fleet["c1"], ["sh", "-c", _HANGS], timeout=200).split()
-    assert said == ["503"] * said.count("503") + ["200"] * 40
-    standing.well()
+def test_a_member_that_hung_gets_clients_only_after_it_has_rejoined(lab: RunningLab) -> None:
+    """For seconds after it resumes, it still reports itself as a member, but cannot serve queries."""
+    output = run(lab.fleet["c1"], ["sh", "-c", _FREEZE_AND_POLL], timeout=200).split()
+    assert output == ["503"] * output.count("503") + ["200"] * 40
+    lab.wait_healthy()
 
 
-def test_a_member_that_lost_its_power_in_a_state_transfer_comes_back(standing: Standing) -> None:
-    """The number of the process that was at it is another's after the boot, and the next transfer waited for that."""
-    process = standing.main_process("c3", "mariadb.service")
-    standing.on("c3", "sh", "-ec", "echo 1 > /var/lib/mysql/wsrep_sst.pid; systemctl kill --signal=KILL mariadb")
+def test_a_member_rejoins_after_power_loss_during_a_state_transfer(lab: RunningLab) -> None:
+    """After a reboot the stale SST pid file names an unrelated process, for which the next transfer would wait."""
+    process = lab.main_pid("c3", "mariadb.service")
+    lab.on("c3", "sh", "-ec", "echo 1 > /var/lib/mysql/wsrep_sst.pid; systemctl kill --signal=KILL mariadb")
     end = time.monotonic() + 240
-    while standing.main_process("c3", "mariadb.service") in (process, "0"):
+    while lab.main_pid("c3", "mariadb.service") in (process, "0"):
         assert time.monotonic() < end
         time.sleep(0.5)
-    awaited(standing, ["c3"], "running Primary Synced")
-    standing.well()
+    wait_for_status(lab, ["c3"], "running Primary Synced")
+    lab.wait_healthy()
 
 
-# As the donor of a transfer does: as soon as somebody listens, and for a while more when that one has ended.
-_KNOCK = """
+# Acts like an SST donor: connects as soon as the joiner listens, and keeps retrying after the joiner has exited.
+_FAKE_DONOR = """
 pem=/etc/mysql/tls/member.pem
 systemctl stop mariadb
 systemctl start --no-block mariadb
@@ -151,18 +147,17 @@ exit 1
 """
 
 
-def test_a_broken_state_transfer_breaks_no_later_one(standing: Standing) -> None:
-    """Its donor knocks for half a minute more. The next transfer took that for its own donor, and ended:
-    a member that lost its power twice in a minute never came back."""
-    assert run(standing.fleet["c3"], ["sh", "-ec", _KNOCK], timeout=300) == ""
-    awaited(standing, ["c3"], "running Primary Synced")
-    ended = standing.on("c3", "systemctl", "show", "--property=NRestarts", "--value", "mariadb")
-    assert ended.strip() == "1", "the broken transfer's own process, and no other"
-    standing.well()
+def test_a_failed_state_transfer_does_not_break_the_next(lab: RunningLab) -> None:
+    """The old donor keeps connecting for half a minute. The next transfer must not mistake it for its own donor."""
+    assert run(lab.fleet["c3"], ["sh", "-ec", _FAKE_DONOR], timeout=300) == ""
+    wait_for_status(lab, ["c3"], "running Primary Synced")
+    ended = lab.on("c3", "systemctl", "show", "--property=NRestarts", "--value", "mariadb")
+    assert ended.strip() == "1", "only the failed transfer may cause a restart"
+    lab.wait_healthy()
 
 
-# On the donor: the joiner is lost while it is handed the state.
-_LOSES = """
+# Run on the donor: cuts it off from the joiner during the transfer.
+_CUT_DURING_SST = """
 end=$(($(date +%s) + 60))
 until pgrep -f '[w]srep_sst_.*donor'; do [ $(date +%s) -lt $end ] || exit 1; sleep 0.1; done
 nft 'table inet nines_test { chain in { type filter hook input priority -300;
@@ -170,76 +165,76 @@ tcp dport 4567 drop; tcp sport 4567 drop; }; }'
 sleep 8
 nft delete table inet nines_test
 """
-_COPIES = "systemctl stop mariadb; rm /var/lib/mysql/grastate.dat; systemctl start --no-block mariadb"
+_FORCE_SST = "systemctl stop mariadb; rm /var/lib/mysql/grastate.dat; systemctl start --no-block mariadb"
 
 
-def test_a_donor_that_lost_its_group_meanwhile_does_not_stay_one(standing: Standing) -> None:
-    """It founds the group anew, was donor in it for ever, and nobody else could take a state from it."""
-    standing.on("c3", "systemctl", "stop", "mariadb")
+def test_a_donor_that_lost_its_cluster_does_not_stay_donor(lab: RunningLab) -> None:
+    """Otherwise it bootstraps a new cluster as Donor/Desynced, and no joiner can get a state transfer from it."""
+    lab.on("c3", "systemctl", "stop", "mariadb")
     try:
         with ThreadPoolExecutor(1) as pool:
-            losing = pool.submit(run, standing.fleet["c1"], ["sh", "-ec", _LOSES], timeout=120)
-            standing.on("c2", "sh", "-ec", _COPIES)
-            losing.result()
+            cutting = pool.submit(run, lab.fleet["c1"], ["sh", "-ec", _CUT_DURING_SST], timeout=120)
+            lab.on("c2", "sh", "-ec", _FORCE_SST)
+            cutting.result()
     finally:
-        standing.on("c3", "systemctl", "start", "--no-block", "mariadb")
-    awaited(standing, ["c1", "c2", "c3"], "running Primary Synced")
-    standing.well()
+        lab.on("c3", "systemctl", "start", "--no-block", "mariadb")
+    wait_for_status(lab, ["c1", "c2", "c3"], "running Primary Synced")
+    lab.wait_healthy()
 
 
 _LOCKS = "FLUSH TABLES WITH READ LOCK; SELECT SLEEP(30); SHOW GLOBAL STATUS LIKE 'wsrep_desync_count'"
 
 
-def test_a_member_whose_tables_are_locked_for_reading_is_left_alone(standing: Standing) -> None:
-    """As backups do. It lags behind like a donor, was taken for one whose transfer had ended, and was shut down."""
-    process = standing.main_process("c3", "mariadb.service")
-    said = standing.on("c3", "mariadb", "-N", "-e", _LOCKS).split()
-    assert said == ["0", "wsrep_desync_count", "1"], "it slept to the end, and lagged"
-    awaited(standing, ["c3"], "running Primary Synced")
-    assert standing.main_process("c3", "mariadb.service") == process
-    standing.well()
+def test_a_member_under_a_global_read_lock_is_not_restarted(lab: RunningLab) -> None:
+    """Backups take this lock. The member is then desynced, and must not be mistaken for a stuck donor."""
+    process = lab.main_pid("c3", "mariadb.service")
+    output = lab.on("c3", "mariadb", "-N", "-e", _LOCKS).split()
+    assert output == ["0", "wsrep_desync_count", "1"], "the query must finish, with the member desynced"
+    wait_for_status(lab, ["c3"], "running Primary Synced")
+    assert lab.main_pid("c3", "mariadb.service") == process
+    lab.wait_healthy()
 
 
 _STUCK = "/run/systemd/system/mariadb.service.d/nines-test.conf"
-# What Galera did on busy cores after a blackout: it had joined a group that was no more, and waited.
-_SLEEPS = f"""
+# Simulates Galera on busy cores after a blackout: it waits forever to join a cluster that no longer exists.
+_HANG_AT_START = f"""
 systemctl stop mariadb
 mkdir -p $(dirname {_STUCK})
 printf '[Service]\\nExecStart=\\nExecStart=/usr/bin/sleep infinity\\n' > {_STUCK}
 systemctl daemon-reload
 systemctl start --no-block mariadb
 """
-_WAKES = f"rm -f {_STUCK}; systemctl daemon-reload; systemctl kill --signal=KILL mariadb"
+_UNDO_HANG = f"rm -f {_STUCK}; systemctl daemon-reload; systemctl kill --signal=KILL mariadb"
 
 
-def until_all(standing: Standing, hosts: tuple[str, ...], wanted: str, within_s: float) -> None:
+def wait_for_exact_status(lab: RunningLab, hosts: tuple[str, ...], wanted: str, within_s: float) -> None:
     end = time.monotonic() + within_s
-    while (seen := {host: status(standing, host) for host in hosts}) != dict.fromkeys(hosts, wanted):
+    while (seen := {host: member_status(lab, host) for host in hosts}) != dict.fromkeys(hosts, wanted):
         assert time.monotonic() < end, seen
         time.sleep(0.5)
 
 
-def test_nobody_waits_for_a_member_that_joins_a_group_that_is_no_more(standing: Standing) -> None:
-    """The others may not found one while a member starts, and it waited for them: for ever."""
+def test_a_member_stuck_joining_a_dead_cluster_does_not_block_bootstrap(lab: RunningLab) -> None:
+    """The others must not bootstrap while a member is starting, and that member waits for them: a deadlock."""
     try:
-        standing.on("c2", "sh", "-ec", _SLEEPS)
-        until_all(standing, ("c2",), "starting", 60)
+        lab.on("c2", "sh", "-ec", _HANG_AT_START)
+        wait_for_exact_status(lab, ("c2",), "starting", 60)
         end = time.monotonic() + 30
-        # It says so a moment before it does.
-        while (process := standing.main_process("c2", "mariadb.service")) == "0":
+        # The member reports "starting" just before its process exists.
+        while (process := lab.main_pid("c2", "mariadb.service")) == "0":
             assert time.monotonic() < end
             time.sleep(0.1)
         time.sleep(40)
-        assert standing.main_process("c2", "mariadb.service") == process, (
-            "ended, while there was a group that it could join"
+        assert lab.main_pid("c2", "mariadb.service") == process, (
+            "mariadbd was stopped although there was a cluster to join"
         )
         for host in ("c1", "c3"):
-            standing.on(host, "systemctl", "kill", "--signal=KILL", "mariadb")
-        until_all(standing, ("c1", "c3"), "running Primary Synced", 240)
+            lab.on(host, "systemctl", "kill", "--signal=KILL", "mariadb")
+        wait_for_exact_status(lab, ("c1", "c3"), "running Primary Synced", 240)
     finally:
-        standing.on("c2", "sh", "-ec", _WAKES)
-    until_all(standing, ("c1", "c2", "c3"), "running Primary Synced", 240)
-    standing.well()
+        lab.on("c2", "sh", "-ec", _UNDO_HANG)
+    wait_for_exact_status(lab, ("c1", "c2", "c3"), "running Primary Synced", 240)
+    lab.wait_healthy()
 
 
 _CUT = "nines_test_galera"
@@ -257,55 +252,53 @@ _MUTE = """table inet {table} {{
 """
 
 
-def log_in(standing: Standing, host: str, file: str) -> None:
-    """An option file for clients of the database there."""
-    login = f"[client]\nuser = keystone\npassword = {standing.state.vault().password('database keystone')}\n"
-    standing.on(host, "sh", "-c", f"umask 77; cat > {file}", stdin=login)
+def write_login(lab: RunningLab, host: str, file: str) -> None:
+    """Write an option file for database clients on that host."""
+    login = f"[client]\nuser = keystone\npassword = {lab.state.vault().password('database keystone')}\n"
+    lab.on(host, "sh", "-c", f"umask 77; cat > {file}", stdin=login)
 
 
-def transaction(standing: Standing, host: str, first: str) -> tuple[str, str, str]:
-    """One that has written, and says no more: (the writer, its session there, its port on that host)."""
-    log_in(standing, host, f"/run/{_SESSION}.cnf")
-    standing.on(
-        host, "systemd-run", "--collect", "--unit", _SESSION, "sh", "-c", _OPEN.format(unit=_SESSION, first=first)
-    )
+def open_transaction(lab: RunningLab, host: str, first: str) -> tuple[str, str, str]:
+    """Open a transaction that writes a row and then idles. Returns (writer, session id, client port)."""
+    write_login(lab, host, f"/run/{_SESSION}.cnf")
+    lab.on(host, "systemd-run", "--collect", "--unit", _SESSION, "sh", "-c", _OPEN.format(unit=_SESSION, first=first))
     end = time.monotonic() + 60
-    while not (session := standing.on(host, "cat", f"/run/{_SESSION}").strip()).isdigit():
+    while not (session := lab.on(host, "cat", f"/run/{_SESSION}").strip()).isdigit():
         assert time.monotonic() < end, session
         time.sleep(0.2)
     for writer in ("c1", "c2", "c3"):
         query = f"SELECT host FROM information_schema.processlist WHERE id = {session} AND user = 'keystone'"
-        if client := standing.on(writer, "mariadb", "-N", "-e", query).strip():
+        if client := lab.on(writer, "mariadb", "-N", "-e", query).strip():
             return writer, session, client.rpartition(":")[2]
-    raise AssertionError(f"nobody has session {session}")
+    raise AssertionError(f"no member has session {session}")
 
 
-def written(standing: Standing, writer: str, session: str) -> int:
-    """Rows that the transaction of that session has locked by writing them; 0: there is none any more."""
+def modified_rows(lab: RunningLab, writer: str, session: str) -> int:
+    """The number of rows that the session's transaction has modified; 0 once the transaction has ended."""
     query = f"SELECT SUM(trx_rows_modified) FROM information_schema.innodb_trx WHERE trx_mysql_thread_id = {session}"
-    return int(standing.on(writer, "mariadb", "-N", "-e", query).strip().replace("NULL", "0"))
+    return int(lab.on(writer, "mariadb", "-N", "-e", query).strip().replace("NULL", "0"))
 
 
-@pytest.mark.parametrize("gone", [True, False], ids=["gone without a word", "hangs"])
-def test_a_client_does_not_hold_its_locks_for_ever(standing: Standing, gone: bool) -> None:
-    """Seen for 17 minutes, after three of ten packets to the writer had been lost: its proxy's goodbye was one."""
+@pytest.mark.parametrize("gone", [True, False], ids=["vanishes", "hangs"])
+def test_an_idle_client_loses_its_locks(lab: RunningLab, gone: bool) -> None:
+    """Under packet loss, a proxy's FIN can be lost. Without timeouts, the locks were held for 17 minutes."""
     host = "c3"
     try:
-        # Whom the network tells of is not left to the other rule.
+        # Disable the idle timeout, so that TCP keepalive alone must detect the vanished client.
         own = "SET SESSION idle_write_transaction_timeout = 0;" if gone else ""
-        writer, session, port = transaction(standing, host, own)
-        assert written(standing, writer, session) == 1
+        writer, session, port = open_transaction(lab, host, own)
+        assert modified_rows(lab, writer, session) == 1
         if gone:
-            standing.on(host, "nft", "-f", "-", stdin=_MUTE.format(table=_CUT, port=port))
-            standing.on(host, "systemctl", "kill", "--signal", "KILL", _SESSION)
+            lab.on(host, "nft", "-f", "-", stdin=_MUTE.format(table=_CUT, port=port))
+            lab.on(host, "systemctl", "kill", "--signal", "KILL", _SESSION)
         end = time.monotonic() + 90
-        while written(standing, writer, session):
+        while modified_rows(lab, writer, session):
             assert time.monotonic() < end, f"session {session} on {writer} still holds its locks"
             time.sleep(0.5)
     finally:
         clean = f"systemctl stop {_SESSION}; rm -f /run/{_SESSION} /run/{_SESSION}.cnf; nft delete table inet {_CUT}"
-        standing.on(host, "sh", "-c", f"{clean} 2> /dev/null; true")
-    standing.well()
+        lab.on(host, "sh", "-c", f"{clean} 2> /dev/null; true")
+    lab.wait_healthy()
 
 
 _LOGIN = "/run/nines-test.cnf"
@@ -313,44 +306,36 @@ _LEAVING = "/run/mysqld/galera-leaving"
 _CLIENTS = ("python3", "-", _LOGIN, "40")
 
 
-def test_a_writer_that_leaves_and_comes_back_cuts_off_nobody(standing: Standing) -> None:
-    """Its clients go to another one, and come back. Cut off at once, some were in the middle of a transaction."""
-    # One that earlier tests cost its group again and again is well, and yet leaves the clients to the next.
-    until(
-        lambda: all(takes_clients(standing, host) for host in ("c1", "c2")),
-        "c1 and c2 take clients",
+def test_draining_and_restoring_the_writer_aborts_no_transaction(lab: RunningLab) -> None:
+    """Clients fail over and back. Closing their connections at once would abort transactions."""
+    # A member that earlier tests made flap is healthy, but delays its failback.
+    wait_until(
+        lambda: all(accepts_clients(lab, host) for host in ("c1", "c2")),
+        "c1 and c2 to accept clients",
         FLAP_WINDOW_S + 30,
     )
-    log_in(standing, "c2", _LOGIN)
-    said: list[list[str]] = []
+    write_login(lab, "c2", _LOGIN)
+    output: list[list[str]] = []
 
     def clients() -> None:
         program = Path(__file__).with_name("database_clients.py").read_text()
-        lines = run(standing.fleet["c2"], _CLIENTS, stdin=program, timeout=120).splitlines()
-        said.extend(line.split(maxsplit=2) for line in lines)
+        lines = run(lab.fleet["c2"], _CLIENTS, stdin=program, timeout=120).splitlines()
+        output.extend(line.split(maxsplit=2) for line in lines)
 
-    asking = threading.Thread(target=clients)
+    client_thread = threading.Thread(target=clients)
     try:
-        asking.start()
+        client_thread.start()
         time.sleep(3)
-        standing.on("c1", "touch", _LEAVING)
+        lab.on("c1", "touch", _LEAVING)
         time.sleep(10)
         back = time.time()
-        standing.on("c1", "rm", _LEAVING)
-        asking.join()
+        lab.on("c1", "rm", _LEAVING)
+        client_thread.join()
     finally:
-        standing.on("c1", "rm", "-f", _LEAVING)
-        standing.on("c2", "rm", "-f", _LOGIN)
-    after = [(member, *error) for ended, member, *error in said if float(ended) > back]
-    assert {member for member, *_ in after} == {"c1", "c2"}, "c1 had no clients, or nobody wrote meanwhile"
-    assert [(member, *error) for _, member, *error in said if error] == []
-    assert {member for member, *_ in after[-20:]} == {"c1"}, "all of them are back where all proxies lead"
-    standing.well()
-
-
-def awaited(standing: Standing, hosts: list[str], wanted: str) -> None:
-    end = time.monotonic() + 180
-    for host in hosts:
-        while wanted not in (said := status(standing, host)):
-            assert time.monotonic() < end, f"{host}: {said}"
-            time.sleep(0.5)
+        lab.on("c1", "rm", "-f", _LEAVING)
+        lab.on("c2", "rm", "-f", _LOGIN)
+    after = [(member, *error) for ended, member, *error in output if float(ended) > back]
+    assert {member for member, *_ in after} == {"c1", "c2"}, "c1 had no clients, or nothing was written meanwhile"
+    assert [(member, *error) for _, member, *error in output if error] == []
+    assert {member for member, *_ in after[-20:]} == {"c1"}, "not all clients failed back to c1"
+    lab.wait_healthy()

@@ -1,4 +1,4 @@
-"""What a controller has only one of hangs, or stays away, on the standing lab: its clients are served all the same."""
+"""Clients are still served when a controller's proxy, cache or API hangs or is down."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import asyncio
 import os
 
 import pytest
-from standing_lab import Standing, until
+from running_lab import RunningLab, wait_until
 
 from fournines.clients.prober.selection import api_of
 from fournines.clients.probes import Session, api_probe
@@ -21,11 +21,11 @@ pytestmark = [
 ]
 
 
-def ask(standing: Standing, *probes: str) -> None:
-    """Each of them often enough to meet every controller. Raises unless all are answered well."""
+def run_probes(lab: RunningLab, *probes: str) -> None:
+    """Run each probe often enough to reach every controller. Raises unless all requests succeed."""
 
     async def run() -> None:
-        async with Session(api_of(standing.cloud, standing.state.vault())) as session:
+        async with Session(api_of(lab.cloud, lab.state.vault())) as session:
             await session.prepare(deadline_s=30)
             for seq, name in enumerate(probes * 6):
                 async with asyncio.timeout(30):
@@ -35,22 +35,22 @@ def ask(standing: Standing, *probes: str) -> None:
 
 
 @pytest.mark.parametrize("unit", ["haproxy", "haproxy-local", "memcached"])
-def test_a_proxy_or_cache_that_hangs_is_started_again(standing: Standing, unit: str) -> None:
-    host = next(name for name in ("c3", "c2") if name != standing.vip_holder())
-    before = standing.main_process(host, unit)
-    fault, target = named("freeze").aimed(unit), [standing.fleet[host]]
+def test_a_hung_proxy_or_cache_is_restarted(lab: RunningLab, unit: str) -> None:
+    host = next(name for name in ("c3", "c2") if name != lab.vip_holder())
+    before = lab.main_pid(host, unit)
+    fault, target = named("freeze").aimed(unit), [lab.fleet[host]]
     fault.inject(target)
     try:
-        until(lambda: standing.main_process(host, unit) not in (before, "0"), f"{unit} to be started again", 45)
+        wait_until(lambda: lab.main_pid(host, unit) not in (before, "0"), f"{unit} to be restarted", 45)
     finally:
         fault.heal(target)
-    standing.well()
+    lab.wait_healthy()
 
 
 _CUT_OFF_WHILE_CONNECTING = """
 import socket, subprocess
 
-def told(command):
+def admin(command):
     with socket.socket(socket.AF_UNIX) as proxy:
         proxy.connect("/run/haproxy-local.sock")
         proxy.sendall(command.encode() + b"\\n")
@@ -61,8 +61,8 @@ subprocess.run(["nft", "add table ip silent; add chain ip silent out { type filt
 try:
     client = socket.create_connection(("127.0.0.1", 3306), timeout=15)
     mine = f":{client.getsockname()[1]} fe=galera be=galera srv=c"
-    assert any(mine in told("show sess") for _ in range(1000)), "the proxy never tried to connect"
-    told(";".join(f"shutdown sessions server galera/{name}" for name in ("c1", "c2", "c3")))
+    assert any(mine in admin("show sess") for _ in range(1000)), "the proxy never tried to connect"
+    admin(";".join(f"shutdown sessions server galera/{name}" for name in ("c1", "c2", "c3")))
 finally:
     subprocess.run(["nft", "delete table ip silent"], check=True)
 try:
@@ -72,10 +72,10 @@ except TimeoutError:
 """
 
 
-def test_who_connects_to_a_database_as_it_is_given_up_is_told_so(standing: Standing) -> None:
-    """The proxy left them waiting, and Nova answered nobody until its own timeout."""
-    assert standing.on("c2", "python3", "-c", _CUT_OFF_WHILE_CONNECTING).strip() == "closed"
-    standing.well()
+def test_a_connecting_client_is_closed_when_its_database_is_marked_down(lab: RunningLab) -> None:
+    """Otherwise the client waits, and Nova serves no request until its own timeout."""
+    assert lab.on("c2", "python3", "-c", _CUT_OFF_WHILE_CONNECTING).strip() == "closed"
+    lab.wait_healthy()
 
 
 _SILENT_ONCE_CONNECTED = """
@@ -97,96 +97,100 @@ finally:
 
 
 @pytest.mark.parametrize("client", ["idle", "asking"])
-def test_clients_of_a_silent_database_are_told_so_though_no_check_fails(standing: Standing, client: str) -> None:
-    """As none does in the proxy's old process after a reload. Nova waited out its own timeout in each pool."""
-    patience = str(standing.cloud.timers.database_read)
-    assert standing.on("c2", "python3", "-c", _SILENT_ONCE_CONNECTED, patience, client).strip() == "closed"
-    standing.well()
+def test_clients_of_a_silent_database_are_closed_without_a_failed_check(lab: RunningLab, client: str) -> None:
+    """After a reload, the proxy's old process runs no checks. Nova would wait for its timeout in each pool."""
+    timeout = str(lab.cloud.timers.database_read)
+    assert lab.on("c2", "python3", "-c", _SILENT_ONCE_CONNECTED, timeout, client).strip() == "closed"
+    lab.wait_healthy()
 
 
-def test_a_controller_without_its_own_proxy_is_given_no_requests(standing: Standing) -> None:
-    """Its APIs passed their checks, and answered 500 for as long as that lasted."""
-    standing.on("c2", "systemctl", "stop", "haproxy-local")
+def test_a_controller_without_its_local_proxy_gets_no_requests(lab: RunningLab) -> None:
+    """Its APIs would pass their health checks, but return 500."""
+    lab.on("c2", "systemctl", "stop", "haproxy-local")
     try:
-        ask(standing, "token", "compute-read", "placement-read", "image-read")
+        run_probes(lab, "token", "compute-read", "placement-read", "image-read")
     finally:
-        standing.on("c2", "systemctl", "start", "haproxy-local")
-    standing.well()
+        lab.on("c2", "systemctl", "start", "haproxy-local")
+    lab.wait_healthy()
 
 
 @pytest.mark.parametrize(
     ("endpoint", "path", "status"),
     [("glance", "/v2/images", 401), ("glance", "/v2/images/any/file", 401), ("horizon", "/auth/login/", 200)],
 )
-def test_a_request_goes_elsewhere_when_its_hash_leads_to_a_closed_server(
-    standing: Standing, endpoint: str, path: str, status: int
+def test_a_request_hashed_to_a_closed_server_is_redispatched(
+    lab: RunningLab, endpoint: str, path: str, status: int
 ) -> None:
-    """Each retry went to the same server, and then the client was given a 503."""
-    cloud, holder = standing.cloud, standing.vip_holder()
-    asked = cloud.endpoints[endpoint]
+    """Otherwise every retry goes to the same server, and the client gets a 503."""
+    cloud, holder = lab.cloud, lab.vip_holder()
+    target = cloud.endpoints[endpoint]
     backend = f"{endpoint}-lasting" if path.endswith("/file") else endpoint
 
-    async def answer() -> int:
-        async with Session(api_of(cloud, standing.state.vault())) as session, asyncio.timeout(60):
+    async def fetch_status() -> int:
+        async with Session(api_of(cloud, lab.state.vault())) as session, asyncio.timeout(60):
             return (await session.request("GET", endpoint, path)).status
 
     for host in cloud.services[endpoint].hosts:
-        server = f"{host.management}:{asked.port}"
-        standing.on(host.name, "python3", DRAIN, "close", server)
+        server = f"{host.management}:{target.port}"
+        lab.on(host.name, "python3", DRAIN, "close", server)
         try:
-            assert asyncio.run(answer()) == status, host.name
+            assert asyncio.run(fetch_status()) == status, host.name
         finally:
-            standing.on(host.name, "python3", DRAIN, "open", server)
-        until(lambda: all(row["status"] == "UP" for row in standing.servers(holder, backend).values()), "all to be up")
+            lab.on(host.name, "python3", DRAIN, "open", server)
+        wait_until(
+            lambda: all(row["status"] == "UP" for row in lab.servers(holder, backend).values()), "all servers to be up"
+        )
 
 
-def test_an_api_that_hangs_is_passed_over_before_it_is_down(standing: Standing) -> None:
-    holder = standing.vip_holder()
-    fault, target = named("freeze").aimed("placement-api"), [standing.fleet["c2"]]
+def test_a_hung_api_is_avoided_before_it_is_marked_down(lab: RunningLab) -> None:
+    holder = lab.vip_holder()
+    fault, target = named("freeze").aimed("placement-api"), [lab.fleet["c2"]]
 
-    def prompt() -> set[str]:
-        rows = standing.servers(holder, "placement-prompt")
+    def fast_servers() -> set[str]:
+        rows = lab.servers(holder, "placement-prompt")
         return {name for name, row in rows.items() if row["status"] == "UP" and row["act"] == "1"}
 
-    until(lambda: standing.servers(holder, "placement")["c2"]["status"] == "UP", "it to be up")
-    # However slow this machine is, the patient check does not run out meanwhile.
-    standing.balancer(holder, "disable health placement/c2")
+    wait_until(lambda: lab.servers(holder, "placement")["c2"]["status"] == "UP", "placement on c2 to be up")
+    # Disable the slow check, so that it cannot mark the server down on a slow machine.
+    lab.haproxy(holder, "disable health placement/c2")
     try:
         fault.inject(target)
-        until(lambda: prompt() == {"c1", "c3"}, "the others alone to be prompt")
-        ask(standing, "placement-read")
-        assert standing.servers(holder, "placement")["c2"]["status"] == "no check"
+        wait_until(lambda: fast_servers() == {"c1", "c3"}, "only c1 and c3 to pass the fast check")
+        run_probes(lab, "placement-read")
+        assert lab.servers(holder, "placement")["c2"]["status"] == "no check"
     finally:
         fault.heal(target)
-        standing.balancer(holder, "enable health placement/c2")
-    until(lambda: "c2" in prompt(), "it to be prompt again")
+        lab.haproxy(holder, "enable health placement/c2")
+    wait_until(lambda: "c2" in fast_servers(), "c2 to pass the fast check again")
 
 
-def test_a_request_is_served_by_a_late_api_when_the_prompt_ones_fail_it(standing: Standing) -> None:
-    """It was given a 503, with every server up."""
-    holder, hosts = standing.vip_holder(), standing.cloud.services["placement"].hosts
-    port, closed = standing.cloud.endpoints["placement"].port, 9
+def test_a_slow_api_serves_a_request_when_the_fast_ones_fail(lab: RunningLab) -> None:
+    """Otherwise the client gets a 503 although every server is up."""
+    holder, hosts = lab.vip_holder(), lab.cloud.services["placement"].hosts
+    port, closed = lab.cloud.endpoints["placement"].port, 9
 
-    def lead(host: Host, to: int) -> None:
+    def point_to(host: Host, to: int) -> None:
         server = f"set server placement-prompt/{host.name}"
-        standing.balancer(holder, f"{server} check-port {port}; {server} addr {host.management} port {to}")
+        lab.haproxy(holder, f"{server} check-port {port}; {server} addr {host.management} port {to}")
 
-    def late() -> int:
-        rows = standing.servers(holder, "placement-prompt").values()
+    def backup_sessions() -> int:
+        rows = lab.servers(holder, "placement-prompt").values()
         return sum(int(row["stot"]) for row in rows if row["bck"] == "1")
 
-    until(lambda: all(row["status"] == "UP" for row in standing.servers(holder, "placement").values()), "all to be up")
-    before = late()
+    wait_until(
+        lambda: all(row["status"] == "UP" for row in lab.servers(holder, "placement").values()), "all servers to be up"
+    )
+    before = backup_sessions()
     try:
-        # Between two checks: the first was late at the last, and the others have closed since.
+        # The state between two checks: the first server was slow at the last one, and the others have closed since.
         for host in hosts:
             server, health = f"placement-prompt/{host.name}", "down" if host == hosts[0] else "up"
-            standing.balancer(holder, f"disable health {server}; set server {server} health {health}")
-            lead(host, closed)
-        ask(standing, "placement-read")
-        assert late() > before
+            lab.haproxy(holder, f"disable health {server}; set server {server} health {health}")
+            point_to(host, closed)
+        run_probes(lab, "placement-read")
+        assert backup_sessions() > before
     finally:
         for host in hosts:
-            lead(host, port)
-            standing.balancer(holder, f"enable health placement-prompt/{host.name}")
-    standing.well()
+            point_to(host, port)
+            lab.haproxy(holder, f"enable health placement-prompt/{host.name}")
+    lab.wait_healthy()

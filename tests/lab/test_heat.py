@@ -1,11 +1,11 @@
-"""Heat, the measure of how a service is added: declared by its name alone, it works."""
+"""Heat, the example of an added service: naming it in the cloud file is enough."""
 
 from __future__ import annotations
 
 import os
 
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 pytestmark = [
     pytest.mark.lab,
@@ -15,6 +15,6 @@ pytestmark = [
 ]
 
 
-def test_an_engine_makes_a_stack(standing: Standing):
-    (heat,) = (trip for trip in standing.json("verify")["verified"] if trip["service"] == "heat")
+def test_heat_creates_a_stack(lab: RunningLab):
+    (heat,) = (trip for trip in lab.json("verify")["verified"] if trip["service"] == "heat")
     assert heat["ok"], heat["detail"]

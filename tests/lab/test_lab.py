@@ -1,6 +1,6 @@
-"""The lab for real: hosts, networks, power, BMCs, and nothing left afterwards. Needs root and a Debian mirror.
+"""The real lab: hosts, networks, power, BMCs and cleanup. Needs root and a Debian mirror.
 
-One image with the base packages and the stock fence agent; no service.
+Uses one image with the base packages and the stock fence agent, and no services.
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ pytestmark = [
 
 NAME, NUMBER = "t1", 73
 OTHER, OTHER_NUMBER = "t1-x", 74
-# The name starts with the first one's on purpose: names must not run into each other.
+# OTHER starts with NAME on purpose: the labs' resource names must not collide.
 
 
 @dataclass(frozen=True)
-class Stand:
+class SmallLab:
     cloud: Cloud
     state: State
 
@@ -62,7 +62,7 @@ class Stand:
 
 @pytest.fixture(scope="module")
 def folder() -> Generator[Path]:
-    """A state folder of this test's own; whatever happens, its labs are gone afterwards."""
+    """A private state folder. Its labs are always removed afterwards."""
     old = os.environ.get("NINES_STATE")
     path = Path(tempfile.mkdtemp(prefix="nines-lab-", dir="/var/tmp"))
     os.environ["NINES_STATE"] = str(path)
@@ -70,7 +70,7 @@ def folder() -> Generator[Path]:
         yield path
         for name in (NAME, OTHER):
             lab.down(name, State(name), silent)
-        # What was killed is a zombie until this machine's init reaps it.
+        # A killed process is a zombie until this machine's init reaps it.
         end = time.monotonic() + 10
         while (left := lab_support.traces(path, (NAME, OTHER))) and time.monotonic() < end:
             time.sleep(0.1)
@@ -86,23 +86,23 @@ def folder() -> Generator[Path]:
 
 
 @pytest.fixture(scope="module")
-def built(folder: Path) -> Stand:
-    stand = Stand(lab_support.cloud(NAME, NUMBER), State(NAME))
-    stand.up()
-    return stand
+def built_small_lab(folder: Path) -> SmallLab:
+    small_lab = SmallLab(lab_support.cloud(NAME, NUMBER), State(NAME))
+    small_lab.up()
+    return small_lab
 
 
 @pytest.fixture
-def stand(built: Stand) -> Stand:
-    """The lab with every host on, whatever the test before did to it."""
-    built.up()
-    return built
+def small_lab(built_small_lab: SmallLab) -> SmallLab:
+    """The lab with every host on, whatever the previous test did."""
+    built_small_lab.up()
+    return built_small_lab
 
 
-def ssh_fleet(stand: Stand) -> dict[str, BmcSshHost]:
-    """The same hosts as production would have them: by ssh and BMC alone."""
-    cloud = lab_support.cloud(NAME, NUMBER, key=lab.ssh_key(stand.state))
-    hosts = fleet(cloud, stand.state)
+def ssh_fleet(small_lab: SmallLab) -> dict[str, BmcSshHost]:
+    """The same hosts through SSH and their BMCs, as in production."""
+    cloud = lab_support.cloud(NAME, NUMBER, key=lab.ssh_key(small_lab.state))
+    hosts = fleet(cloud, small_lab.state)
     return {name: host for name, host in hosts.items() if isinstance(host, BmcSshHost)}
 
 
@@ -114,21 +114,21 @@ def pings(host: Host, address: str) -> bool:
     return True
 
 
-def test_a_second_up_changes_nothing(stand: Stand) -> None:
-    before = {host.name: stand.host(host.name).machine.leader() for host in stand.cloud.hosts}
+def test_a_second_up_changes_nothing(small_lab: SmallLab) -> None:
+    before = {host.name: small_lab.host(host.name).machine.leader() for host in small_lab.cloud.hosts}
     start = time.monotonic()
-    events = stand.up()
+    events = small_lab.up()
     assert time.monotonic() - start < 10
-    assert before == {host.name: stand.host(host.name).machine.leader() for host in stand.cloud.hosts}
+    assert before == {host.name: small_lab.host(host.name).machine.leader() for host in small_lab.cloud.hosts}
     assert not [event for event in events if event.stage == "image"]
 
 
-def test_both_providers_run_the_same_commands(stand: Stand) -> None:
+def test_both_providers_run_the_same_commands(small_lab: SmallLab) -> None:
     words = ["a b", "c'd", '"', "$HOME", "*", "", "\\", "-n", "é"]
-    ssh = ssh_fleet(stand)
+    ssh = ssh_fleet(small_lab)
     try:
-        for name, reached in ssh.items():
-            for host in (stand.host(name), reached):
+        for name, remote in ssh.items():
+            for host in (small_lab.host(name), remote):
                 assert run(host, ["hostname"]).strip() == name
                 assert run(host, ["printf", "%s|", *words]) == "".join(f"{word}|" for word in words)
                 assert run(host, ["cat"], stdin="line 'one'\n$two\n") == "line 'one'\n$two\n"
@@ -139,18 +139,18 @@ def test_both_providers_run_the_same_commands(stand: Stand) -> None:
                 with pytest.raises(HostError, match="exit 3"):
                     run(host, ["sh", "-c", "exit 3"])
     finally:
-        for reached in ssh.values():
-            reached.disconnect()
+        for remote in ssh.values():
+            remote.disconnect()
 
 
-def test_an_ssh_user_other_than_root_is_refused_clearly(stand: Stand) -> None:
-    reached = ssh_fleet(stand)["c1"]
+def test_an_ssh_user_other_than_root_is_refused_clearly(small_lab: SmallLab) -> None:
+    remote = ssh_fleet(small_lab)["c1"]
     with pytest.raises(HostError, match="Permission denied"):
-        run(replace(reached, access=replace(reached.access, user="nobody")), ["true"])
+        run(replace(remote, access=replace(remote.access, user="nobody")), ["true"])
 
 
-def test_a_command_ends_with_its_caller(stand: Stand) -> None:
-    host = stand.host("c1")
+def test_a_command_is_killed_on_timeout(small_lab: SmallLab) -> None:
+    host = small_lab.host("c1")
     with pytest.raises(HostError, match=" 1 s") as caught:
         run(host, ["sleep", "4242"], timeout=1)
     assert caught.value.code == "HOST-COMMAND-TIMEOUT"
@@ -158,53 +158,53 @@ def test_a_command_ends_with_its_caller(stand: Stand) -> None:
     assert not [line for line in listed.splitlines() if "sleep 4242" in line]
 
 
-def test_every_host_reaches_every_other_on_every_network(stand: Stand) -> None:
-    addresses = [str(address) for host in stand.cloud.hosts for address in host.addresses.values()]
-    hosts = [stand.host(host.name) for host in stand.cloud.hosts for _ in addresses]
+def test_every_host_reaches_every_other_on_every_network(small_lab: SmallLab) -> None:
+    addresses = [str(address) for host in small_lab.cloud.hosts for address in host.addresses.values()]
+    hosts = [small_lab.host(host.name) for host in small_lab.cloud.hosts for _ in addresses]
     with ThreadPoolExecutor(4) as pool:
         reached = list(pool.map(pings, hosts, addresses * 3))
     assert len(reached) == 36
     assert all(reached)
 
 
-def test_hosts_have_an_identity_of_their_own(stand: Stand) -> None:
+def test_hosts_have_distinct_identities(small_lab: SmallLab) -> None:
     for path in ("/etc/machine-id", "/etc/ssh/ssh_host_ed25519_key.pub", "/etc/hostname"):
-        assert len({run(stand.host(host.name), ["cat", path]) for host in stand.cloud.hosts}) == 3
+        assert len({run(small_lab.host(host.name), ["cat", path]) for host in small_lab.cloud.hosts}) == 3
 
 
-def test_nothing_of_the_image_starts_by_itself(stand: Stand) -> None:
-    units = run(stand.host("c1"), ["systemctl", "list-units", "--plain", "--no-legend", "--state=running"])
+def test_the_image_starts_only_base_services(small_lab: SmallLab) -> None:
+    units = run(small_lab.host("c1"), ["systemctl", "list-units", "--plain", "--no-legend", "--state=running"])
     running = {line.split()[0] for line in units.splitlines() if line.split()[0].endswith(".service")}
     assert running == {"dbus.service", "ssh.service", "systemd-journald.service"}
-    timers = run(stand.host("c1"), ["systemctl", "list-units", "--type=timer", "--state=active", "--no-legend"])
+    timers = run(small_lab.host("c1"), ["systemctl", "list-units", "--type=timer", "--state=active", "--no-legend"])
     assert timers.strip() == ""
 
 
-def test_the_hosts_cannot_write_this_machines_kernel_settings(stand: Stand) -> None:
-    host = stand.host("c1")
+def test_the_hosts_cannot_write_this_machines_kernel_settings(small_lab: SmallLab) -> None:
+    host = small_lab.host("c1")
     with pytest.raises(HostError, match="Read-only"):
         run(host, ["sh", "-c", "echo 61 >/proc/sys/vm/swappiness"])
     run(host, ["sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind"])
     assert Path("/proc/sys/net/ipv4/ip_nonlocal_bind").read_text().strip() == "0"
 
 
-def test_hosts_do_not_inherit_a_congestion_control_that_debian_does_not_use(stand: Stand) -> None:
-    assert run(stand.host("c1"), ["cat", "/proc/sys/net/ipv4/tcp_congestion_control"]).strip() in {"cubic", "reno"}
+def test_hosts_use_debians_congestion_control(small_lab: SmallLab) -> None:
+    assert run(small_lab.host("c1"), ["cat", "/proc/sys/net/ipv4/tcp_congestion_control"]).strip() in {"cubic", "reno"}
 
 
-def test_an_idle_host_costs_less_than_a_tenth_of_a_core(stand: Stand) -> None:
+def test_an_idle_host_costs_less_than_a_tenth_of_a_core(small_lab: SmallLab) -> None:
     seconds = 5
-    before = {host.name: stand.host(host.name).usage() for host in stand.cloud.hosts}
+    before = {host.name: small_lab.host(host.name).usage() for host in small_lab.cloud.hosts}
     time.sleep(seconds)
     for name, old in before.items():
-        now = stand.host(name).usage()
+        now = small_lab.host(name).usage()
         assert (now.cpu_seconds - old.cpu_seconds) / seconds < 0.1
         assert 0 < now.pss_bytes < 60 * 2**20
 
 
-def test_power_off_is_silent_and_leaves_no_address(stand: Stand) -> None:
-    victim, peer = stand.host("c3"), stand.host("c1")
-    # An address that a service added, as Pacemaker adds the VIP, and a peer with an open connection.
+def test_power_off_is_silent_and_leaves_no_address(small_lab: SmallLab) -> None:
+    victim, peer = small_lab.host("c3"), small_lab.host("c1")
+    # Add an address, as Pacemaker adds the VIP, and open a connection to the host.
     run(victim, ["ip", "address", "add", "10.73.0.99/24", "dev", "management"])
     assert pings(peer, "10.73.0.99")
     with socket.create_connection(("10.73.0.13", 22), timeout=5) as connection:
@@ -212,7 +212,7 @@ def test_power_off_is_silent_and_leaves_no_address(stand: Stand) -> None:
         victim.power_off()
         assert victim.power() == "off"
         connection.settimeout(1)
-        # A dead kernel sends no FIN and no RST: the peer hears nothing at all.
+        # A dead kernel sends no FIN and no RST.
         with pytest.raises(TimeoutError):
             connection.recv(100)
     subprocess.run(["ip", "neigh", "flush", "to", "10.73.0.0/24"], check=True)
@@ -234,7 +234,7 @@ def test_power_off_is_silent_and_leaves_no_address(stand: Stand) -> None:
     assert not pings(peer, "10.73.0.99")
 
 
-_HOLDS = """
+_BLOCK_BOOT = """
 cat > /etc/systemd/system/nines-test.service << 'END'
 [Service]
 Type=oneshot
@@ -244,31 +244,31 @@ systemctl add-wants multi-user.target nines-test.service
 """
 
 
-def test_a_host_gives_way_to_the_others_while_it_boots_or_serves_nobody(stand: Stand) -> None:
-    """On shared cores its daemons would else cost the others' clients seconds, which on real machines they cannot."""
-    victim = stand.host("c2")
+def test_a_host_has_less_cpu_weight_while_booting_or_out_of_service(small_lab: SmallLab) -> None:
+    """Otherwise its daemons would delay other hosts' clients by seconds, which cannot happen on real machines."""
+    victim = small_lab.host("c2")
     if (weight := victim.machine.group.weight()) is None:
-        pytest.skip("this kernel shares cores out to no cgroup")
+        pytest.skip("this kernel has no cgroup CPU weights")
     file, usual = weight[0], weight[1] * weights.of_host({"control"})
 
-    def awaited(wanted: int) -> None:
+    def wait_for_weight(wanted: int) -> None:
         end = time.monotonic() + 60
         while (seen := int(file.read_text())) != wanted:
             assert time.monotonic() < end, f"{seen}, not {wanted}"
             time.sleep(0.1)
 
     try:
-        run(victim, ["sh", "-ec", _HOLDS])
+        run(victim, ["sh", "-ec", _BLOCK_BOOT])
         victim.power_off()
         victim.power_on()
-        awaited(usual // 4)
+        wait_for_weight(usual // 4)
         run(victim, ["touch", "/run/nines-test"])
-        awaited(usual)
+        wait_for_weight(usual)
         victim.give_way_while("/run/nines-test-out", 0)
         run(victim, ["touch", "/run/nines-test-out"])
-        awaited(usual // 4)
+        wait_for_weight(usual // 4)
         run(victim, ["rm", "/run/nines-test-out"])
-        awaited(usual)
+        wait_for_weight(usual)
     finally:
         run(
             victim,
@@ -276,8 +276,8 @@ def test_a_host_gives_way_to_the_others_while_it_boots_or_serves_nobody(stand: S
         )
 
 
-def test_a_sparing_command_weighs_least_and_still_ends_with_its_host(stand: Stand) -> None:
-    victim = stand.host("c2")
+def test_a_low_priority_command_has_the_lowest_weight_and_dies_with_its_host(small_lab: SmallLab) -> None:
+    victim = small_lab.host("c2")
     group = Group(victim.machine.names.sparing_group)
     assert run(victim.sparing(), ["hostname"]) == run(victim, ["hostname"])
     if weight := group.weight():
@@ -296,15 +296,15 @@ def test_a_sparing_command_weighs_least_and_still_ends_with_its_host(stand: Stan
             victim.power_on()
 
 
-def test_a_lab_has_the_weight_that_this_kernel_needs(stand: Stand) -> None:
-    if (weight := Group(stand.host("c2").machine.names.scope).weight()) is None:
-        pytest.skip("this kernel shares cores out to no cgroup")
+def test_a_lab_has_the_weight_that_this_kernel_needs(small_lab: SmallLab) -> None:
+    if (weight := Group(small_lab.host("c2").machine.names.scope).weight()) is None:
+        pytest.skip("this kernel has no cgroup CPU weights")
     file, usual = weight
     assert int(file.read_text()) == usual * weights.of_lab(os.uname().release)
 
 
-def test_data_outlives_a_power_cut(stand: Stand) -> None:
-    victim = stand.host("c2")
+def test_data_survives_a_power_loss(small_lab: SmallLab) -> None:
+    victim = small_lab.host("c2")
     run(victim, ["sh", "-c", "echo kept >/var/lib/kept; echo gone >/run/gone"])
     identity = run(victim, ["cat", "/etc/machine-id"])
     victim.power_off()
@@ -315,9 +315,9 @@ def test_data_outlives_a_power_cut(stand: Stand) -> None:
         run(victim, ["cat", "/run/gone"])
 
 
-def test_the_stock_agent_fences_from_inside_another_host(stand: Stand) -> None:
-    fencer, victim = stand.host("c1"), stand.host("c2")
-    vault = stand.state.vault()
+def test_the_stock_agent_fences_from_inside_another_host(small_lab: SmallLab) -> None:
+    fencer, victim = small_lab.host("c1"), small_lab.host("c2")
+    vault = small_lab.state.vault()
     run(fencer, ["tee", "/usr/local/share/ca-certificates/lab.crt"], stdin=vault.ca())
     run(fencer, ["update-ca-certificates"])
 
@@ -331,7 +331,6 @@ def test_the_stock_agent_fences_from_inside_another_host(stand: Stand) -> None:
             "systems_uri": "/redfish/v1/Systems/c2",
         }
         text = "".join(f"{key}={value}\n" for key, value in options.items())
-        # Python's requests has a bundle of its own unless it is Debian's; say it as Pacemaker's environment would.
         return run(fencer, ["fence_redfish"], stdin=text, timeout=60)
 
     assert "ON" in fence("status")
@@ -349,35 +348,35 @@ def test_the_stock_agent_fences_from_inside_another_host(stand: Stand) -> None:
     with pytest.raises(HostError):
         fence("off", password="wrong")
     assert victim.power() == "on"
-    log = (stand.state.lab / "bmc.log").read_text()
+    log = (small_lab.state.lab / "bmc.log").read_text()
     assert "c2 from 10.73.0.11: POST /redfish/v1/Systems/c2/Actions/ComputerSystem.Reset" in log
     assert "ForceOff" in log
     assert "-> 401" in log
     assert vault.password("bmc") not in log
 
 
-def test_a_host_with_cut_mains_stays_off(stand: Stand) -> None:
-    machine = Machine.of(stand.state, "c3")
-    reached = ssh_fleet(stand)["c3"]
-    assert reached.power() == "on"
+def test_a_host_with_cut_mains_stays_off(small_lab: SmallLab) -> None:
+    machine = Machine.of(small_lab.state, "c3")
+    remote = ssh_fleet(small_lab)["c3"]
+    assert remote.power() == "on"
     machine.cut_mains()
-    assert reached.power() == "off"
-    reached.power_off()
+    assert remote.power() == "off"
+    remote.power_off()
     with pytest.raises(HostError, match="503"):
-        reached.power_on()
+        remote.power_on()
     with pytest.raises(HostError) as caught:
         machine.power_on()
     assert caught.value.code == "LAB-MAINS-CUT"
     assert machine.power() == "off"
     machine.restore_mains()
     assert machine.power() == "off"
-    reached.power_on()
+    remote.power_on()
     machine.await_init()
-    assert pings(stand.host("c1"), "10.73.0.13")
+    assert pings(small_lab.host("c1"), "10.73.0.13")
 
 
-def test_a_host_that_is_fenced_on_its_way_back_is_booted_again(stand: Stand) -> None:
-    machine = Machine.of(stand.state, "c3")
+def test_a_host_fenced_during_boot_is_booted_again(small_lab: SmallLab) -> None:
+    machine = Machine.of(small_lab.state, "c3")
     machine.power_off()
     with ThreadPoolExecutor(1) as pool:
         back = pool.submit(machine.power_on)
@@ -386,20 +385,20 @@ def test_a_host_that_is_fenced_on_its_way_back_is_booted_again(stand: Stand) -> 
         machine.power_off()
         back.result()
     assert machine.power() == "on"
-    assert run(stand.host("c3"), ["systemctl", "is-active", "basic.target"]).strip() == "active"
+    assert run(small_lab.host("c3"), ["systemctl", "is-active", "basic.target"]).strip() == "active"
 
 
-def test_up_restarts_a_dead_bmc(stand: Stand) -> None:
-    lab.bmc.stop(stand.state)
+def test_up_restarts_a_dead_bmc(small_lab: SmallLab) -> None:
+    lab.bmc.stop(small_lab.state)
     with pytest.raises(HostError) as caught:
-        ssh_fleet(stand)["c1"].power()
+        ssh_fleet(small_lab)["c1"].power()
     assert caught.value.code == "BMC-UNREACHABLE"
-    stand.up()
-    assert ssh_fleet(stand)["c1"].power() == "on"
+    small_lab.up()
+    assert ssh_fleet(small_lab)["c1"].power() == "on"
 
 
 def test_an_init_that_moves_to_its_scope_is_never_missed() -> None:
-    """As each does while it boots. Who takes its host for off gives the boot up."""
+    """Every init moves during boot. If the host looked off at that moment, the boot would be abandoned."""
     group = Group("nines-test-init/host.c1")
     start = 'echo $$ >"$1" && exec unshare --pid --fork --kill-child sleep 60'
     move = 'cd "$2" && for to in payload payload/init.scope; do mkdir $to && echo "$1" >$to/cgroup.procs || exit; done'
@@ -419,37 +418,37 @@ def test_an_init_that_moves_to_its_scope_is_never_missed() -> None:
                 Group("nines-test-init").remove()
 
 
-def test_two_labs_side_by_side(stand: Stand) -> None:
-    other = Stand(lab_support.cloud(OTHER, OTHER_NUMBER, hosts=2), State(OTHER))
+def test_two_labs_side_by_side(small_lab: SmallLab) -> None:
+    other = SmallLab(lab_support.cloud(OTHER, OTHER_NUMBER, hosts=2), State(OTHER))
     other.up()
     try:
         assert pings(other.host("c1"), "10.74.0.12")
         assert not pings(other.host("c1"), "10.73.0.11")
         assert not pings(other.host("c1"), "10.73.1.11")
-        leaders = [stand.host(name).machine.leader() for name in ("c1", "c2", "c3")]
+        leaders = [small_lab.host(name).machine.leader() for name in ("c1", "c2", "c3")]
     finally:
         lab.down(OTHER, other.state, silent)
     assert not lab.leftovers(other.state)
-    assert leaders == [stand.host(name).machine.leader() for name in ("c1", "c2", "c3")]
-    assert pings(stand.host("c1"), "10.73.0.12")
-    # And the other way round: what goes down is the named one.
+    assert leaders == [small_lab.host(name).machine.leader() for name in ("c1", "c2", "c3")]
+    assert pings(small_lab.host("c1"), "10.73.0.12")
+    # The reverse: only the named lab is removed.
     other.up()
-    lab.down(NAME, stand.state, silent)
+    lab.down(NAME, small_lab.state, silent)
     assert lab.running(other.state) == {"c1": "on", "c2": "on"}
-    assert lab.running(stand.state) == {}
+    assert lab.running(small_lab.state) == {}
     assert pings(other.host("c1"), "10.74.0.12")
     lab.down(OTHER, other.state, silent)
 
 
-def test_a_subnet_in_use_is_refused_before_anything_is_made(stand: Stand) -> None:
-    other = Stand(lab_support.cloud(OTHER, NUMBER), State(OTHER))
+def test_a_subnet_in_use_is_refused_before_anything_is_created(small_lab: SmallLab) -> None:
+    other = SmallLab(lab_support.cloud(OTHER, NUMBER), State(OTHER))
     with pytest.raises(PreflightError, match=r"network management \(10\.73\.0\.0/24\) overlaps"):
         other.up()
     assert not lab.leftovers(other.state)
 
 
-def killed(verb: str, after: float) -> None:
-    """Run up or down in a process of its own and kill -9 it after so many seconds."""
+def run_and_kill(verb: str, after: float) -> None:
+    """Run `up` or `down` in a separate process, and kill -9 it after that many seconds."""
     process = subprocess.Popen(
         [sys.executable, lab_support.__file__, verb, NAME, str(NUMBER)],
         stdin=subprocess.DEVNULL,
@@ -463,58 +462,58 @@ def killed(verb: str, after: float) -> None:
         process.wait()
 
 
-def test_up_converges_after_kill_at_any_moment(stand: Stand) -> None:
+def test_up_converges_after_kill_at_any_moment(small_lab: SmallLab) -> None:
     seed = random.randrange(2**32)
     print(f"seed {seed}")
     moments = random.Random(seed)
-    # From nothing to standing takes about 3 s, the interpreter's own start about 0.5 s of it.
+    # A full `up` takes about 3 s, of which the interpreter's start is about 0.5 s.
     for _ in range(6):
-        lab.down(NAME, stand.state, silent)
-        killed("up", moments.uniform(0.3, 4))
-        killed("up", moments.uniform(0.3, 4))
-        stand.up()
-        for host in stand.cloud.hosts:
-            assert pings(stand.host("c1"), host.management)
-        assert ssh_fleet(stand)["c2"].power() == "on"
+        lab.down(NAME, small_lab.state, silent)
+        run_and_kill("up", moments.uniform(0.3, 4))
+        run_and_kill("up", moments.uniform(0.3, 4))
+        small_lab.up()
+        for host in small_lab.cloud.hosts:
+            assert pings(small_lab.host("c1"), host.management)
+        assert ssh_fleet(small_lab)["c2"].power() == "on"
 
 
-def test_down_removes_everything_after_kill_at_any_moment(stand: Stand) -> None:
+def test_down_removes_everything_after_kill_at_any_moment(small_lab: SmallLab) -> None:
     seed = random.randrange(2**32)
     print(f"seed {seed}")
     moments = random.Random(seed)
     for _ in range(4):
-        stand.up()
-        killed("down", moments.uniform(0.3, 1.5))
-        lab.down(NAME, stand.state, silent)
-        assert not lab.leftovers(stand.state)
-        assert not lab.exists(stand.state)
-        killed("up", moments.uniform(0.3, 4))
-        lab.down(NAME, stand.state, silent)
-        assert not lab.leftovers(stand.state)
+        small_lab.up()
+        run_and_kill("down", moments.uniform(0.3, 1.5))
+        lab.down(NAME, small_lab.state, silent)
+        assert not lab.leftovers(small_lab.state)
+        assert not lab.exists(small_lab.state)
+        run_and_kill("up", moments.uniform(0.3, 4))
+        lab.down(NAME, small_lab.state, silent)
+        assert not lab.leftovers(small_lab.state)
 
 
-def test_a_killed_image_build_leaves_nothing_half_used(folder: Path, built: Stand) -> None:
+def test_a_killed_image_build_leaves_no_partial_image(folder: Path, built_small_lab: SmallLab) -> None:
     program = (
         "from fournines.hosts.lab import image; from fournines.events import silent;"
         "image.ensure(image.recipe(['less']), silent)"
     )
     process = subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.DEVNULL)
-    making = image.images_folder() / f".build-{image.recipe(['less']).digest}"
+    build_folder = image.images_folder() / f".build-{image.recipe(['less']).digest}"
     end = time.monotonic() + 60
-    while not (making / "root/usr").is_dir() and time.monotonic() < end:
+    while not (build_folder / "root/usr").is_dir() and time.monotonic() < end:
         time.sleep(0.05)
-    assert (making / "root/usr").is_dir()
+    assert (build_folder / "root/usr").is_dir()
     process.kill()
     process.wait()
     end = time.monotonic() + 10
-    while (left := processes_naming(str(making))) and time.monotonic() < end:
+    while (left := processes_naming(str(build_folder))) and time.monotonic() < end:
         time.sleep(0.05)
     assert not left
     assert not image.path_of(image.recipe(["less"])).exists()
-    # The next build begins with removing it; here one that fails at once.
+    # The next build removes the leftovers first, even if it then fails.
     with pytest.raises(Exception, match="no-such-package-at-all"):
         image.ensure(image.recipe(["no-such-package-at-all"]), silent)
-    assert not making.exists()
+    assert not build_folder.exists()
 
 
 def processes_naming(text: str) -> list[str]:
@@ -528,14 +527,14 @@ def processes_naming(text: str) -> list[str]:
     return found
 
 
-def test_down_keeps_the_image_and_can_keep_the_data(stand: Stand) -> None:
-    run(stand.host("c1"), ["touch", "/var/lib/kept"])
-    lab.down(NAME, stand.state, silent, keep_data=True)
-    assert not lab.leftovers(stand.state)
-    stand.up()
-    run(stand.host("c1"), ["test", "-e", "/var/lib/kept"])
-    lab.down(NAME, stand.state, silent)
+def test_down_keeps_the_image_and_can_keep_the_data(small_lab: SmallLab) -> None:
+    run(small_lab.host("c1"), ["touch", "/var/lib/kept"])
+    lab.down(NAME, small_lab.state, silent, keep_data=True)
+    assert not lab.leftovers(small_lab.state)
+    small_lab.up()
+    run(small_lab.host("c1"), ["test", "-e", "/var/lib/kept"])
+    lab.down(NAME, small_lab.state, silent)
     assert image.path_of(image.recipe(lab_support.PACKAGES)).is_dir()
-    stand.up()
+    small_lab.up()
     with pytest.raises(HostError):
-        run(stand.host("c1"), ["test", "-e", "/var/lib/kept"])
+        run(small_lab.host("c1"), ["test", "-e", "/var/lib/kept"])

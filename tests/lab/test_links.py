@@ -1,4 +1,4 @@
-"""A host's links are cut and restored, with and without whoever cut them. Real namespaces; no host is started."""
+"""Cutting and restoring a host's links, explicitly and by the timer. Uses real namespaces, but starts no host."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ pytestmark = [
     pytest.mark.lab,
     pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root"),
 ]
-KNOCK = """
+CONNECT = """
 import socket
 try:
     socket.create_connection(("10.99.2.1", 9), 1)
 except ConnectionRefusedError:
-    pass  # by a kernel that was reached
+    pass  # a refusal shows that the peer is reachable
 """
 NETWORKS = {"storage": Network("storage", IPv4Network("10.99.2.0/24"), None, None, 1500)}
 
 
 class Pair:
-    """Two hosts' namespaces on one network, and the folder of the first one."""
+    """The namespaces of two hosts on one network, and the first host's folder."""
 
     def __init__(self, folder: Path) -> None:
         self.names = Names("links", folder)
@@ -51,7 +51,7 @@ class Pair:
 
     def reaches(self) -> bool:
         done = subprocess.run(
-            ["ip", "netns", "exec", self.names.netns("b"), sys.executable, "-c", KNOCK],
+            ["ip", "netns", "exec", self.names.netns("b"), sys.executable, "-c", CONNECT],
             capture_output=True,
             check=False,
         )
@@ -71,12 +71,12 @@ class Pair:
 
 @pytest.fixture
 def pair(tmp_path: Path) -> Generator[Pair]:
-    made = Pair(tmp_path)
+    hosts = Pair(tmp_path)
     try:
-        yield made
+        yield hosts
     finally:
-        Group(made.names.scope).remove()
-        network.remove(made.names)
+        Group(hosts.names.scope).remove()
+        network.remove(hosts.names)
 
 
 def test_cut_and_restored(pair: Pair) -> None:
@@ -84,7 +84,7 @@ def test_cut_and_restored(pair: Pair) -> None:
     pair.cut(600)
     pair.cut(600)
     assert not pair.reaches()
-    assert Group(pair.names.links_group("a")).populated(), "what restores them is armed"
+    assert Group(pair.names.links_group("a")).populated(), "the restore timer must be running"
     pair.restore()
     pair.restore()
     pair.await_reached()
@@ -92,7 +92,7 @@ def test_cut_and_restored(pair: Pair) -> None:
     assert not pair.note.exists()
 
 
-def test_they_are_restored_by_nobody(pair: Pair) -> None:
+def test_the_timer_restores_the_links(pair: Pair) -> None:
     pair.await_reached()
     pair.cut(1.5)
     assert not pair.reaches()
@@ -102,7 +102,7 @@ def test_they_are_restored_by_nobody(pair: Pair) -> None:
         assert time.monotonic() < end
 
 
-def test_never_while_its_power_is_switched(pair: Pair) -> None:
+def test_the_timer_waits_for_the_power_lock(pair: Pair) -> None:
     with pair.lock.open() as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         pair.cut(0.1)

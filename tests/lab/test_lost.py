@@ -1,4 +1,4 @@
-"""Controllers that lose power while another one is dead, on the standing lab."""
+"""Controllers that lose power while another controller is dead."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from standing_lab import Standing, until
+from running_lab import RunningLab, wait_until
 
 from fournines.errors import HostError
 
@@ -18,56 +18,58 @@ pytestmark = [
 ]
 
 
-def status(standing: Standing, host: str) -> str:
-    """As its member's health server tells it; empty while the host is on its way."""
+def status(lab: RunningLab, host: str) -> str:
+    """The member's status from its health server; empty while the host is unreachable."""
     try:
-        return standing.on(host, "sh", "-c", "curl -s -m 2 http://$(hostname):9200/synced").strip()
+        return lab.on(host, "sh", "-c", "curl -s -m 2 http://$(hostname):9200/synced").strip()
     except HostError:
         return ""
 
 
-def members(standing: Standing, host: str) -> int:
-    """Of the component that its member is in."""
-    said = standing.on(host, "mariadb", "-N", "-B", "-e", "SHOW STATUS LIKE 'wsrep_cluster_size'")
-    return int(said.split()[1])
+def cluster_size(lab: RunningLab, host: str) -> int:
+    """The size of the Galera component that the host's member is in."""
+    output = lab.on(host, "mariadb", "-N", "-B", "-e", "SHOW STATUS LIKE 'wsrep_cluster_size'")
+    return int(output.split()[1])
 
 
-def serve(standing: Standing, *hosts: str) -> None:
+def wait_synced(lab: RunningLab, *hosts: str) -> None:
     for host in hosts:
-        until(lambda name=host: status(standing, name) == "running Primary Synced", f"the database on {host}", 420)
+        wait_until(lambda name=host: status(lab, name) == "running Primary Synced", f"the database on {host}", 420)
 
 
 @pytest.fixture
-def mended(standing: Standing) -> Iterator[Standing]:
-    """All controllers are on again, and well."""
-    yield standing
+def restored_lab(lab: RunningLab) -> Iterator[RunningLab]:
+    """Powers all controllers on afterwards, and waits until the cloud is healthy."""
+    yield lab
     for host in ("c1", "c2", "c3"):
-        standing.power(host).power_on()
-    standing.well(600)
+        lab.power(host).power_on()
+    lab.wait_healthy(600)
 
 
-def test_the_database_does_not_wait_for_a_controller_in_repair(mended: Standing) -> None:
-    """c3 lost its power for a moment, and both waited for c1, which had been off before."""
-    mended.power("c1").power_off()
-    # Until they have noticed, c1 may hold what they do not, and they would be right to wait for it.
-    until(lambda: members(mended, "c2") == 2, "c2 and c3 to go on without c1")
-    serve(mended, "c2", "c3")
-    mended.power("c3").power_off()
-    # Back before that, c3 would still be fenced by the two that had a quorum, and in a lab stay off.
-    until(lambda: "non-Primary" in status(mended, "c2"), "c2 to be alone")
-    mended.power("c3").power_on()
-    serve(mended, "c2", "c3")
+def test_the_database_does_not_wait_for_a_controller_in_repair(restored_lab: RunningLab) -> None:
+    """c3 loses power briefly. c2 and c3 must not wait for c1, which left the cluster earlier."""
+    restored_lab.power("c1").power_off()
+    # Until they have evicted c1, it may be ahead of them, and waiting for it would be correct.
+    wait_until(lambda: cluster_size(restored_lab, "c2") == 2, "c2 and c3 to evict c1")
+    wait_synced(restored_lab, "c2", "c3")
+    restored_lab.power("c3").power_off()
+    # If c3 returned sooner, it would still be fenced, and in a lab it would stay off.
+    wait_until(lambda: "non-Primary" in status(restored_lab, "c2"), "c2 to lose quorum")
+    restored_lab.power("c3").power_on()
+    wait_synced(restored_lab, "c2", "c3")
 
 
-def test_who_is_dead_after_a_blackout_is_given_up_by_a_human_alone(mended: Standing) -> None:
+def test_only_the_operator_gives_up_a_controller_after_a_blackout(restored_lab: RunningLab) -> None:
     with ThreadPoolExecutor() as pool:
-        for off in [pool.submit(mended.power(host).power_off) for host in ("c1", "c2", "c3")]:
+        for off in [pool.submit(restored_lab.power(host).power_off) for host in ("c1", "c2", "c3")]:
             off.result()
-        for on in [pool.submit(mended.power(host).power_on) for host in ("c1", "c2")]:
+        for on in [pool.submit(restored_lab.power(host).power_on) for host in ("c1", "c2")]:
             on.result()
     for host in ("c1", "c2"):
-        until(lambda name=host: status(mended, name).endswith("no response from c3"), f"{host} to wait for c3", 300)
-    mended.nines("lost", "c3", timeout=900)
-    serve(mended, "c1", "c2")
-    mended.power("c3").power_on()
-    serve(mended, "c3")
+        wait_until(
+            lambda name=host: status(restored_lab, name).endswith("no response from c3"), f"{host} to wait for c3", 300
+        )
+    restored_lab.nines("lost", "c3", timeout=900)
+    wait_synced(restored_lab, "c1", "c2")
+    restored_lab.power("c3").power_on()
+    wait_synced(restored_lab, "c3")

@@ -1,4 +1,4 @@
-"""A cache on each controller, and all of them know the same."""
+"""The controllers' caches stay coherent."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import os
 from typing import Any
 
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 pytestmark = [
     pytest.mark.lab,
@@ -15,7 +15,7 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
 
-TELL = """
+UPDATE_AND_READ = """
 import json, sys, urllib.request
 token, project, *servers = sys.argv[1:]
 
@@ -25,22 +25,24 @@ def ask(server, method="GET", body=None):
     with urllib.request.urlopen(urllib.request.Request(url, data, headers, method=method), timeout=60) as answer:
         return json.load(answer)["project"]["description"]
 
-said = [ask(server) for server in servers]
+seen = [ask(server) for server in servers]
 for turn in range(9):
     ask(servers[turn % len(servers)], "PATCH", {"project": {"description": str(turn)}})
-    said += [ask(server) for server in servers]
-print(json.dumps(said))
+    seen += [ask(server) for server in servers]
+print(json.dumps(seen))
 """
-"""Changes a project at one Keystone after the other, and asks all of them after each time."""
+"""Updates a project through each Keystone in turn, and reads it from all of them after every update."""
 
 
-def test_what_one_keystone_changes_no_other_one_remembers_otherwise(standing: Standing, sdk: Any):
-    """Without that two of three answers were old, for as long as they were cached."""
-    keystone = standing.cloud.services["keystone"]
+def test_an_update_invalidates_every_keystones_cache(lab: RunningLab, sdk: Any):
+    """Without invalidation, two of three responses are stale until their entries expire."""
+    keystone = lab.cloud.services["keystone"]
     servers = [f"{host.management}:{keystone.endpoints[0].port}" for host in keystone.hosts]
     project = sdk.identity.create_project(name="test-caches", description="new")
     try:
-        said = json.loads(standing.on("c1", "python3", "-", sdk.auth_token, project.id, *servers, stdin=TELL))
+        descriptions = json.loads(
+            lab.on("c1", "python3", "-", sdk.auth_token, project.id, *servers, stdin=UPDATE_AND_READ)
+        )
     finally:
         sdk.identity.delete_project(project)
-    assert said == ["new"] * len(servers) + [str(turn) for turn in range(9) for _ in servers]
+    assert descriptions == ["new"] * len(servers) + [str(turn) for turn in range(9) for _ in servers]

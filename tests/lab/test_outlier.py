@@ -1,4 +1,4 @@
-"""Controllers that serve worse than the others, on the standing lab: they leave by themselves, and return."""
+"""Outlier ejection: a controller that performs worse than its peers leaves service, and returns by itself."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ import re
 from typing import Any
 
 import pytest
-from standing_lab import Standing, until
-from test_drills import complaints, measured
+from drill_support import conclusive_drill, failed_audits
+from running_lab import RunningLab, wait_until
 
 from fournines.drills.faults import named
 from fournines.hosts import Links
@@ -21,97 +21,94 @@ pytestmark = [
 ]
 
 
-def said(standing: Standing, host: str) -> list[str]:
-    """What it said of itself, in order."""
-    return standing.on(host, "journalctl", "--unit=outlier", "--output=cat", "--quiet").splitlines()
-
-
-def outlier(standing: Standing, host: str) -> dict[str, Any]:
-    return json.loads(standing.on(host, "python3", "/usr/local/lib/fournines/outlier.py", "check"))
+def outlier_facts(lab: RunningLab, host: str) -> dict[str, Any]:
+    return json.loads(lab.on(host, "python3", "/usr/local/lib/fournines/outlier.py", "check"))
 
 
 @pytest.mark.skipif(not os.path.exists("/proc/sys/net/ipv4/tcp_rto_min_us"), reason="needs Linux 6.11")
-def test_members_of_the_database_send_what_is_lost_again_soon(standing: Standing):
-    """A socket keeps the least wait with which it was made: Linux's 200 ms, had the setting come after the daemon."""
-    for host in standing.cloud.having("control"):
-        shown = standing.on(host.name, "ss", "-Htin", "state", "established", "( sport = :4567 or dport = :4567 )")
-        waits = [int(each) for each in re.findall(r"\brto:(\d+)", shown)]
-        assert waits, shown
-        assert min(waits) < 200, shown
+def test_galera_sockets_use_the_lower_minimum_rto(lab: RunningLab):
+    """A socket keeps the minimum RTO of its creation: Linux's 200 ms, if the sysctl came after the daemon."""
+    for host in lab.cloud.having("control"):
+        sockets = lab.on(host.name, "ss", "-Htin", "state", "established", "( sport = :4567 or dport = :4567 )")
+        rtos = [int(each) for each in re.findall(r"\brto:(\d+)", sockets)]
+        assert rtos, sockets
+        assert min(rtos) < 200, sockets
 
 
-def test_a_controller_that_loses_packets_leaves_and_returns(standing: Standing):
-    before = {host.name: len(said(standing, host.name)) for host in standing.cloud.having("control")}
-    loaded = {name: standing.main_process(name, "keystone") for name in before}
-    report = measured(standing, "packet-loss", "--target", "writer")
+def test_a_controller_with_packet_loss_is_ejected_and_returns(lab: RunningLab):
+    before = {host.name: len(lab.unit_log(host.name, "outlier")) for host in lab.cloud.having("control")}
+    keystone_pids = {name: lab.main_pid(name, "keystone") for name in before}
+    report = conclusive_drill(lab, "packet-loss", "--target", "writer")
     assert "recovered" in {audit["name"] for audit in report["audits"]}
-    assert complaints(report) == []
-    (sick,) = report["hosts"]
-    # A drill that was void was made anew: then another one may have been the writer.
-    *_, left, _, calm, back, _ = said(standing, sick)
-    assert left.startswith("out of service: packet loss: ")
-    assert (calm, back) == ("packet loss has ended: returning to service", "back in service")
-    for name in before.keys() - {sick}:
-        assert not [line for line in said(standing, name)[before[name] :] if line.startswith("out of service")], name
+    assert failed_audits(report) == []
+    (victim,) = report["hosts"]
+    # Read only the last lines: a void drill is repeated, possibly with another writer.
+    *_, ejected, _, returning, back, _ = lab.unit_log(victim, "outlier")
+    assert ejected.startswith("out of service: packet loss: ")
+    assert (returning, back) == ("packet loss has ended: returning to service", "back in service")
+    for name in before.keys() - {victim}:
+        assert not [
+            line for line in lab.unit_log(name, "outlier")[before[name] :] if line.startswith("out of service")
+        ], name
         lost = dict.fromkeys(before.keys() - {name}, 0)
-        assert outlier(standing, name) == {"out": False, "unfit": "", "lost": lost, "full": ""}
-    assert outlier(standing, sick)["unfit"] == ""
-    assert standing.main_process(sick, "keystone") == loaded[sick], "APIs are closed and opened, and stay loaded"
-    assert standing.vip_holder() != sick
+        assert outlier_facts(lab, name) == {"out": False, "unfit": "", "lost": lost, "full": ""}
+    assert outlier_facts(lab, victim)["unfit"] == ""
+    assert lab.main_pid(victim, "keystone") == keystone_pids[victim], "the APIs must be gated, not restarted"
+    assert lab.vip_holder() != victim
 
 
-def test_a_starved_controller_leaves_its_clients_to_the_others_and_ends_nothing(standing: Standing):
-    sick = standing.vip_holder()
-    before, database = len(said(standing, sick)), standing.main_process(sick, "mariadb")
-    fault, host = named("cpu-starvation"), standing.fleet[sick]
-    other = next(each.name for each in standing.cloud.having("control") if each.name != sick)
-    keystone = f"{standing.cloud.host(sick).management}:{standing.cloud.services['keystone'].endpoints[0].port}"
+def test_a_cpu_starved_controller_sheds_clients_and_stops_nothing(lab: RunningLab):
+    victim = lab.vip_holder()
+    before, database = len(lab.unit_log(victim, "outlier")), lab.main_pid(victim, "mariadb")
+    fault, host = named("cpu-starvation"), lab.fleet[victim]
+    other = next(each.name for each in lab.cloud.having("control") if each.name != victim)
+    keystone = f"{lab.cloud.host(victim).management}:{lab.cloud.services['keystone'].endpoints[0].port}"
     addresses = ("ip", "address", "show", "management")
 
     def refused() -> bool:
-        return standing.on(other, "sh", "-c", f"curl -so /dev/null -m 5 http://{keystone}/; echo $?").strip() == "7"
+        return lab.on(other, "sh", "-c", f"curl -so /dev/null -m 5 http://{keystone}/; echo $?").strip() == "7"
 
     fault.inject([host])
     try:
-        until(refused, "its Keystone refuses", 120)
-        until(lambda: f" {standing.cloud.vip}/" not in standing.on(sick, *addresses), "the VIP has left", 120)
+        wait_until(refused, "the starved host's Keystone to refuse connections", 120)
+        wait_until(lambda: f" {lab.cloud.vip}/" not in lab.on(victim, *addresses), "the VIP to move", 120)
     finally:
         fault.heal([host])
-    until(lambda: said(standing, sick)[-1] == "unfit: cleared", "it is back", 240)
+    wait_until(lambda: lab.unit_log(victim, "outlier")[-1] == "unfit: cleared", "the host to return to service", 240)
     assert not refused()
-    assert "unfit: cpu" in said(standing, sick)[before:]
-    assert standing.main_process(sick, "mariadb") == database
-    standing.well()
+    assert "unfit: cpu" in lab.unit_log(victim, "outlier")[before:]
+    assert lab.main_pid(victim, "mariadb") == database
+    lab.wait_healthy()
 
 
-def test_the_vip_leaves_a_certificate_that_nobody_trusts(standing: Standing):
-    was = standing.vip_holder()
-    report = measured(standing, "certificate-expired", "--target", "haproxy:primary")
-    assert complaints(report) == []
-    (sick,) = report["hosts"]
-    assert was == sick
-    assert standing.vip_holder() != sick
+def test_the_vip_leaves_a_host_with_an_expired_certificate(lab: RunningLab):
+    holder = lab.vip_holder()
+    report = conclusive_drill(lab, "certificate-expired", "--target", "haproxy:primary")
+    assert failed_audits(report) == []
+    (victim,) = report["hosts"]
+    assert holder == victim
+    assert lab.vip_holder() != victim
     probes = {probe["name"]: probe for probe in report["probes"]}
-    # Which of them met it is chance: it was shown for less than a second.
+    # The certificate is served for less than a second, so which probes see it is random.
     assert set().union(*(probe["kinds"] for probe in probes.values())) <= {"tls", "deadline"}
     assert probes["token"]["outage"]["upper_s"] < 10
-    assert said(standing, sick)[-2:] == ["unfit: certificate", "unfit: cleared"]
+    assert lab.unit_log(victim, "outlier")[-2:] == ["unfit: certificate", "unfit: cleared"]
 
 
-def test_the_vip_leaves_a_host_that_clients_do_not_reach(standing: Standing):
-    """Corosync reaches it by another network and has lost nobody: the VIP stayed behind a dead cable."""
+def test_the_vip_leaves_a_host_that_clients_cannot_reach(lab: RunningLab):
+    """Corosync still reaches the host on another network, so its membership does not change."""
 
     def holders() -> list[str]:
-        return standing.json("status", exits=(0, 1))["vip"]["holders"]
+        return lab.json("status", exits=(0, 1))["vip"]["holders"]
 
-    (was,) = holders()
-    host = standing.fleet[was]
+    (holder,) = holders()
+    host = lab.fleet[holder]
     assert isinstance(host, Links)
     try:
         host.cut_links(300, ("management",))
-        until(lambda: holders() not in ([], [was]), "another controller has the VIP", 60)
-        assert "unfit: alone" in said(standing, was)
+        wait_until(lambda: holders() not in ([], [holder]), "another controller to take the VIP", 60)
+        assert "unfit: alone" in lab.unit_log(holder, "outlier")
     finally:
         host.restore_links()
-    standing.well()
-    assert standing.vip_holder() != was
+    lab.wait_healthy()
+    assert lab.vip_holder() != holder

@@ -1,4 +1,4 @@
-"""More is asked than the cloud can answer: it goes on answering what it can."""
+"""Load shedding: an overloaded cloud still answers some requests in time."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import time
 
 import aiohttp
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 from fournines.clients.prober.selection import api_of
 from fournines.clients.probes import ProbeError, Session, api_probe
@@ -19,14 +19,14 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
 
-PATIENCE_S = 2
+DEADLINE_S = 2
 WORKERS = 12
 
 
-async def token(session: Session, patience_s: float) -> bool:
-    """Whether one came in time."""
+async def token(session: Session, deadline_s: float) -> bool:
+    """Whether a token was issued in time."""
     try:
-        async with asyncio.timeout(patience_s):
+        async with asyncio.timeout(deadline_s):
             await api_probe("token").once(session, 0)
     except (TimeoutError, ProbeError, aiohttp.ClientError, OSError):
         return False
@@ -34,7 +34,7 @@ async def token(session: Session, patience_s: float) -> bool:
 
 
 async def capacity(session: Session, seconds: float) -> float:
-    """Tokens a second, when a few clients ask on end."""
+    """Tokens per second, with a few clients that send requests back to back."""
     end = time.monotonic() + seconds
 
     async def work() -> int:
@@ -47,25 +47,25 @@ async def capacity(session: Session, seconds: float) -> float:
 
 
 async def flood(session: Session, rate: float, seconds: float) -> list[bool]:
-    """Whether each came in time, in the order in which they were asked for."""
-    asked: list[asyncio.Task[bool]] = []
+    """Send requests at that rate. Returns, in order, whether each succeeded in time."""
+    requests: list[asyncio.Task[bool]] = []
     for _ in range(int(rate * seconds)):
-        asked.append(asyncio.create_task(token(session, PATIENCE_S)))
+        requests.append(asyncio.create_task(token(session, DEADLINE_S)))
         await asyncio.sleep(1 / rate)
-    return await asyncio.gather(*asked)
+    return await asyncio.gather(*requests)
 
 
-def test_an_overload_leaves_no_answer_too_late_for_everybody(standing: Standing) -> None:
-    """Requests of clients that had given up filled the queue: of 24 a second none was answered in time, of 12 all."""
+def test_some_requests_succeed_under_overload(lab: RunningLab) -> None:
+    """Without shedding, abandoned requests fill the queue: at 12 per second all succeed in time, at 24 none."""
 
     async def run() -> tuple[float, list[bool]]:
-        async with Session(api_of(standing.cloud, standing.state.vault())) as session:
-            able = await capacity(session, 10)
-            return able, await flood(session, 1.7 * able, 24)
+        async with Session(api_of(lab.cloud, lab.state.vault())) as session:
+            max_rate = await capacity(session, 10)
+            return max_rate, await flood(session, 1.7 * max_rate, 24)
 
-    able, came = asyncio.run(run())
-    late = came[len(came) // 2 :]
-    assert sum(late) > len(late) / 10, (
-        f"{sum(late)} of {len(late)} in the second half, at 1.7 times {able:.1f} a second"
+    max_rate, succeeded = asyncio.run(run())
+    second_half = succeeded[len(succeeded) // 2 :]
+    assert sum(second_half) > len(second_half) / 10, (
+        f"{sum(second_half)} of {len(second_half)} in the second half, at 1.7 times {max_rate:.1f} a second"
     )
-    standing.well()
+    lab.wait_healthy()

@@ -1,4 +1,4 @@
-"""The brokers' cluster, when one of them is silent for a moment and comes back."""
+"""The RabbitMQ cluster after a broker was briefly unresponsive."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import os
 import time
 
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 from fournines.drills.faults import named
 
@@ -17,26 +17,26 @@ pytestmark = [
 ]
 
 
-def together(standing: Standing, *hosts: str) -> bool:
-    """Whether each of these brokers says that they run, they alone, and that nobody is parted from it."""
-    views = standing.views()
+def form_cluster(lab: RunningLab, *hosts: str) -> bool:
+    """Whether each of these brokers reports exactly these as running, and no partition."""
+    views = lab.views()
     facts = [views[host].services["rabbitmq"].facts or {} for host in hosts]
-    return all(said.get("running") == [*hosts] and said.get("partitions") == [] for said in facts)
+    return all(each.get("running") == [*hosts] and each.get("partitions") == [] for each in facts)
 
 
-def test_a_broker_that_was_silent_for_long_enough_to_be_given_up_is_no_longer_parted_from_the_others(
-    standing: Standing,
+def test_a_partition_heals_after_a_frozen_broker_resumes(
+    lab: RunningLab,
 ) -> None:
-    fault, target = named("freeze").aimed("rabbitmq"), [standing.fleet["c1"]]
+    fault, target = named("freeze").aimed("rabbitmq"), [lab.fleet["c1"]]
     end = time.monotonic() + 60
     fault.inject(target)
     try:
-        while not together(standing, "c2", "c3"):
-            assert time.monotonic() < end, "the others do not give it up"
+        while not form_cluster(lab, "c2", "c3"):
+            assert time.monotonic() < end, "the other brokers did not evict c1"
             time.sleep(0.5)
     finally:
         fault.heal(target)
     end = time.monotonic() + 120
-    while not together(standing, "c1", "c2", "c3"):
-        assert time.monotonic() < end, standing.nines("status", exits=(0, 1)).stdout
+    while not form_cluster(lab, "c1", "c2", "c3"):
+        assert time.monotonic() < end, lab.nines("status", exits=(0, 1)).stdout
         time.sleep(1)

@@ -1,4 +1,4 @@
-"""Gateways of objects on the standing lab, when what they ask is away."""
+"""RGW while Keystone is unavailable."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 from fournines.services.ceph.radosgw import UNIT
 
@@ -19,7 +19,7 @@ pytestmark = [
 
 HOST = "s2"
 OUTAGES_S = (4, 1, 12, 4, 1, 12)
-# A key that nobody has: it must ask Keystone. Nobody but the controllers and the host itself may ask it.
+# An unknown key forces RGW to query Keystone. Only the controllers and the host itself may connect to this port.
 URL = "http://$(hostname):7480/?AWSAccessKeyId=nobody&Expires=4102444800&Signature=none"
 LOAD = f"""
 for client in $(seq 20); do
@@ -38,23 +38,23 @@ _REFUSED = """table ip {table} {{
 """
 
 
-def test_a_gateway_outlives_a_keystone_that_refuses_it(standing: Standing) -> None:
-    """Busy, and asked at least once a second after it: what fails then must not fail for ever."""
-    before = standing.main_process(HOST, UNIT)
-    refused = _REFUSED.format(table=_TABLE, vip=standing.cloud.vip)
+def test_a_gateway_survives_keystone_refusing_connections(lab: RunningLab) -> None:
+    """Under load, with repeated outages: a failed Keystone request must not crash RGW or break later requests."""
+    before = lab.main_pid(HOST, UNIT)
+    refused = _REFUSED.format(table=_TABLE, vip=lab.cloud.vip)
     with ThreadPoolExecutor(1) as background:
-        load = background.submit(standing.on, HOST, "bash", "-c", LOAD)
+        load = background.submit(lab.on, HOST, "bash", "-c", LOAD)
         for seconds in OUTAGES_S:
             time.sleep(1)
-            standing.on(HOST, "nft", "-f", "-", stdin=refused)
+            lab.on(HOST, "nft", "-f", "-", stdin=refused)
             try:
                 time.sleep(seconds)
             finally:
-                standing.on(HOST, "nft", "delete", "table", "ip", _TABLE)
+                lab.on(HOST, "nft", "delete", "table", "ip", _TABLE)
         load.result()
     end = time.monotonic() + 30
-    while "InvalidAccessKeyId" not in (said := standing.on(HOST, "sh", "-c", f'curl --silent "{URL}" || true')):
-        assert time.monotonic() < end, said
+    while "InvalidAccessKeyId" not in (output := lab.on(HOST, "sh", "-c", f'curl --silent "{URL}" || true')):
+        assert time.monotonic() < end, output
         time.sleep(0.5)
-    assert standing.main_process(HOST, UNIT) == before, "it died of it"
-    standing.well()
+    assert lab.main_pid(HOST, UNIT) == before, "the gateway crashed"
+    lab.wait_healthy()

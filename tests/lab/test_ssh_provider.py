@@ -1,4 +1,4 @@
-"""The standing lab's hosts driven as production hosts would be: by SSH and their BMCs alone."""
+"""The lab's hosts, driven like production hosts: only through SSH and their BMCs."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ import time
 from pathlib import Path
 
 import pytest
-from standing_lab import NUMBER, Standing
+from running_lab import NUMBER, RunningLab
 
-from fournines.hosts import lab
+from fournines.hosts.lab import ssh_key
 
 pytestmark = [
     pytest.mark.lab,
@@ -20,53 +20,53 @@ pytestmark = [
 
 
 @pytest.fixture
-def by_ssh(standing: Standing, tmp_path: Path) -> Path:
-    """The same cloud as a production spec: the same name, so the same secrets, and metal's own timers."""
+def by_ssh(lab: RunningLab, tmp_path: Path) -> Path:
+    """The same cloud with the SSH provider. It has the same name and secrets, but the timers of real hosts."""
     password = tmp_path / "bmc-password"
-    password.write_text(standing.state.vault().password("bmc") + "\n")
+    password.write_text(lab.state.vault().password("bmc") + "\n")
     password.chmod(0o600)
     bmc = (
         f"    bmc: {{address: 10.{NUMBER}.0.1, port: '700[1-3]', system: '/redfish/v1/Systems/c[1-3]', "
         f"username: nines, password_file: {password}}}\n"
     )
-    return standing.changed(
+    return lab.edited_file(
         tmp_path,
-        ("provider: {kind: lab}\n", f"provider: {{kind: ssh, user: root, key: {lab.ssh_key(standing.state)}}}\n"),
+        ("provider: {kind: lab}\n", f"provider: {{kind: ssh, user: root, key: {ssh_key(lab.state)}}}\n"),
         ("disks: {a: {}, b: {}}", "disks: {a: {device: /srv/disks/a}, b: {device: /srv/disks/b}}"),
         ("    roles: [control]\n", "    roles: [control]\n" + bmc),
     )
 
 
-def test_a_change_rolls_through_hosts_driven_by_ssh(standing: Standing, by_ssh: Path):
-    """Metal's timers differ from the lab's: so this changes and restarts, one member at a time, and back again."""
-    plan = standing.nines("plan", file=by_ssh).stdout
+def test_a_change_rolls_through_hosts_driven_by_ssh(lab: RunningLab, by_ssh: Path):
+    """The timers differ from the lab's, so applying the file and reverting it each cause a rolling restart."""
+    plan = lab.nines("plan", file=by_ssh).stdout
     assert "corosync" in plan
     assert "galera" in plan
-    for file in (by_ssh, standing.file):
-        standing.nines("apply", file=file)
-        settled = standing.nines("plan", "--json", file=file).stdout
+    for file in (by_ssh, lab.file):
+        lab.nines("apply", file=file)
+        settled = lab.nines("plan", "--json", file=file).stdout
         assert json.loads(settled)["changes"] == []
-        standing.well()
+        lab.wait_healthy()
 
 
-def test_power_is_switched_by_the_bmc(standing: Standing, by_ssh: Path):
+def test_power_is_switched_by_the_bmc(lab: RunningLab, by_ssh: Path):
     from fournines.hosts import Power
     from fournines.hosts.fleet import fleet
     from fournines.model import load
     from fournines.services import catalogue
 
-    holder = standing.vip_holder()
+    holder = lab.vip_holder()
     victim = next(name for name in ("c1", "c2", "c3") if name != holder)
-    host = fleet(load(by_ssh, catalogue()), standing.state)[victim]
+    host = fleet(load(by_ssh, catalogue()), lab.state)[victim]
     assert isinstance(host, Power)
     host.power_off()
-    assert standing.power(victim).power() == "off"
-    # The others fence what they miss; only then is it safe to return.
+    assert lab.power(victim).power() == "off"
+    # The others fence the missing host. Powering it on is safe only after that.
     end = time.monotonic() + 60
-    while victim in standing.views()[holder].services["pacemaker"].facts["online"]:  # type: ignore[index]
+    while victim in lab.views()[holder].services["pacemaker"].facts["online"]:  # type: ignore[index]
         assert time.monotonic() < end, "the cluster never noticed"
         time.sleep(0.5)
     host.power_on()
-    assert standing.power(victim).power() == "on"
-    standing.nines("up")
-    standing.well()
+    assert lab.power(victim).power() == "on"
+    lab.nines("up")
+    lab.wait_healthy()

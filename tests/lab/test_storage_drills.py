@@ -1,4 +1,4 @@
-"""Drills of block storage on the standing lab, where it has some: disks stand still for a while, and lose nothing."""
+"""Drills of block storage: I/O pauses for a bounded time, and no data is lost."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from statistics import median
 from typing import Any
 
 import pytest
-from standing_lab import Standing
-from test_drills import complaints, measured
+from drill_support import conclusive_drill, failed_audits
+from running_lab import RunningLab
 
 from fournines.clients.prober import samples
 
@@ -21,19 +21,21 @@ pytestmark = [
 
 
 @pytest.fixture
-def stored(standing: Standing) -> Standing:
-    if "ceph-osd" not in standing.cloud.services:
+def storage_lab(lab: RunningLab) -> RunningLab:
+    if "ceph-osd" not in lab.cloud.services:
         pytest.skip("this lab has no block storage")
-    return standing
+    return lab
 
 
-def drilled(stored: Standing, drill: str) -> dict[str, dict[str, Any]]:
-    """The probes of that drill by name. No audit was anything but ok, and no API that stores nothing noticed: none was
-    refused or answered wrongly, none was out while hosts were away for longer than a null drill shows on a busy
-    machine (their return takes all cores)."""
-    report = measured(stored, drill)
+def run_drill(storage_lab: RunningLab, drill: str) -> dict[str, dict[str, Any]]:
+    """Run the drill and return its probes by name.
+
+    Asserts that all audits passed, and that APIs without storage were unaffected: no errors except late responses, and
+    no outage during the fault above the noise of a busy machine. Recovery is excluded: it saturates all cores.
+    """
+    report = conclusive_drill(storage_lab, drill)
     assert "acknowledged-blocks" in {audit["name"] for audit in report["audits"]}
-    assert complaints(report) == []
+    assert failed_audits(report) == []
     probes = {probe["name"]: probe for probe in report["probes"]}
     for name in ("token", "read", "write"):
         assert set(probes[name]["kinds"]) <= {"deadline"}, probes[name]
@@ -44,48 +46,48 @@ def drilled(stored: Standing, drill: str) -> dict[str, dict[str, Any]]:
 @pytest.mark.parametrize(
     ("drill", "seconds"),
     [
-        # What it costs is told by `scripts/bench storage`; a busy machine adds a second or two. These are what it would
-        # cost at least if the mechanism did not work.
-        ("osd-kill", 6),  # Its neighbours would wait for its heartbeats, not hear a refusal.
-        ("storage-host-power-loss", 20),  # Ceph's own grace.
+        # `scripts/bench storage` measures the pauses; a busy machine adds a second or two. Each limit is the minimum
+        # pause if the mechanism did not work.
+        ("osd-kill", 6),  # Peers would wait for heartbeats instead of seeing a refused connection.
+        ("storage-host-power-loss", 20),  # Ceph's default heartbeat grace.
         ("storage-host-isolate", 20),
-        ("mon-leader-kill", 4),  # A lease and an election: disks would stand on the monitors.
+        ("mon-leader-kill", 4),  # A lease and an election: I/O would block on the monitors.
     ],
 )
-def test_disks_stand_still_no_longer_than(stored: Standing, drill: str, seconds: float):
-    probes = drilled(stored, drill)
+def test_the_io_pause_is_bounded(storage_lab: RunningLab, drill: str, seconds: float):
+    probes = run_drill(storage_lab, drill)
     for name in ("block-write", "block-read"):
         assert probes[name]["outage"]["upper_s"] is not None
         assert probes[name]["outage"]["upper_s"] <= seconds
     if "host" in drill:
-        assert probes["block-write"]["errors"] > 0, "a copy of every block was there: somebody must have noticed"
+        assert probes["block-write"]["errors"] > 0, "the host had a replica of every block, so writes must pause"
 
 
-def test_an_osd_whose_disk_fails_ends_and_loses_nothing(stored: Standing):
+def test_an_osd_with_a_failing_disk_exits_and_loses_nothing(storage_lab: RunningLab):
     def errors() -> int:
-        logs = stored.on("s1", "journalctl", "--unit=ceph-osd@*", "--output=cat", "--quiet")
+        logs = storage_lab.on("s1", "journalctl", "--unit=ceph-osd@*", "--output=cat", "--quiet")
         return logs.count("Input/output error")
 
     before = errors()
-    probes = drilled(stored, "disk-error")
+    probes = run_drill(storage_lab, "disk-error")
     assert errors() > before
     assert probes["block-write"]["outage"]["upper_s"] <= 20
 
 
-def test_a_slow_disk_slows_writes_and_its_osd_stays(stored: Standing):
+def test_a_slow_disk_slows_writes_and_its_osd_keeps_running(storage_lab: RunningLab):
     osds = ("s1", "systemctl", "show", "--property=MainPID", "ceph-osd@*")
-    before = stored.on(*osds)
-    report = measured(stored, "disk-slow")
-    assert complaints(report) == []
-    assert stored.on(*osds) == before
+    before = storage_lab.on(*osds)
+    report = conclusive_drill(storage_lab, "disk-slow")
+    assert failed_audits(report) == []
+    assert storage_lab.on(*osds) == before
     every = samples.read(Path(report["results"], "samples.jsonl"))
     t0, times = min(one.intended for one in every), report["times"]
     writes = [one for one in every if one.probe == "block-write"]
-    held = [one.latency for one in writes if times["injected_s"] < one.intended - t0 < times["heal_s"]]
-    assert median(held) > 0.1
+    latencies = [one.latency for one in writes if times["injected_s"] < one.intended - t0 < times["heal_s"]]
+    assert median(latencies) > 0.1
 
 
-def test_two_storage_hosts_block_and_lose_nothing(stored: Standing):
-    probes = drilled(stored, "two-storage-hosts")
+def test_losing_two_storage_hosts_blocks_writes_and_loses_nothing(storage_lab: RunningLab):
+    probes = run_drill(storage_lab, "two-storage-hosts")
     assert probes["block-write"]["phases"]["fault"]["outage"]["lower_s"] > 20
-    assert probes["block-write"]["outage"]["upper_s"] is not None, "it went on by itself"
+    assert probes["block-write"]["outage"]["upper_s"] is not None, "writes did not resume"

@@ -1,4 +1,4 @@
-"""What members say to each other is encrypted and authenticated, and certificates are renewed under load."""
+"""Traffic between members is encrypted and authenticated, and certificates are renewed under load."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from collections.abc import Generator
 from contextlib import contextmanager
 
 import pytest
-from standing_lab import Standing
+from running_lab import RunningLab
 
 from fournines.clients.prober.selection import api_of
 from fournines.clients.probes import Session, api_probe
@@ -28,9 +28,9 @@ MEMBERS = {
     11213: "/etc/haproxy/memcached.pem",
     25672: "/etc/rabbitmq/tls/member.pem",
 }
-"""Where members talk to members, and what they show there."""
+"""Peer port -> the certificate that members present there."""
 
-ASK = """
+CONNECT = """
 import socket, ssl, sys
 address, port, authority, own = sys.argv[1], int(sys.argv[2]), sys.argv[3], sys.argv[4:]
 try:
@@ -41,40 +41,40 @@ try:
             context.load_cert_chain(path)
         link = context.wrap_socket(link, server_hostname=address)
     link.settimeout(5)
-    # What no TLS server can take for the beginning of a record; AMQP's greeting where TLS is spoken.
+    # Bytes that cannot start a TLS record, or AMQP's greeting over TLS.
     link.sendall(b"no TLS" * 20 if authority == "plain" else b"AMQP\\0\\0\\x09\\x01")
-    said = link.recv(64)
-    print("closed" if not said else "alert" if authority == "plain" and said[0] == 0x15 else "answer " + said.hex())
+    reply = link.recv(64)
+    print("closed" if not reply else "alert" if authority == "plain" and reply[0] == 0x15 else "answer " + reply.hex())
 except TimeoutError:
     print("silence")
 except (ssl.SSLError, ConnectionError) as error:
     print("refused", error)
 """
-"""Opens a connection, says something, and prints how the server took it."""
+"""Connects, sends some bytes, and prints the server's reaction."""
 REFUSED = ("closed", "alert", "refused")
 
 
-def ask(standing: Standing, port: int, authority: str, *own: str) -> str:
-    address = standing.cloud.host("c2").management
-    return standing.on("c1", "python3", "-", address, str(port), authority, *own, stdin=ASK)
+def connect(lab: RunningLab, port: int, ca_file: str, *own: str) -> str:
+    address = lab.cloud.host("c2").management
+    return lab.on("c1", "python3", "-", address, str(port), ca_file, *own, stdin=CONNECT)
 
 
-def authority(standing: Standing) -> str:
-    return f"/usr/local/share/ca-certificates/fournines-{standing.cloud.name}.crt"
+def ca_file(lab: RunningLab) -> str:
+    return f"/usr/local/share/ca-certificates/fournines-{lab.cloud.name}.crt"
 
 
 @pytest.mark.parametrize("port", MEMBERS)
-def test_a_stranger_without_a_certificate_is_refused(standing: Standing, port: int):
-    assert ask(standing, port, authority(standing)).startswith(REFUSED), "TLS, but no certificate"
-    # Galera speaks first, to whom it lets in: here it waits for a TLS greeting that never comes.
-    assert not ask(standing, port, "plain").startswith("answer"), "no TLS"
+def test_a_client_without_a_certificate_is_refused(lab: RunningLab, port: int):
+    assert connect(lab, port, ca_file(lab)).startswith(REFUSED), "TLS, but no certificate"
+    # Galera sends the first message to an accepted peer. Here it waits for a TLS handshake that never comes.
+    assert not connect(lab, port, "plain").startswith("answer"), "no TLS"
 
 
 @pytest.fixture
-def stranger(standing: Standing) -> str:
-    """A certificate of nobody's authority, on c1."""
+def self_signed(lab: RunningLab) -> str:
+    """The path of a self-signed certificate on c1."""
     path = "/root/stranger.pem"
-    subject = ("-subj", "/CN=galera-c1", "-addext", "subjectAltName=IP:" + standing.cloud.host("c1").management)
+    subject = ("-subj", "/CN=galera-c1", "-addext", "subjectAltName=IP:" + lab.cloud.host("c1").management)
     key = (
         "-newkey",
         "ec",
@@ -86,48 +86,48 @@ def stranger(standing: Standing) -> str:
         "-out",
         path + ".crt",
     )
-    standing.on("c1", "openssl", "req", "-x509", "-days", "2", *subject, *key)
-    standing.on("c1", "sh", "-c", f"cat {path}.crt >> {path}")
+    lab.on("c1", "openssl", "req", "-x509", "-days", "2", *subject, *key)
+    lab.on("c1", "sh", "-c", f"cat {path}.crt >> {path}")
     return path
 
 
 @pytest.mark.parametrize("port", MEMBERS)
-def test_a_stranger_with_a_certificate_of_another_authority_is_refused(standing: Standing, stranger: str, port: int):
-    assert ask(standing, port, authority(standing), stranger).startswith(REFUSED)
+def test_a_client_with_a_certificate_of_another_ca_is_refused(lab: RunningLab, self_signed: str, port: int):
+    assert connect(lab, port, ca_file(lab), self_signed).startswith(REFUSED)
 
 
 @pytest.mark.parametrize("port", MEMBERS)
-def test_a_member_is_let_in(standing: Standing, port: int):
-    """Guards the tests above: what refuses everybody proves nothing."""
-    said = ask(standing, port, authority(standing), MEMBERS[port])
-    # Galera speaks first; a broker waits for a greeting that is not AMQP's.
-    assert said.startswith(("answer", "silence")), said
+def test_a_member_is_accepted(lab: RunningLab, port: int):
+    """Control for the tests above: the ports do not refuse every client."""
+    output = connect(lab, port, ca_file(lab), MEMBERS[port])
+    # Galera sends the first message; a broker waits for a greeting other than AMQP's.
+    assert output.startswith(("answer", "silence")), output
 
 
-def test_a_cache_hears_no_member_of_another_service(standing: Standing):
-    """It would take whatever it is given for Keystone's."""
-    assert ask(standing, 11213, authority(standing), MEMBERS[4567]).startswith(REFUSED)
+def test_a_cache_refuses_members_of_other_services(lab: RunningLab):
+    """Keystone would trust whatever such a client wrote to the cache."""
+    assert connect(lab, 11213, ca_file(lab), MEMBERS[4567]).startswith(REFUSED)
 
 
-def test_the_broker_speaks_tls_only_and_clients_know_it_by_its_certificate(standing: Standing, stranger: str):
-    assert ask(standing, 5671, authority(standing)).startswith("answer 01"), "an AMQP frame"
-    assert ask(standing, 5671, "plain").startswith(REFUSED)
-    assert "CERTIFICATE_VERIFY_FAILED" in ask(standing, 5671, stranger + ".crt")
-    listening = standing.on("c2", "ss", "-Hltn")
+def test_the_broker_requires_tls_and_clients_verify_its_certificate(lab: RunningLab, self_signed: str):
+    assert connect(lab, 5671, ca_file(lab)).startswith("answer 01"), "an AMQP frame"
+    assert connect(lab, 5671, "plain").startswith(REFUSED)
+    assert "CERTIFICATE_VERIFY_FAILED" in connect(lab, 5671, self_signed + ".crt")
+    listening = lab.on("c2", "ss", "-Hltn")
     assert ":5672 " not in listening
-    assert f"{standing.cloud.host('c2').management}:25672 " in listening
+    assert f"{lab.cloud.host('c2').management}:25672 " in listening
 
 
 @contextmanager
-def tokens(standing: Standing) -> Generator[tuple[list[float], list[str]]]:
-    """Logs in again and again meanwhile, each time on fresh connections: (seconds of good ones, what went wrong)."""
-    api = api_of(standing.cloud, standing.state.vault())
+def login_load(lab: RunningLab) -> Generator[tuple[list[float], list[str]]]:
+    """Log in repeatedly on fresh connections during the block. Yields (durations of successes, errors)."""
+    api = api_of(lab.cloud, lab.state.vault())
     good: list[float] = []
     bad: list[str] = []
-    over = threading.Event()
+    stop = threading.Event()
 
     async def once() -> float:
-        """A token is issued, and then taken by whichever Keystone is asked next."""
+        """Issue a token, then use it at whichever Keystone gets the next request."""
         began = time.monotonic()
         async with asyncio.timeout(20), Session(api) as session:
             await session.prepare(20)
@@ -135,7 +135,7 @@ def tokens(standing: Standing) -> Generator[tuple[list[float], list[str]]]:
         return time.monotonic() - began
 
     def loop() -> None:
-        while not over.wait(0.2):
+        while not stop.wait(0.2):
             try:
                 good.append(asyncio.run(once()))
             except Exception as error:
@@ -147,101 +147,101 @@ def tokens(standing: Standing) -> Generator[tuple[list[float], list[str]]]:
     try:
         yield good, bad
     finally:
-        over.set()
+        stop.set()
         for thread in threads:
             thread.join(30)
 
 
-def serials(standing: Standing) -> dict[str, set[str]]:
-    """Certificate -> the serial numbers that hosts really show."""
+def serials(lab: RunningLab) -> dict[str, set[str]]:
+    """Certificate name -> the serial numbers that hosts serve."""
     found: dict[str, set[str]] = {}
-    for view in standing.views().values():
+    for view in lab.views().values():
         for name, shown in view.certificates.items():
             assert shown.ok, f"{name}: {shown.seen}"
             found.setdefault(name, set()).add(shown.seen)
     return found
 
 
-def memberships(standing: Standing) -> list[str]:
-    """Since when each member runs, and which view of the cluster Galera has: another one whenever one was lost."""
+def memberships(lab: RunningLab) -> list[str]:
+    """The units' InvocationIDs and Galera's view id. They change if a member restarts or leaves."""
     units = ("mariadb", "rabbitmq-server", "haproxy", "haproxy-db", "keystone")
-    found = [standing.on(host, "systemctl", "show", "--value", "-p", "InvocationID", *units) for host in ("c1", "c2")]
-    view = standing.on("c1", "mariadb", "-N", "-e", "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_conf_id'")
+    found = [lab.on(host, "systemctl", "show", "--value", "-p", "InvocationID", *units) for host in ("c1", "c2")]
+    view = lab.on("c1", "mariadb", "-N", "-e", "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_conf_id'")
     return [*found, view]
 
 
-def test_certificates_are_renewed_without_a_failed_request_or_a_lost_member(standing: Standing):
-    before, members = serials(standing), memberships(standing)
+def test_certificates_are_renewed_without_a_failed_request_or_a_lost_member(lab: RunningLab):
+    before, members = serials(lab), memberships(lab)
     assert set(before) == {
         "api",
         *(f"{name}-c{number}" for name in ("etcd", "galera", "memcached", "rabbitmq") for number in (1, 2, 3)),
-        *(f"libvirt-{host.name}" for host in standing.cloud.having("compute")),
+        *(f"libvirt-{host.name}" for host in lab.cloud.having("compute")),
     }
-    with tokens(standing) as (good, bad):
-        standing.nines("certs", "rotate")
+    with login_load(lab) as (good, bad):
+        lab.nines("certs", "rotate")
     assert bad == []
     assert len(good) > 10
-    after = serials(standing)
+    after = serials(lab)
     assert set(after) == set(before)
     for name, shown in after.items():
-        assert len(shown) == 1, f"hosts show different certificates {name}"
+        assert len(shown) == 1, f"hosts serve different certificates for {name}"
         assert not shown & before[name], f"{name} is still the old one"
-    assert memberships(standing) == members
-    standing.well()
-    status = standing.json("status")
+    assert memberships(lab) == members
+    lab.wait_healthy()
+    status = lab.json("status")
     assert status["ok"] is True
     assert all(each["days_left"] > 390 for each in status["certificates"].values())
 
 
-def test_a_broker_whose_certificate_has_expired_takes_a_new_one_without_a_restart(standing: Standing):
-    """Nobody can reach it to tell it anything: its own tools refuse it like everybody."""
-    (own,) = catalogue()["rabbitmq"].certificates(standing.cloud, standing.cloud.host("c2"))
-    members = memberships(standing)
-    standing.on("c2", "tee", own.path, stdin="".join(standing.state.vault().expired(own.name, own.addresses)))
+def test_a_broker_with_an_expired_certificate_loads_a_new_one_without_a_restart(lab: RunningLab):
+    """RabbitMQ's own tools cannot connect to such a broker either."""
+    (own,) = catalogue()["rabbitmq"].certificates(lab.cloud, lab.cloud.host("c2"))
+    members = memberships(lab)
+    lab.on("c2", "tee", own.path, stdin="".join(lab.state.vault().expired(own.name, own.addresses)))
     try:
         for port in (5671, 25672):
-            assert "certificate has expired" in ask(standing, port, authority(standing), own.path)
+            assert "certificate has expired" in connect(lab, port, ca_file(lab), own.path)
     finally:
-        standing.nines("certs", "rotate")
+        lab.nines("certs", "rotate")
     for port in (5671, 25672):
-        assert ask(standing, port, authority(standing), own.path).startswith(("answer", "silence"))
-    assert memberships(standing) == members
+        assert connect(lab, port, ca_file(lab), own.path).startswith(("answer", "silence"))
+    assert memberships(lab) == members
 
 
-def expire_all(standing: Standing) -> None:
-    """As on the day on which they end: all were made on the same one."""
-    cloud, vault = standing.cloud, standing.state.vault()
+def expire_all(lab: RunningLab) -> None:
+    """Expire every certificate. All are issued on the same day, so they also expire together."""
+    cloud, vault = lab.cloud, lab.state.vault()
     for name, placement in cloud.services.items():
         service = catalogue()[name]
         for host in placement.hosts:
             own = [*service.certificates(cloud, host)]
             for one in own:
-                standing.on(host.name, "tee", one.path, stdin="".join(vault.expired(one.name, one.addresses)))
+                lab.on(host.name, "tee", one.path, stdin="".join(vault.expired(one.name, one.addresses)))
             for unit in service.resources(cloud, host, vault):
                 if isinstance(unit, Unit) and any(one.path in unit.reload_reads for one in own):
-                    standing.on(host.name, "systemctl", "try-reload-or-restart", unit.name)
+                    lab.on(host.name, "systemctl", "try-reload-or-restart", unit.name)
 
 
-def test_one_command_mends_a_cloud_whose_certificates_have_all_expired(standing: Standing):
+def test_rotate_repairs_a_cloud_whose_certificates_have_all_expired(lab: RunningLab):
     try:
-        expire_all(standing)
-        shown = standing.json("certs", exits=(1,))
-        # No port shows these.
-        unseen = {"ca", "etcd-client", *(f"qemu-{host.name}" for host in standing.cloud.having("compute"))}
-        assert {name for name, one in shown.items() if one["refused"] != one["hosts"]} == unseen
+        expire_all(lab)
+        shown = lab.json("certs", exits=(1,))
+        # No port serves these.
+        not_served = {"ca", "etcd-client", *(f"qemu-{host.name}" for host in lab.cloud.having("compute"))}
+        assert {name for name, one in shown.items() if one["refused"] != one["hosts"]} == not_served
     finally:
-        standing.nines("certs", "rotate", timeout=1200)
-    standing.well()
+        lab.nines("certs", "rotate", timeout=1200)
+    lab.wait_healthy()
 
 
-def test_a_queue_that_lost_a_member_gets_it_back(standing: Standing):
-    """As one declared while a broker was down: the brokers themselves see to it."""
-    queue = "fournines.check." + standing.cloud.host("c1").management
+def test_a_queue_that_lost_a_member_gets_it_back(lab: RunningLab):
+    """As happens to a queue that is declared while a broker is down. RabbitMQ reconciles the membership itself."""
+    queue = "fournines.check." + lab.cloud.host("c1").management
     listed = ("rabbitmqctl", "-q", "list_queues", "name", "members")
-    members = next(line for line in standing.on("c1", *listed).splitlines() if queue in line)
+    members = next(line for line in lab.on("c1", *listed).splitlines() if queue in line)
     assert all(f"rabbit@c{number}" in members for number in (1, 2, 3))
-    standing.on("c1", "rabbitmq-queues", "-q", "delete_member", queue, "rabbit@c3")
+    lab.on("c1", "rabbitmq-queues", "-q", "delete_member", queue, "rabbit@c3")
     script = (
         f"for i in $(seq 60); do {' '.join(listed)} | grep -q '{queue}.*rabbit@c3' && exit; sleep 1.5; done; exit 1"
     )
-    standing.on("c1", "sh", "-c", script)
+    lab.on("c1", "sh", "-c", script)

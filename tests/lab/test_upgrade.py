@@ -8,7 +8,7 @@ import time
 from ipaddress import IPv4Address
 
 import pytest
-from standing_lab import REPOSITORY, Standing, until
+from running_lab import REPOSITORY, RunningLab, wait_until
 
 from fournines.clients.demo.ask import ask
 from fournines.clients.verify.client import clients
@@ -32,7 +32,7 @@ def released(file, lab_state, tmp_path_factory, request):
     archive = subprocess.run(["git", "archive", RELEASE, "src"], cwd=REPOSITORY, capture_output=True)
     assert archive.returncode == 0, f"this suite needs commit {RELEASE} in the clone: {archive.stderr.decode()}"
     subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
-    lab = Standing(file)
+    lab = RunningLab(file)
     lab.nines("down")
     try:
         up = subprocess.run(
@@ -57,7 +57,7 @@ def guest(lab):
     """The demo guest's status, once its disk is mounted. Asked directly: `nines demo` would repair the guest."""
     (floating,) = client(lab).sdk.network.ips()
     address = IPv4Address(floating.floating_ip_address)
-    until(lambda: ask(address, timeout=60).counter is not None, "the guest to mount its disk", 300)
+    wait_until(lambda: ask(address, timeout=60).counter is not None, "the guest to mount its disk", 300)
     return ask(address, timeout=60)
 
 
@@ -75,7 +75,7 @@ def test_apply_keeps_the_guest_its_volume_the_objects_and_the_secrets(released):
 
     assert released.json("apply", timeout=2000)["changes"], "the release built the same hosts as today's code"
 
-    released.well()
+    released.wait_healthy()
     after = guest(released)
     assert (after.boot_id, after.disk_error) == (before.boot_id, "")
     assert after.counter > before.counter

@@ -1,4 +1,4 @@
-"""uWSGI when an application cannot load, and when it dies in the middle of an answer."""
+"""uWSGI when its application fails to load, hangs, or dies during a response."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 
 import pytest
 from openstack.exceptions import ConflictException
-from standing_lab import Standing
+from running_lab import RunningLab
 
 from fournines.errors import HostError
 from fournines.model.cloud import ALIVE
@@ -27,16 +27,16 @@ pytestmark = [
 
 FOLDER = "/run/test-uwsgi"
 PORT = 19009
-"""Nobody's."""
-WELL = "def application(environ, start_response):\n    start_response('200 OK', [])\n    return [b'']\n"
+"""Not used by any service."""
+WORKING_APP = "def application(environ, start_response):\n    start_response('200 OK', [])\n    return [b'']\n"
 
 
-@pytest.mark.parametrize(("application", "code"), [("raise OSError('no database')\n", 22), (WELL, 124)])
-def test_a_server_whose_application_cannot_load_ends_to_be_started_again(
-    standing: Standing, application: str, code: int
-):
-    """It used to stay and answer 500 for ever: a query of Cinder's at its start took more than ten seconds, once.
-    124: `timeout` ended one that had nothing to complain of."""
+@pytest.mark.parametrize(("application", "code"), [("raise OSError('no database')\n", 22), (WORKING_APP, 124)])
+def test_a_server_exits_if_its_application_cannot_load(lab: RunningLab, application: str, code: int):
+    """Otherwise it returns 500 forever, for example after one slow database query at Cinder's start.
+
+    Exit 124 means that `timeout` stopped a working server.
+    """
     ini = uwsgi_ini(wsgi_file=f"{FOLDER}/app.py", address="127.0.0.1", port=9, processes=1, threads=1)
     script = (
         f"mkdir -p {FOLDER}; cd {FOLDER}; printf %s {shlex.quote(ini)} > app.ini; "
@@ -44,10 +44,10 @@ def test_a_server_whose_application_cannot_load_ends_to_be_started_again(
     )
     try:
         with pytest.raises(HostError) as failed:
-            standing.on("c1", "sh", "-c", script)
+            lab.on("c1", "sh", "-c", script)
         assert f"exit {code}" in str(failed.value), failed.value
     finally:
-        standing.on("c1", "rm", "-r", FOLDER)
+        lab.on("c1", "rm", "-r", FOLDER)
 
 
 HUNG = """
@@ -77,78 +77,78 @@ finally:
 """
 
 
-def test_a_server_whose_threads_all_hang_does_not_say_that_it_is_alive(standing: Standing):
-    """uWSGI says it without the application, but only while a thread is free for a request."""
+def test_a_server_with_all_threads_hung_fails_its_liveness_check(lab: RunningLab):
+    """uWSGI answers the check without the application, but only while a thread is free."""
     ini = uwsgi_ini(wsgi_file=f"{FOLDER}/app.py", address="127.0.0.1", port=PORT, processes=1, threads=1)
     application = "import time\n\n\ndef application(environ, start_response):\n    time.sleep(600)\n"
     written = f"printf %s {shlex.quote(ini)} > app.ini; printf %s {shlex.quote(application)} > app.py"
     program = shlex.quote(HUNG % (PORT, ALIVE, ALIVE))
     try:
-        said = standing.on("c1", "sh", "-ec", f"mkdir -p {FOLDER}; cd {FOLDER}; {written}; python3 -c {program}")
-        assert said.splitlines() == ["alive 200", "silent /", f"silent {ALIVE}"]
+        output = lab.on("c1", "sh", "-ec", f"mkdir -p {FOLDER}; cd {FOLDER}; {written}; python3 -c {program}")
+        assert output.splitlines() == ["alive 200", "silent /", f"silent {ALIVE}"]
     finally:
-        standing.on("c1", "rm", "-r", FOLDER)
+        lab.on("c1", "rm", "-r", FOLDER)
 
 
-# It cannot load at the host's start, when what it needs is not there yet; a moment later it can.
-SECOND = f"""import pathlib
+# Fails to load once, as at boot when a dependency is not up yet.
+FAILS_ONCE_APP = f"""import pathlib
 before = pathlib.Path("{FOLDER}/before")
 if not before.exists():
     before.touch()
     raise OSError("no etcd")
-{WELL}"""
+{WORKING_APP}"""
 
 
-def test_a_server_that_could_not_load_is_started_again_at_once(standing: Standing):
-    """The wait for its first answer used to go on without it, and nothing else of the unit until then: 100 s."""
+def test_a_server_that_failed_to_load_is_restarted_at_once(lab: RunningLab):
+    """The unit's wait for the first response must end with the server, or it delays the restart by 100 s."""
     name = "nines-test-api"
     ini = uwsgi_ini(wsgi_file=f"{FOLDER}/app.py", address="127.0.0.1", port=PORT, processes=1, threads=1)
     unit = uwsgi_unit(name, user="keystone", ini_path=f"{FOLDER}/app.ini")
-    files = {f"{FOLDER}/app.ini": ini, f"{FOLDER}/app.py": SECOND, f"/run/systemd/system/{name}.service": unit}
+    files = {f"{FOLDER}/app.ini": ini, f"{FOLDER}/app.py": FAILS_ONCE_APP, f"/run/systemd/system/{name}.service": unit}
     written = "; ".join(f"printf %s {shlex.quote(text)} > {path}" for path, text in files.items())
     try:
-        standing.on("c1", "sh", "-c", f"mkdir -p {FOLDER}; {written}; chown -R keystone {FOLDER}")
-        standing.on("c1", "sh", "-c", f"systemctl daemon-reload; systemctl start --no-block {name}")
+        lab.on("c1", "sh", "-c", f"mkdir -p {FOLDER}; {written}; chown -R keystone {FOLDER}")
+        lab.on("c1", "sh", "-c", f"systemctl daemon-reload; systemctl start --no-block {name}")
         end = time.monotonic() + 60
-        while (state := standing.on("c1", "systemctl", "show", "-P", "ActiveState", name).strip()) != "active":
+        while (state := lab.on("c1", "systemctl", "show", "-P", "ActiveState", name).strip()) != "active":
             assert time.monotonic() < end, state
             time.sleep(0.5)
-        said = standing.on("c1", "journalctl", "-u", name, "-o", "cat", "--no-pager")
-        assert "no etcd" in said, "it did fail once"
-        assert f"the server on 127.0.0.1:{PORT} has exited" in said
+        output = lab.on("c1", "journalctl", "-u", name, "-o", "cat", "--no-pager")
+        assert "no etcd" in output, "the first start must fail"
+        assert f"the server on 127.0.0.1:{PORT} has exited" in output
     finally:
         stop = f"systemctl stop {name}; rm -r {FOLDER} /run/systemd/system/{name}.service; systemctl daemon-reload"
-        standing.on("c1", "sh", "-c", stop)
+        lab.on("c1", "sh", "-c", stop)
 
 
 MIB = 1 << 20
 SIZE = 48 * MIB
-"""More than fits into all buffers between the server and a client that waits."""
+"""Larger than all buffers between the server and a client that does not read."""
 
 
-def test_a_client_does_not_take_a_part_for_the_whole_when_the_server_dies(standing: Standing, sdk: Any):
-    """Its kernel ends the connection as if all had been said: only a length in front tells."""
+def test_a_client_detects_a_truncated_download_when_the_server_dies(lab: RunningLab, sdk: Any):
+    """The server's kernel closes the connection normally, so only Content-Length reveals the truncation."""
     image = sdk.image.create_image(name="nines-test", data=secrets.token_bytes(SIZE), disk_format="raw")
     try:
         place = urlsplit(str(sdk.image.get_endpoint()))
-        context = ssl.create_default_context(cafile=str(standing.state.vault().ca_file))
+        context = ssl.create_default_context(cafile=str(lab.state.vault().ca_file))
         link = http.client.HTTPSConnection(place.hostname or "", place.port, timeout=60, context=context)
         link.request("GET", f"/v2/images/{image.id}/file", headers={"X-Auth-Token": sdk.auth_token})
-        answer = link.getresponse()
-        assert answer.status == 200
-        answer.read(MIB)
-        for host in standing.cloud.services["glance"].hosts:
-            standing.on(host.name, "systemctl", "kill", "--signal=KILL", "glance-api.service")
+        response = link.getresponse()
+        assert response.status == 200
+        response.read(MIB)
+        for host in lab.cloud.services["glance"].hosts:
+            lab.on(host.name, "systemctl", "kill", "--signal=KILL", "glance-api.service")
         with pytest.raises((http.client.IncompleteRead, OSError)):
-            answer.read()
+            response.read()
         link.close()
     finally:
-        standing.well()
+        lab.wait_healthy()
         remove(sdk, image)
 
 
 def remove(sdk: Any, image: Any) -> None:
-    """Ceph believes for half a minute that a server which was killed still reads it."""
+    """Retry the deletion: Ceph keeps a killed client's watch on the image for half a minute."""
     end = time.monotonic() + 120
     while True:
         try:

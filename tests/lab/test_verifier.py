@@ -1,6 +1,6 @@
-"""The verifier, tried by breaking in secret what keeps the cloud's promises: each of these is noticed.
+"""Tests the verifier: each test secretly breaks an HA mechanism, and a drill or plan must detect that.
 
-What a cloud's file shows (min_size 1, two controllers, no BMC) `nines check` finds:
+`nines check` finds defects that are visible in the cloud file (min_size 1, two controllers, no BMC); see
 tests/unit/design/checks/test_mutations.py.
 """
 
@@ -10,8 +10,8 @@ import os
 from collections.abc import Sequence
 
 import pytest
-from standing_lab import Standing
-from test_drills import measured
+from drill_support import conclusive_drill
+from running_lab import RunningLab
 
 from fournines.drills.drill import drill
 from fournines.drills.faults import Fault
@@ -25,52 +25,54 @@ pytestmark = [
 ]
 
 
-def members(standing: Standing, service: str) -> list[str]:
-    return [host.name for host in standing.cloud.services[service].hosts]
+def members(lab: RunningLab, service: str) -> list[str]:
+    return [host.name for host in lab.cloud.services[service].hosts]
 
 
-def test_a_database_that_keeps_its_log_in_memory_loses_what_it_acknowledged(standing: Standing):
-    """One member's loss would be made good by another: all lose their power. Each reads its file when it starts again.
-    Three times at most: by chance one had its log just written, for a reason of its own."""
-    told: list[str] = []
+def test_a_database_that_does_not_flush_its_log_loses_acknowledged_writes(lab: RunningLab):
+    """All members lose power, since any survivor would restore the writes. A restart resets the settings.
+
+    Up to three attempts: a member may happen to flush its log just before the fault.
+    """
+    audits: list[str] = []
     for _ in range(3):
-        for name in members(standing, "galera"):
-            held = "SET GLOBAL innodb_flush_log_at_trx_commit = 0; SET GLOBAL innodb_flush_log_at_timeout = 600;"
-            standing.on(name, "mariadb", stdin=held)
-        report = measured(standing, "power-loss", "--target", "galera:all")
+        for name in members(lab, "galera"):
+            statements = "SET GLOBAL innodb_flush_log_at_trx_commit = 0; SET GLOBAL innodb_flush_log_at_timeout = 600;"
+            lab.on(name, "mariadb", stdin=statements)
+        report = conclusive_drill(lab, "power-loss", "--target", "galera:all")
         (audit,) = (audit for audit in report["audits"] if audit["name"] == "acknowledged-writes")
         if audit["verdict"] == "fail":
             return
-        told.append(str(audit))
-    pytest.fail("nothing was lost, or nobody noticed: " + "; ".join(told))
+        audits.append(str(audit))
+    pytest.fail("no lost write was detected: " + "; ".join(audits))
 
 
-def test_fencing_that_somebody_has_switched_off_is_seen_and_switched_on(standing: Standing):
-    (name, *_) = members(standing, "pacemaker")
-    standing.on(name, "crm_attribute", "--type", "crm_config", "--name", "stonith-enabled", "--update", "false")
-    assert standing.json("plan")["steps"] != []
-    standing.nines("apply")
+def test_disabled_fencing_is_detected_and_enabled(lab: RunningLab):
+    (name, *_) = members(lab, "pacemaker")
+    lab.on(name, "crm_attribute", "--type", "crm_config", "--name", "stonith-enabled", "--update", "false")
+    assert lab.json("plan")["steps"] != []
+    lab.nines("apply")
     query = ("crm_attribute", "--type", "crm_config", "--name", "stonith-enabled", "--query", "--quiet")
-    assert standing.on(name, *query).strip() == "true"
-    assert standing.json("plan")["steps"] == []
+    assert lab.on(name, *query).strip() == "true"
+    assert lab.json("plan")["steps"] == []
 
 
-def test_health_checks_that_are_gone_leave_clients_with_a_frozen_writer(standing: Standing):
-    """HAProxy takes a server without a check for one that serves: nobody leads the hosts' own daemons to another."""
-    names = members(standing, "galera")
+def test_without_health_checks_clients_stay_on_a_frozen_writer(lab: RunningLab):
+    """HAProxy treats a server without a check as up, so database clients never fail over."""
+    names = members(lab, "galera")
     for name in names:
-        standing.on(name, "sed", "-i", "s/ check port [0-9]*//", "/etc/haproxy/local.cfg")
-        standing.on(name, "systemctl", "reload", "haproxy-local.service")
-    report = measured(standing, "freeze", "--target", f"mariadb:{names[0]}")
+        lab.on(name, "sed", "-i", "s/ check port [0-9]*//", "/etc/haproxy/local.cfg")
+        lab.on(name, "systemctl", "reload", "haproxy-local.service")
+    report = conclusive_drill(lab, "freeze", "--target", f"mariadb:{names[0]}")
     (write,) = (probe for probe in report["probes"] if probe["name"] == "write")
     assert (write["bound_held"], write["budget_kept"]) == (False, False), write
-    assert {change["subject"] for change in standing.json("plan")["changes"]} >= {"/etc/haproxy/local.cfg"}
-    standing.nines("apply")
-    assert standing.json("plan")["changes"] == []
+    assert {change["subject"] for change in lab.json("plan")["changes"]} >= {"/etc/haproxy/local.cfg"}
+    lab.nines("apply")
+    assert lab.json("plan")["changes"] == []
 
 
 class Unhealed(Fault):
-    """memcached ends, and stays so."""
+    """Stops memcached, and does not heal."""
 
     name = "unhealed"
     letter = "A"
@@ -84,8 +86,8 @@ class Unhealed(Fault):
         pass
 
 
-def test_a_heal_that_did_not_happen_is_noticed(standing: Standing):
-    report = drill(standing.cloud, standing.fleet, standing.state, Unhealed(), "c2", windows=Windows(healthy=60))
+def test_a_missing_heal_is_detected(lab: RunningLab):
+    report = drill(lab.cloud, lab.fleet, lab.state, Unhealed(), "c2", windows=Windows(healthy=60))
     assert {audit.name: audit.verdict for audit in report.audits}["recovered"] == "fail"
-    standing.nines("up", "--no-guest")
-    standing.well()
+    lab.nines("up", "--no-guest")
+    lab.wait_healthy()

@@ -1,4 +1,4 @@
-"""The standing lab, as the tests work it."""
+"""The lab under test, and helpers to operate and inspect it."""
 
 from __future__ import annotations
 
@@ -26,12 +26,23 @@ NUMBER = 75
 """The second byte of its networks."""
 
 
-def until(holds: Callable[[], bool], what: str, bound: float = 120) -> None:
-    """Look until it holds, and fail after `bound` seconds."""
-    end = time.monotonic() + bound
-    while not holds():
-        assert time.monotonic() < end, f"not within {bound:g} s: {what}"
+def wait_until(condition: Callable[[], bool], what: str, timeout: float = 120) -> None:
+    """Poll until the condition holds; fail after `timeout` seconds."""
+    end = time.monotonic() + timeout
+    while not condition():
+        assert time.monotonic() < end, f"timed out after {timeout:g} s waiting for {what}"
         time.sleep(0.2)
+
+
+def wait_available(find: Callable[[str], Any], id_: str) -> None:
+    """Wait until a Cinder volume or backup is available; fail if it enters an error state."""
+
+    def is_available() -> bool:
+        status = find(id_).status
+        assert not status.startswith("error"), status
+        return bool(status == "available")
+
+    wait_until(is_available, f"{id_} to be available")
 
 
 def error_codes(stderr: str) -> set[str]:
@@ -46,8 +57,8 @@ def status_lines(status: dict[str, Any], code: str) -> list[str]:
     return [line["text"] for line in status["lines"] if line["code"] == code]
 
 
-def changed(text: str, file: Path, *changes: tuple[str, str]) -> Path:
-    """A cloud file of that text with these parts replaced, each of which it must have."""
+def write_edited(text: str, file: Path, *changes: tuple[str, str]) -> Path:
+    """Write the text to the file with these (old, new) replacements. Each `old` must occur."""
     for old, new in changes:
         assert old in text, old
         text = text.replace(old, new)
@@ -56,23 +67,23 @@ def changed(text: str, file: Path, *changes: tuple[str, str]) -> Path:
 
 
 def with_services(text: str, services: str) -> str:
-    """A cloud file of that text which names these services too: lines as they stand below `services:`."""
+    """The cloud file's text with these lines added under `services:`."""
     if "\nservices:\n" not in text:
         text = text.replace("\nhosts:\n", "\nservices:\n\nhosts:\n")
     return text.replace("\nservices:\n", f"\nservices:\n{services}")
 
 
 @dataclass(frozen=True)
-class Standing:
-    """The default lab under a name and subnets of its own, worked as an operator would: by the command line."""
+class RunningLab:
+    """A cloud that is operated through the command line, as by an operator."""
 
     file: Path
 
-    def changed(self, folder: Path, *changes: tuple[str, str], services: str = "") -> Path:
-        """A file in that folder of the same cloud, of the same hosts, otherwise declared."""
+    def edited_file(self, folder: Path, *changes: tuple[str, str], services: str = "") -> Path:
+        """Write a copy of the cloud file into that folder, with these replacements and added services."""
         text = self.file.read_text()
         text = with_services(text, services) if services else text
-        return changed(text, folder / "changed.yaml", *changes)
+        return write_edited(text, folder / "changed.yaml", *changes)
 
     @property
     def cloud(self) -> Cloud:
@@ -87,32 +98,32 @@ class Standing:
         return fleet(self.cloud, self.state)
 
     def nines(
-        self, *words: str, file: Path | None = None, timeout: float = 600, exits: Sequence[int] = (0,)
+        self, *args: str, file: Path | None = None, timeout: float = 600, exits: Sequence[int] = (0,)
     ) -> subprocess.CompletedProcess[str]:
-        """Run `nines` on this cloud; fails the test on another exit code."""
+        """Run `nines` on this cloud. Fails the test unless the exit code is in `exits`."""
         done = subprocess.run(
-            [NINES, *words, "--cloud", str(file or self.file)],
+            [NINES, *args, "--cloud", str(file or self.file)],
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
             timeout=timeout,
             check=False,
         )
-        assert done.returncode in exits, f"nines {' '.join(words)}: exit {done.returncode}\n{done.stdout}{done.stderr}"
+        assert done.returncode in exits, f"nines {' '.join(args)}: exit {done.returncode}\n{done.stdout}{done.stderr}"
         return done
 
-    def well(self, within_s: float = 300) -> dict[str, Any]:
-        """The status, once it is ok. Ceph tells of one slow operation for a minute, on busy cores often."""
+    def wait_healthy(self, within_s: float = 300) -> dict[str, Any]:
+        """Wait until the status is ok, and return it. On busy cores Ceph often reports a slow op for a minute."""
         end = time.monotonic() + within_s
         while not (status := self.json("status", exits=(0, 1)))["ok"]:
             assert time.monotonic() < end, status["problems"]
             time.sleep(2)
         return status
 
-    def json(self, *words: str, timeout: float = 600, exits: Sequence[int] = (0,)) -> dict[str, Any]:
-        """The one object that `nines ... --json` prints; fails the test where it ended with an error instead."""
-        done = self.nines(*words, "--json", timeout=timeout, exits=exits)
-        assert done.stdout, f"nines {' '.join(words)}: exit {done.returncode}\n{done.stderr}"
+    def json(self, *args: str, timeout: float = 600, exits: Sequence[int] = (0,)) -> dict[str, Any]:
+        """The output of `nines ... --json`. Fails the test if the command printed an error instead."""
+        done = self.nines(*args, "--json", timeout=timeout, exits=exits)
+        assert done.stdout, f"nines {' '.join(args)}: exit {done.returncode}\n{done.stderr}"
         return json.loads(done.stdout)
 
     def vip_holder(self) -> str:
@@ -123,44 +134,49 @@ class Standing:
         """Output of a command on a host. Raises HostError."""
         return run(self.fleet[host], command, stdin=stdin)
 
-    def main_process(self, host: str, unit: str) -> str:
-        """Its process id there; 0 while it has none."""
+    def main_pid(self, host: str, unit: str) -> str:
+        """The unit's main pid on that host; "0" if it has none."""
         return self.on(host, "systemctl", "show", "--property=MainPID", "--value", unit).strip()
 
-    def balancer(self, host: str, command: str) -> str:
-        """What the API's HAProxy of that host answers on its socket."""
-        ask = (
+    def unit_log(self, host: str, unit: str) -> list[str]:
+        """The messages in the unit's journal, oldest first."""
+        return self.on(host, "journalctl", f"--unit={unit}", "--output=cat", "--quiet").splitlines()
+
+    def haproxy(self, host: str, command: str) -> str:
+        """Send a command to the admin socket of that host's API HAProxy, and return the response."""
+        script = (
             "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect('/run/haproxy.sock');"
             " s.sendall(sys.stdin.buffer.read()); print(s.makefile().read())"
         )
-        return self.on(host, "python3", "-c", ask, stdin=f"{command}\n")
+        return self.on(host, "python3", "-c", script, stdin=f"{command}\n")
 
     def servers(self, host: str, backend: str) -> dict[str, dict[str, str]]:
-        """Server -> what that HAProxy's statistics say of it."""
-        rows = csv.DictReader(self.balancer(host, "show stat").lstrip("# ").splitlines())
+        """Server name -> its row in that HAProxy's statistics."""
+        rows = csv.DictReader(self.haproxy(host, "show stat").lstrip("# ").splitlines())
         return {row["svname"]: row for row in rows if row["pxname"] == backend and row["addr"]}
 
     def power(self, host: str) -> Power:
-        switched = self.fleet[host]
-        assert isinstance(switched, Power)
-        return switched
+        driver = self.fleet[host]
+        assert isinstance(driver, Power)
+        return driver
 
-    def scene(self) -> str:
-        """What may tell why the lab is not as it was left: how long each host is on, whom its BMC switched, and the
-        last lines of what is not healthy."""
+    def diagnostics(self) -> str:
+        """Context for a failure: host uptimes, recent BMC power actions, and the logs of unhealthy services."""
         lines: list[str] = []
         for host in self.cloud.hosts:
             try:
-                lines.append(f"{host.name} is on for {self.on(host.name, 'ps', '-o', 'etime=', '-p', '1').strip()}")
+                lines.append(
+                    f"{host.name} has been up for {self.on(host.name, 'ps', '-o', 'etime=', '-p', '1').strip()}"
+                )
             except NinesError as error:
                 lines.append(str(error))
         log = self.state.folder / "lab/bmc.log"
-        told = log.read_text().splitlines() if log.exists() else []
-        lines += [line for line in told if ": POST" in line][-10:]
+        requests = log.read_text().splitlines() if log.exists() else []
+        lines += [line for line in requests if ": POST" in line][-10:]
         for name, host in self.json("status", exits=(0, 1))["hosts"].items():
             for service in (one for one, seen in host["services"].items() if seen["ok"] is False):
-                said = self.nines("logs", name, service, "--lines", "40", exits=(0, 1)).stdout
-                lines.append(f"{service} of {name}:\n{said}")
+                output = self.nines("logs", name, service, "--lines", "40", exits=(0, 1)).stdout
+                lines.append(f"{service} of {name}:\n{output}")
         return "\n".join(lines)
 
     def views(self) -> dict[str, HostView]:
