@@ -164,7 +164,7 @@ def serials(lab: RunningLab) -> dict[str, set[str]]:
 
 def memberships(lab: RunningLab) -> list[str]:
     """The units' InvocationIDs and Galera's view id. They change if a member restarts or leaves."""
-    units = ("mariadb", "rabbitmq-server", "haproxy", "haproxy-db", "keystone")
+    units = ("mariadb", "rabbitmq-server", "haproxy", "haproxy-local", "keystone")
     found = [lab.on(host, "systemctl", "show", "--value", "-p", "InvocationID", *units) for host in ("c1", "c2")]
     view = lab.on("c1", "mariadb", "-N", "-e", "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_conf_id'")
     return [*found, view]
