@@ -50,13 +50,13 @@ TRIAL_TABLE = (
 
 class GaleraOptions(VoterOptions):
     buffer_pool_megabytes: PositiveInt | None = None
-    """Default: an eighth of the controllers' memory, 256 to 32768; 96 in a lab."""
+    """`innodb_buffer_pool_size`. Default: an eighth of the controllers' memory, 256 to 32768; 96 in a lab."""
     log_megabytes: PositiveInt | None = None
-    """Default: 128 to 512, by the controllers' memory; 48 in a lab."""
+    """Redo log size (`innodb_log_file_size`). Default: 128 to 512, by the controllers' memory; 48 in a lab."""
     max_connections: PositiveInt | None = None
-    """Default: enough for all daemons to be busy at once, and at least 1500; 1500 in a lab."""
+    """Connection limit. Default: enough for all daemons to be busy at once, and at least 1500; 1500 in a lab."""
     applier_threads: PositiveInt | None = None
-    """Default: 4 to 16, by the controllers' cores; 4 in a lab."""
+    """Write-set appliers (`wsrep_slave_threads`). Default: 4 to 16, by the controllers' cores; 4 in a lab."""
     gcache_megabytes: PositiveInt | None = None
     """Write-set cache for incremental state transfers (IST). If it is too small, a short absence needs a full SST.
     Default: 512 to 2048, by the controllers' memory; 128 in a lab."""

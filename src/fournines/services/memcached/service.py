@@ -30,7 +30,7 @@ _DROP_IN = "/etc/systemd/system/memcached.service.d/fournines.conf"
 
 class MemcachedOptions(Options):
     megabytes: PositiveInt | None = None
-    """Default: 64 to 4096, by the controllers' memory; 64 in a lab."""
+    """Cache size. Default: 64 to 4096, by the controllers' memory; 64 in a lab."""
 
 
 def megabytes(cloud: Cloud) -> int:

@@ -49,7 +49,7 @@ _CONVERSION = "/var/lib/cinder/conversion"
 
 class CinderOptions(Options):
     processes: PositiveInt | None = None
-    """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 16
     """Threads of each API process. Enough that some stay free while others wait for an unresponsive scheduler."""
     backends: Mapping[str, Mapping[str, str]] = Field(default_factory=dict[str, Mapping[str, str]])

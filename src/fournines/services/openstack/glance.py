@@ -41,8 +41,9 @@ _RBD = {
 
 class GlanceOptions(Options):
     processes: PositiveInt | None = None
-    """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 16
+    """Threads of each API process."""
     project_gigabytes: PositiveInt = ceph.PROJECT_GIGABYTES
     """Quota for all images of a project."""
     import_methods: tuple[Literal["glance-direct", "web-download"], ...] = ()

@@ -21,10 +21,11 @@ _CONF = "/etc/heat/heat.conf"
 
 class HeatOptions(Options):
     processes: PositiveInt | None = None
-    """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 8
+    """Threads of each API process."""
     engine_workers: PositiveInt | None = None
-    """Default: as for `processes`."""
+    """heat-engine processes. Default: as for `processes`."""
 
 
 class Heat(OpenStack):

@@ -54,8 +54,9 @@ _RULES = {"SSH": 22, "DNS": 53, "HTTP": 80, "HTTPS": 443, "SMTP": 25, "MySQL": 3
 
 class HorizonOptions(Options):
     processes: PositiveInt | None = None
-    """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+    """Web server processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 8
+    """Threads of each process."""
     session_seconds: PositiveInt = 3600
     """Idle timeout of a session. A session also ends when its token expires."""
 

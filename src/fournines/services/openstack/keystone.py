@@ -70,10 +70,11 @@ controllers may have different IDs and cannot invalidate each other's entries, f
 
 class KeystoneOptions(Options):
     processes: PositiveInt | None = None
-    """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt | None = None
     """Threads of each process. Default: 8 to 16, by the controllers' cores; 4 in a lab."""
     token_expiration_seconds: PositiveInt = 3600
+    """Lifetime of a token."""
     cache_seconds: int | None = Field(default=None, ge=1, le=_REGION_ID_S)
     """Lifetime of Keystone's cache entries, 600 at most. Controllers invalidate each other's entries immediately; one
     that misses an invalidation serves stale data, such as a removed role, for this long. Default 60; 600 in a lab,

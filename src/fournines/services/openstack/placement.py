@@ -20,8 +20,9 @@ _CONF = "/etc/placement/placement.conf"
 
 class PlacementOptions(Options):
     processes: PositiveInt | None = None
-    """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 8
+    """Threads of each API process."""
 
 
 class Placement(OpenStack):

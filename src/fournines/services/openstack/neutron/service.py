@@ -38,14 +38,16 @@ _ARGUMENTS = f"--config-file={_CONF} --config-file={_ML2}"
 
 class NeutronOptions(Options):
     processes: PositiveInt | None = None
-    """Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 8
+    """Threads of each API process."""
     rpc_workers: PositiveInt | None = None
     """Processes that serve agents' RPC calls. Default: as for `processes`."""
     rpc_state_report_workers: NonNegativeInt | None = None
     """Processes that only handle agents' heartbeats, so that busy RPC workers do not make agents look dead. Default: 1
     or 2, by the controllers' cores and memory; 0 in a lab."""
     dhcp_agents_per_network: PositiveInt = 2
+    """DHCP agents that serve each network at once."""
     max_l3_agents_per_router: int = Field(default=3, ge=0)
     """Network hosts for each router, active and standby together. 0: all of them."""
 

@@ -39,9 +39,9 @@ class NovaOptions(Options):
     metadata_processes: PositiveInt | None = None
     """Each serves one request at a time. Default: 1 to 16; 1 in a lab."""
     conductor_workers: PositiveInt | None = None
-    """Default: 1 to 8; 1 in a lab."""
+    """nova-conductor processes. Default: 1 to 8; 1 in a lab."""
     scheduler_workers: PositiveInt | None = None
-    """Default: 1 to 8; 1 in a lab."""
+    """nova-scheduler processes. Default: 1 to 8; 1 in a lab."""
 
 
 class Nova(OpenStack):
