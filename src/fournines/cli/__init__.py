@@ -1,6 +1,6 @@
-"""The command line: one file a verb in `verbs/`, found by module name. Arguments in, text out, nothing else.
+"""The command line. Each module in `verbs/` is one verb: it parses arguments and prints results, nothing more.
 
-Start-up is felt at every command: `verbs/` import what they work with inside their function, not at the top.
+To keep start-up fast, a verb imports its dependencies inside its function.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ import os
 
 def main() -> None:
     """Entry point of the console script `nines`."""
-    # What libraries do as they are imported, and nobody here asks for: pydantic looks for plugins in the metadata of
-    # every package, numpy starts threads for linear algebra.
+    # Avoid needless work at import time: pydantic scans every installed package for plugins, and numpy starts BLAS
+    # threads.
     os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "__all__")
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     from fournines.cli.app import run

@@ -1,8 +1,8 @@
-"""From `sys.argv` to a verb, and from what it raises to a message and an exit code.
+"""Dispatches `sys.argv` to a verb, and turns exceptions into a message and an exit code.
 
-0    done                       1    done, and the answer is no (status, drill), or a NinesError
-2    a usage or spec error      3-7  see fournines.errors
-70   a bug in nines             130  Ctrl-C
+0    success                      1    a negative result (status, drill), or a NinesError
+2    invalid arguments or file    3-7  see fournines.errors
+70   a bug in nines               130  Ctrl-C
 """
 
 from __future__ import annotations
@@ -35,12 +35,14 @@ def _nines(
         bool, typer.Option("--version", callback=_version, is_eager=True, help="Print the version and exit.")
     ] = False,
 ) -> None:
-    """Build a highly available OpenStack cloud from one file, break it on purpose, and measure it."""
+    """Build a highly available OpenStack cloud from one file, inject faults, and measure its availability."""
 
 
 def application(only: str | None = None) -> typer.Typer:
-    """Every module of `verbs/` is a verb: its function of the same name is the command. `only`: where there is one of
-    that name, the others are not loaded, which would take as long as a small cloud does."""
+    """The Typer application, with a command for each module in `verbs/`.
+
+    If `only` names a verb, the others are not imported: that would take as long as checking a small cloud.
+    """
     app = typer.Typer(
         name="nines",
         add_completion=False,
@@ -59,49 +61,52 @@ def application(only: str | None = None) -> typer.Typer:
 
 
 def run() -> None:
-    """Runs the command line of this process and exits."""
+    """Run this process's command line, and exit."""
     try:
         application(only=next(iter(sys.argv[1:]), None))(prog_name="nines")
     except NinesError as error:
-        sys.exit(_tell(error))
+        sys.exit(_print_error(error))
     except KeyboardInterrupt as interrupt:
-        sys.exit(_tell_interrupted(interrupt))
+        sys.exit(_print_interrupted(interrupt))
     except SystemExit as end:
-        # Typer makes this of a KeyboardInterrupt inside a verb, silently.
-        sys.exit(_tell_interrupted(end) if end.code == INTERRUPTED else end.code)
+        # Typer silently converts a KeyboardInterrupt inside a verb into this exit code.
+        sys.exit(_print_interrupted(end) if end.code == INTERRUPTED else end.code)
     except OSError as error:
-        full = error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EROFS)
-        sys.exit(_tell_full(error) if full else _tell_bug(error))
+        unwritable = error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EROFS)
+        sys.exit(_print_write_error(error) if unwritable else _print_bug(error))
     except Exception as error:
-        sys.exit(_tell_bug(error))
+        sys.exit(_print_bug(error))
 
 
-def _tell(error: NinesError) -> int:
+def _print_error(error: NinesError) -> int:
     print(error.message, file=sys.stderr)
     if error.remedy:
         print(f"to do: {error.remedy}", file=sys.stderr)
-    print(f"code: {', '.join(error.codes)} (see nines explain CODE)", file=sys.stderr)
+    subject = error.codes[0] if len(error.codes) == 1 else "CODE"
+    print(f"code: {', '.join(error.codes)} (see nines explain {subject})", file=sys.stderr)
     return error.exit_code
 
 
-def _tell_full(error: OSError) -> int:
+def _print_write_error(error: OSError) -> int:
     from fournines.state import state_root
 
     where = error.filename or state_root()
-    return _tell(NinesError(f"this machine cannot write to {where}: {error.strerror}", "make room there; run it again"))
+    message = f"cannot write to {where} on this machine: {error.strerror}"
+    remedy = "free disk space or make the file system writable, then run it again"
+    return _print_error(NinesError(message, remedy, code="LOCAL-WRITE-FAILED"))
 
 
-def _tell_interrupted(end: BaseException | None) -> int:
-    """And what could not be undone then: the cause of the interrupt."""
+def _print_interrupted(end: BaseException | None) -> int:
+    """Also prints the error of a failed cleanup, which is attached to the interrupt as its cause."""
     while end is not None and not isinstance(end, KeyboardInterrupt):
         end = end.__cause__ or end.__context__
     if end is not None and isinstance(end.__cause__, NinesError):
-        _tell(end.__cause__)
+        _print_error(end.__cause__)
     print("interrupted", file=sys.stderr)
     return INTERRUPTED
 
 
-def _tell_bug(error: Exception) -> int:
+def _print_bug(error: Exception) -> int:
     from fournines.cli import crash
 
     print(f"this is a bug in nines: {type(error).__name__}: {error}", file=sys.stderr)

@@ -1,4 +1,4 @@
-"""Have a cloud stand: its lab's hosts on, all that is declared on them, every API proved, a guest that answers."""
+"""The work of `nines up`: power the hosts on, deploy, verify every API, and in a lab start a guest."""
 
 from __future__ import annotations
 
@@ -25,20 +25,20 @@ from fournines.state import State
 
 ATTEMPTS = 3
 OFF_WITHIN_S = 5.0
-"""How long a lab's host takes at most from its first killed process to being off, on a busy machine too."""
-TOO_SLOW_TO_BUILD = 0.4
-"""Share of their usual speed below which cores may be why a lab fails. Two of 0.45 built the default one; of 0.2 to 0.3
-it took most at rest, and its build failed three times."""
+"""Maximum time from a lab host's first killed process until it is reported off, even on a busy machine."""
+MIN_CPU_SPEED = 0.4
+"""Relative CPU speed below which slow cores may explain a failed build. Two cores at 0.45 built the default lab. At 0.2
+to 0.3 the idle lab used most of the CPU, and three builds failed."""
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
-    """A cloud that stands."""
+class RunningCloud:
+    """The result of `bring_up`."""
 
     built: Built
     guest: Guest | None
     seconds: float
-    """From the start to the last answer awaited: that of the guest, where there is one."""
+    """Total duration, up to the guest's first response if there is a guest."""
 
     def as_json(self) -> dict[str, Any]:
         seconds = round(self.seconds, 3)
@@ -60,55 +60,54 @@ class Standing:
         )
 
 
-def stand(cloud: Cloud, state: State, observer: Observer, began: float, *, guest: bool) -> Standing:
-    """Safe to repeat. The caller holds the lock. Raises HostError, WaitError, NinesError.
+def bring_up(cloud: Cloud, state: State, observer: Observer, began: float, *, guest: bool) -> RunningCloud:
+    """Idempotent. The caller holds the lock. Raises HostError, WaitError, NinesError.
 
-    `began` is when the clock of the figures started. `guest`: a lab ends with one, where it has hosts for it.
+    `began` is the monotonic time from which the duration counts. `guest`: start the demo guest, in a lab that can.
     """
-    built, answering = _attempt(cloud, state, observer, guest and cloud.provider == "lab" and demo.possible(cloud))
-    return Standing(built, answering, time.monotonic() - began)
+    built, demo_guest = _attempt(cloud, state, observer, guest and cloud.provider == "lab" and demo.possible(cloud))
+    return RunningCloud(built, demo_guest, time.monotonic() - began)
 
 
 def _attempt(
-    cloud: Cloud, state: State, observer: Observer, guest: bool, left: int = ATTEMPTS
+    cloud: Cloud, state: State, observer: Observer, guest: bool, attempts_left: int = ATTEMPTS
 ) -> tuple[Built, Guest | None]:
-    """Again where a host went off on the way: peers that had lost it fence it, also when it has just come back."""
+    """Retries if a lab host was powered off meanwhile: peers that lost a host may fence it just after it returns."""
     try:
         hosts = fleet(cloud, state)
         if cloud.provider == "lab":
-            lab.up(cloud, stages.packages(cloud), stages.masked(cloud), state, observer, _small)
+            lab.up(cloud, stages.packages(cloud), stages.masked(cloud), state, observer, _small_cloud)
         else:
             power_on_all(Site(cloud, hosts, state.vault(), observer))
         built = build.build(hardware.gather(cloud, hosts, state), state, hosts, observer, always_prove=True)
         return built, ensure(cloud, state, observer) if guest else None
     except (HostError, WaitError) as error:
-        off = _went_off(state)
-        if not off or left == 1:
-            error.remedy = "; ".join(filter(None, [error.remedy, _slow_cores(cloud)]))
+        off = _powered_off_hosts(state)
+        if not off or attempts_left == 1:
+            error.remedy = "; ".join(filter(None, [error.remedy, _slow_cpu_hint(cloud)]))
             raise
-        observer(Event("note", "hosts", f"{', '.join(off)} went off, fenced perhaps: on again; {error.message}"))
-        return _attempt(cloud, state, observer, guest, left - 1)
+        note = f"{', '.join(off)} powered off, possibly fenced; retrying after: {error.message}"
+        observer(Event("note", "hosts", note))
+        return _attempt(cloud, state, observer, guest, attempts_left - 1)
 
 
-def _slow_cores(cloud: Cloud) -> str:
-    """What no host's status or log tells; nothing where they are as usual, or not this machine's."""
-    if (speed := request_rate.now(cloud)) >= TOO_SLOW_TO_BUILD:
+def _slow_cpu_hint(cloud: Cloud) -> str:
+    """A hint if this machine's CPUs are unusually slow, which no host's status or log shows. Otherwise empty."""
+    if (speed := request_rate.now(cloud)) >= MIN_CPU_SPEED:
         return ""
-    return f"this machine's cores have {speed:.0%} of their usual speed: a lab of fewer hosts asks less of them"
+    return f"this machine's cores run at {speed:.0%} of their usual speed: try a lab with fewer hosts"
 
 
-def _small() -> Cloud | None:
-    """What is proposed where this machine has too little memory."""
+def _small_cloud() -> Cloud | None:
+    """The cloud to suggest when this machine has too little memory."""
     try:
         return load("small")
     except SpecError:
         return None
 
 
-def _went_off(state: State) -> list[str]:
-    """The lab's hosts that are off. One whose processes were just killed under us is so a moment later."""
-    from fournines.hosts import lab
-
+def _powered_off_hosts(state: State) -> list[str]:
+    """The lab hosts that are off. Waits briefly, because a host's processes die before it is reported off."""
     end = time.monotonic() + OFF_WITHIN_S
     while True:
         off = [name for name, power in lab.running(state).items() if power == "off"]

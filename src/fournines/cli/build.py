@@ -1,4 +1,4 @@
-"""What `up` and `apply` share: remove the difference, write clouds.yaml, prove each API, say what was done."""
+"""Shared by `up` and `apply`: converge the hosts, write clouds.yaml, verify each API, and summarize the changes."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from fournines.state import State
 
 @dataclass(frozen=True, slots=True)
 class Built:
-    """A cloud that is as declared."""
+    """The result of `build`."""
 
     cloud: Cloud
     state: State
     outcome: Outcome
     verified: tuple[Verified, ...] | None
-    """Each API's round trip; None: nothing was changed, none was made."""
+    """The result of each API's round trip. None if verification was skipped because nothing changed."""
 
     def as_json(self) -> dict[str, Any]:
         outcome = self.outcome
@@ -47,14 +47,13 @@ class Built:
     def text(self) -> str:
         outcome = self.outcome
         if not outcome.changed:
-            return f"{self.cloud.name}: nothing to do, looked in {outcome.seconds:.1f} s."
-        did = f"{len(outcome.changes)} changes, {len(outcome.moved)} units started or restarted"
-        return f"{self.cloud.name}: {did}, {len(outcome.steps)} steps, in {outcome.seconds:.1f} s."
+            return f"{self.cloud.name}: nothing to do, checked in {outcome.seconds:.1f} s."
+        counts = f"{len(outcome.changes)} changes, {len(outcome.moved)} units started or restarted"
+        return f"{self.cloud.name}: {counts}, {len(outcome.steps)} steps, in {outcome.seconds:.1f} s."
 
 
-def _tell_unfenced(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
-    """What Pacemaker could not do if it had to, such as fence a host whose BMC has another password. Nobody waits for
-    that."""
+def _warn_about_fencing(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
+    """Emit Pacemaker's problems as notes, such as a host that it cannot fence. They do not fail the build."""
     from fournines.deploy.transport import get_host
     from fournines.hosts import run
     from fournines.services import catalogue
@@ -64,8 +63,8 @@ def _tell_unfenced(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
         if (command := service.facts(cloud, host)) is None:
             continue
         with contextlib.suppress(HostError, ValueError):
-            said = run(get_host(fleet, host.name), command.argv, stdin=command.stdin, timeout=command.timeout)
-            for remark in service.remarks(cloud, {service.name: {host.name: json.loads(said)}}):
+            output = run(get_host(fleet, host.name), command.argv, stdin=command.stdin, timeout=command.timeout)
+            for remark in service.remarks(cloud, {service.name: {host.name: json.loads(output)}}):
                 observer(Event("note", service.name, remark.text))
 
 
@@ -78,7 +77,7 @@ def build(
     always_prove: bool,
     without: Collection[str] = (),
 ) -> Built:
-    """`without`: hosts left as they are. The caller holds the lock. Raises HostError, WaitError, NinesError."""
+    """`without`: hosts to skip. The caller holds the lock. Raises HostError, WaitError, NinesError."""
     from fournines.clients.verify.run import require_verified, verify
     from fournines.deploy import clouds_yaml, skip_hosts
     from fournines.deploy import stages as deploy
@@ -89,25 +88,25 @@ def build(
 
     skip_hosts.require_skippable(cloud, without)
     vault = state.vault()
-    if moves := clouds_yaml.address_change_warning(cloud, state):
-        observer(Event("note", "apply", moves))
+    if warning := clouds_yaml.address_change_warning(cloud, state):
+        observer(Event("note", "apply", warning))
     try:
         stages = skip_hosts.stages_without(deploy.stages(replace(cloud, away=frozenset(without)), vault), without)
         outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without))
     except HostError as error:
         if {*error.hosts} <= {host.name for host in cloud.hosts if skip_hosts.skippable(host)}:
-            words = "".join(f" --without {name}" for name in (*without, *error.hosts))
-            error.remedy = "; ".join(filter(None, (error.remedy, f"or go on without: nines apply{words}")))
+            flags = "".join(f" --without {name}" for name in (*without, *error.hosts))
+            error.remedy = "; ".join(filter(None, (error.remedy, f"or skip for now: nines apply{flags}")))
         raise
     except WaitError as error:
-        # There no API is healthy, for it takes no connections.
-        if away := lines(in_maintenance(cloud, inspect(cloud, fleet))):
-            error.remedy = f"{'; '.join(away)}; then run it again"
+        # A host in maintenance accepts no connections, so its APIs never become healthy.
+        if drained := lines(in_maintenance(cloud, inspect(cloud, fleet))):
+            error.remedy = f"{'; '.join(drained)}; then run it again"
         raise
     clouds_yaml.write(cloud, state)
     verified = None
     if always_prove or outcome.changed:
         verified = verify(skip_hosts.cloud_without(cloud, without), vault, observer, cloud.timers.member_start)
         require_verified(verified)
-        _tell_unfenced(cloud, fleet, observer)
+        _warn_about_fencing(cloud, fleet, observer)
     return Built(cloud, state, outcome, verified)

@@ -1,4 +1,4 @@
-"""From a cloud's file or name, as given on the command line, to what verbs work with."""
+"""Turns a cloud's file or name from the command line into its `Cloud`, state and fleet."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from fournines.state import State
 
 
 def load(given: str | None) -> Cloud:
-    """The cloud of a file or name; None: $NINES_CLOUD, else lab. Raises SpecError."""
+    """Load a cloud by file or name. None means $NINES_CLOUD, else `lab`. Raises SpecError."""
     return load_placed(given)[0]
 
 
 def load_placed(given: str | None, changes: Sequence[str] = ()) -> tuple[Cloud, Places]:
-    """The same with these changes (`--set`), and where everything stands in its file."""
+    """Like `load`, with `--set` overrides. Also returns the positions of the file's keys."""
     from fournines.model import load_with_places
     from fournines.services import catalogue
 
@@ -34,78 +34,89 @@ def load_placed(given: str | None, changes: Sequence[str] = ()) -> tuple[Cloud, 
 
 @dataclass(frozen=True, slots=True)
 class Places:
-    """Where the parts of a cloud stand in its file."""
+    """The positions of keys in a cloud file."""
 
     path: Path
     document: Document
 
     def of(self, loc: tuple[str, ...]) -> str:
-        """`file:line:column` of the key with that path, or of the last part of it that the file has."""
+        """`file:line:column` of the key at that path, or of its nearest ancestor in the file."""
         mark = place(self.document, loc, key=True)
         return f"{self.path}:{mark.line}:{mark.column}"
 
 
-def wiping(cloud: Cloud, names: Collection[str] | None) -> Cloud:
-    """The cloud with these disks free to be taken whatever they hold: a disk by its serial number where the cloud file
-    has that, else as HOST:DEVICE, as one for block.db. Raises NinesError for one that it has not."""
+def allow_wipe(cloud: Cloud, names: Collection[str] | None) -> Cloud:
+    """A copy of the cloud in which these disks may be erased. Raises NinesError for an unknown disk.
+
+    A disk is named by its serial number. One without a serial number, and a block.db device, is named HOST:DEVICE.
+    """
     wanted = set(names or ())
     known = {
-        name for host in cloud.hosts for disk in host.disks for name in (_own(host, disk), _db(host, disk)) if name
+        name
+        for host in cloud.hosts
+        for disk in host.disks
+        for name in (_disk_name(host, disk), _db_name(host, disk))
+        if name
     }
     if unknown := sorted(wanted - known):
         from fournines.model.spec.problems import suggest
 
         near = suggest(unknown[0], sorted(known))
         raise NinesError(
-            f"--wipe {unknown[0]}: no disk of {cloud.name} is called so{near}", "call it as nines plan does"
+            f"--wipe {unknown[0]}: no such disk in {cloud.name}{near}",
+            "use the name that nines plan prints",
+            code="WIPE-DISK-UNKNOWN",
         )
     if not wanted:
         return cloud
 
-    def freed(host: model.Host) -> model.Host:
+    def with_wipe(host: model.Host) -> model.Host:
         disks = (
-            replace(disk, wipe=_own(host, disk) in wanted, wipe_db=_db(host, disk) in wanted) for disk in host.disks
+            replace(disk, wipe=_disk_name(host, disk) in wanted, wipe_db=_db_name(host, disk) in wanted)
+            for disk in host.disks
         )
         return replace(host, disks=tuple(disks))
 
-    return cloud.with_hosts(map(freed, cloud.hosts))
+    return cloud.with_hosts(map(with_wipe, cloud.hosts))
 
 
-def _own(host: model.Host, disk: model.Disk) -> str:
+def _disk_name(host: model.Host, disk: model.Disk) -> str:
     return disk.serial or f"{host.name}:{disk.path}"
 
 
-def _db(host: model.Host, disk: model.Disk) -> str | None:
+def _db_name(host: model.Host, disk: model.Disk) -> str | None:
     return f"{host.name}:{disk.db}" if disk.db else None
 
 
 def connect(
     given: str | None, wipe: Collection[str] | None = None, *, gather: bool = False
 ) -> tuple[Cloud, State, Fleet]:
-    """The cloud, its state and its hosts. Their hardware is as last recorded; with `gather` they are asked for it.
-    Raises SpecError."""
+    """The cloud, its state and its hosts. Raises SpecError.
+
+    Hardware facts come from the last record, or with `gather` from the hosts.
+    """
     from fournines.deploy import hardware
     from fournines.hosts.fleet import fleet
 
-    cloud = wiping(load(given), wipe)
+    cloud = allow_wipe(load(given), wipe)
     state = State(cloud.name)
     hosts = fleet(cloud, state)
     return hardware.gather(cloud, hosts, state) if gather else hardware.recall(cloud, state), state, hosts
 
 
 def host(fleet: Fleet, name: str) -> Host:
-    """The host of that name. Raises HostError, suggesting the near name."""
+    """Look up a host. Raises HostError, suggesting a similar name."""
     if name in fleet:
         return fleet[name]
     from fournines.model.spec.problems import suggest
 
-    raise HostError(name, f"no such host in this cloud{suggest(name, list(fleet))}")
+    raise HostError(name, f"no such host in this cloud{suggest(name, list(fleet))}", code="HOST-UNKNOWN")
 
 
 def name(given: str | None) -> str:
-    """The cloud's name, also when its file cannot be read any more: what is to be taken down needs no design.
+    """The cloud's name, even if its file is missing or invalid, so that a lab can always be removed.
 
-    Of the file only one line is looked at, `name: ...`; without it, the name is what was given. Raises NinesError.
+    Reads only the file's `name:` line, and falls back to the stem of `given`. Raises NinesError.
     """
     wanted = given or os.environ.get("NINES_CLOUD") or "lab"
     try:
@@ -115,18 +126,21 @@ def name(given: str | None) -> str:
     found = re.search(r"^name:[ \t]*['\"]?([a-z][a-z0-9-]*)['\"]?[ \t]*(#.*)?$", text, re.MULTILINE)
     result = found[1] if found else Path(wanted).stem
     if not re.fullmatch(r"[a-z][a-z0-9-]{0,15}", result):
-        raise NinesError(f"{result!r} cannot be the name of a cloud", "give the cloud's name or file")
+        raise NinesError(
+            f"{result!r} is not a valid cloud name", "give the cloud's name or file", code="CLOUD-BAD-NAME"
+        )
     return result
 
 
-def refuse_unless_lab(given: str | None) -> None:
-    """Raises NinesError when the file says that the hosts are not ours. A file that cannot be read says nothing."""
+def require_lab(given: str | None) -> None:
+    """Raise NinesError if the cloud file declares real hosts. A missing or invalid file passes."""
     try:
         cloud = load(given)
     except SpecError:
         return
     if cloud.provider != "lab":
         raise NinesError(
-            f"the hosts of {cloud.name} are real ones (provider {cloud.provider}): nines does not take them down",
-            "stop or reinstall them yourself",
+            f"{cloud.name} has real hosts (provider {cloud.provider}): nines down removes only labs",
+            "stop or reinstall the hosts yourself",
+            code="CLOUD-NOT-A-LAB",
         )

@@ -1,4 +1,4 @@
-"""Where the traceback of a bug goes: to a file, not to the operator's terminal."""
+"""Saves the traceback of an unexpected exception to a file, to keep it off the operator's terminal."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fournines.state import state_root, write_private
 
 
 def save(error: BaseException) -> Path | None:
-    """Writes the traceback under the state folder, mode 0600. None when that cannot be written either."""
+    """Write the traceback under the state folder with mode 0600, and return its path. None if that fails."""
     head = f"nines {__version__}, python {sys.version.split()[0]}, verb {''.join(sys.argv[1:2])}\n"
     path = state_root() / "crashes" / f"{time.strftime('%Y%m%dT%H%M%S')}.txt"
     try:

@@ -1,5 +1,7 @@
-"""For verbs that make millions of small things without circles, in a process that ends soon: looking for garbage among
-them takes half of the time, and once more, before the process ends, a tenth."""
+"""Disables the garbage collector for short-lived verbs that allocate millions of small acyclic objects.
+
+Collections would take half of the run time, and the final one at exit another tenth.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +10,6 @@ import gc
 
 
 def leave() -> None:
-    """Look for none from now on."""
+    """Disable garbage collection for the rest of the process, including the one at exit."""
     gc.disable()
     atexit.register(gc.freeze)

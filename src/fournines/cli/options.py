@@ -1,4 +1,4 @@
-"""Arguments that several verbs take."""
+"""Arguments and options shared by several verbs."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal
 
 import typer
 
-_HELP = "Cloud file, or name of one in clouds/ [default: $NINES_CLOUD or lab]"
+_HELP = "Cloud file, or the name of one in clouds/ [default: $NINES_CLOUD or lab]."
 
 CloudArgument = Annotated[str | None, typer.Argument(help=_HELP, show_default=False)]
 CloudOption = Annotated[str | None, typer.Option("--cloud", "-c", metavar="CLOUD", help=_HELP)]
@@ -16,15 +16,15 @@ ConnectionsOption = Annotated[
     Literal["fresh", "kept"] | None,
     typer.Option(
         "--connections",
-        help="Clients of the APIs connect for each request, or keep connections open [default: fresh].",
+        help="API probes open a new connection for each request (fresh) or use keep-alive (kept) [default: fresh].",
     ),
 ]
 
 
 def either(argument: str | None, option: str | None) -> str | None:
-    """Verbs about a whole cloud take it as an argument or as the option that all verbs have."""
+    """The cloud given as the positional argument or as `--cloud`. Raises BadParameter if they differ."""
     if argument and option and argument != option:
-        raise typer.BadParameter(f"two clouds: {argument} and {option}", param_hint="--cloud")
+        raise typer.BadParameter(f"conflicting clouds: {argument} and {option}", param_hint="--cloud")
     return argument or option
 
 
@@ -33,8 +33,8 @@ WipeOption = Annotated[
     typer.Option(
         "--wipe",
         metavar="SERIAL",
-        help="Whatever the disk with this serial number holds may be lost (in a lab HOST-DISK; HOST:DEVICE where the "
-        "cloud file has no serial number, and for block.db). Repeat for more.",
+        help="Allow erasing the disk with this serial number (in a lab: HOST-DISK). Use HOST:DEVICE for block.db, or "
+        "if the cloud file has no serial number. Repeatable.",
     ),
 ]
 
@@ -43,23 +43,23 @@ SetOption = Annotated[
     typer.Option(
         "--set",
         metavar="PATH=VALUE",
-        help="What if: put this value into the cloud file, as in hosts.c3.rack=r2; an empty one takes the key out.",
+        help="Override a key of the cloud file, as in hosts.c3.rack=r2. An empty value removes the key. Repeatable.",
     ),
 ]
 
 ProbeOption = Annotated[
     list[str] | None,
-    typer.Option("--probe", metavar="NAME", help="A probe that is made on request alone, such as create-to-answer."),
+    typer.Option("--probe", metavar="NAME", help="Also run this optional probe, such as create-to-answer. Repeatable."),
 ]
 
 
-def speed_option(usual: str | Literal[True] = True) -> Any:
-    """`--speed`. `usual`: what its help calls the default; True: the parameter's own."""
-    what = "Requests a second, as a share of the probes' own rates."
-    return typer.Option("--speed", min=0.01, max=10, help=what, show_default=usual)
+def speed_option(show_default: str | Literal[True] = True) -> Any:
+    """`--speed`. A string in `show_default` replaces the parameter's default in the help."""
+    text = "Multiplier for the probes' request rates."
+    return typer.Option("--speed", metavar="FACTOR", min=0.01, max=10, help=text, show_default=show_default)
 
 
 AcceptOption = Annotated[
     list[str] | None,
-    typer.Option("--accept", metavar="CODE", help="Build although check finds this; repeat for more."),
+    typer.Option("--accept", metavar="CODE", help="Build despite this finding of `nines check`. Repeatable."),
 ]

@@ -1,5 +1,7 @@
-"""One line at the foot of a terminal about what goes on now; above it lines that stay. When the terminal is gone nobody
-looks any more, and what goes on does so."""
+"""A status line at the bottom of a terminal, below the scrolling output.
+
+Write errors are ignored, so that a run survives the loss of its terminal.
+"""
 
 from __future__ import annotations
 
@@ -15,29 +17,29 @@ from fournines.events import Event, Observer, silent
 
 @contextlib.contextmanager
 def ticker(file: TextIO) -> Generator[tuple[Observer, Callable[[str, TextIO], None]]]:
-    """(observer that shows the last event there while it is a terminal, writer of lines to a file)."""
-    guard = threading.Lock()
-    shown = file.isatty()
+    """Yields an observer that shows the latest event if `file` is a terminal, and a function that prints a line."""
+    lock = threading.Lock()
+    is_terminal = file.isatty()
 
-    def wipe() -> None:
-        if shown:
+    def clear() -> None:
+        if is_terminal:
             file.write("\r\x1b[K")
             file.flush()
 
     def observe(event: Event) -> None:
         text = " ".join(f"{event.stage} {event.host or ''} {describe(event)}".split())
-        with guard, contextlib.suppress(OSError):
-            wipe()
+        with lock, contextlib.suppress(OSError):
+            clear()
             file.write(text[: shutil.get_terminal_size().columns - 1])
             file.flush()
 
-    def tell(text: str, to: TextIO) -> None:
-        with guard, contextlib.suppress(OSError):
-            wipe()
+    def echo(text: str, to: TextIO) -> None:
+        with lock, contextlib.suppress(OSError):
+            clear()
             print(text, file=to, flush=True)
 
     try:
-        yield (observe if shown else silent), tell
+        yield (observe if is_terminal else silent), echo
     finally:
-        with guard, contextlib.suppress(OSError):
-            wipe()
+        with lock, contextlib.suppress(OSError):
+            clear()

@@ -1,4 +1,4 @@
-"""What an apply says besides what it did: for whom it waited in vain, and what Pacemaker could not do."""
+"""Hints in the output of an apply: hosts in maintenance after a timeout, and hosts that Pacemaker cannot fence."""
 
 from __future__ import annotations
 
@@ -22,34 +22,34 @@ from fournines.state import State
     ("standby", "remedy"),
     [(["c1"], "c1 is in maintenance (control): nines maintain c1 --done; then run it again"), ([], "nines logs c1")],
 )
-def test_who_is_in_maintenance_is_named(
+def test_the_remedy_of_a_timeout_names_hosts_in_maintenance(
     standby: list[str], remedy: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("NINES_STATE", str(tmp_path))
 
-    def waits(*_: Any) -> None:
+    def time_out(*_: Any) -> None:
         raise WaitError("c1: waited 600 s for keystone to answer", "nines logs c1")
 
-    def seen(*_: Any) -> dict[str, HostView]:
+    def views(*_: Any) -> dict[str, HostView]:
         return {"c2": HostView(True, "", {"pacemaker": ServiceView(None, {"standby": standby}, "")})}
 
-    monkeypatch.setattr(apply, "apply", waits)
-    monkeypatch.setattr(inspect, "inspect", seen)
+    monkeypatch.setattr(apply, "apply", time_out)
+    monkeypatch.setattr(inspect, "inspect", views)
     with pytest.raises(WaitError) as caught:
         build.build(load("lab"), State("lab"), {}, silent, always_prove=False)
     assert caught.value.remedy == remedy
 
 
-def test_a_host_that_cannot_be_fenced_is_told_and_holds_up_nothing() -> None:
-    class Here:
+def test_an_unfenceable_host_is_a_note_and_not_an_error() -> None:
+    class FakeHost:
         name = "c1"
 
         def argv(self, command: Sequence[str]) -> list[str]:
             return ["sh", "-c", f"echo '{json.dumps({'unfenced': ['g1'], 'idle': []})}'"]
 
-    told: list[Event] = []
-    build._tell_unfenced(load("lab"), {"c1": Here()}, told.append)  # pyright: ignore[reportPrivateUsage]
-    (event,) = told
+    events: list[Event] = []
+    build._warn_about_fencing(load("lab"), {"c1": FakeHost()}, events.append)  # pyright: ignore[reportPrivateUsage]
+    (event,) = events
     assert event.kind == "note"
-    assert event.text.startswith("pacemaker cannot fence g1")
-    build._tell_unfenced(load("lab"), {}, told.append)  # pyright: ignore[reportPrivateUsage]
+    assert "fence g1" in event.text
+    build._warn_about_fencing(load("lab"), {}, events.append)  # pyright: ignore[reportPrivateUsage]

@@ -1,4 +1,4 @@
-"""`nines certs` on a cloud that is not there."""
+"""`nines certs` without a running cloud."""
 
 from __future__ import annotations
 
@@ -9,21 +9,20 @@ from fournines.ops import certs
 from fournines.state import State
 
 
-def test_no_certificate_is_given_up_while_no_host_answers(nines: Nines) -> None:
+def test_rotate_keeps_the_certificates_if_no_host_is_reachable(nines: Nines) -> None:
     vault = State("lab").vault()
-    kept = vault.certificate("api", ["10.71.0.10"])
-    said = nines("certs", "rotate")
-    assert (said.code, said.out) == (1, "")
-    assert "no host answers: nothing was renewed" in said.err
-    assert vault.certificate("api", ["10.71.0.10"]) == kept
+    before = vault.certificate("api", ["10.71.0.10"])
+    result = nines("certs", "rotate")
+    assert (result.code, result.codes, result.out) == (1, ["HOST-UNREACHABLE"], "")
+    assert vault.certificate("api", ["10.71.0.10"]) == before
 
 
-def test_what_a_host_had_that_left_the_cloud_may_end(nines: Nines) -> None:
+def test_the_certificate_of_a_removed_host_is_not_monitored(nines: Nines) -> None:
     vault = State("lab").vault()
     for name in ("galera-c1", "galera-c9"):
         vault.certificate(name, [name])
     assert list(certs.expiries(load("lab"), vault)) == ["ca", "galera-c1"]
 
 
-def test_the_list_says_which_hosts_were_not_seen(nines: Nines) -> None:
-    assert "no answer from c1, c2, c3, " in nines("certs").out
+def test_the_list_names_unreachable_hosts(nines: Nines) -> None:
+    assert "unreachable hosts: c1, c2, c3, " in nines("certs").out

@@ -1,4 +1,4 @@
-"""clouds.yaml, which clients read."""
+"""The generated clouds.yaml for OpenStack clients."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> State:
 
 
 @pytest.mark.filterwarnings("ignore:Support for InfluxDB")
-def test_openstack_clients_read_what_is_written(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_openstacksdk_reads_the_file(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
     cloud = load("lab")
     path = clouds_yaml.write(cloud, state)
     assert path == state.clouds_yaml
@@ -31,7 +31,7 @@ def test_openstack_clients_read_what_is_written(state: State, monkeypatch: pytes
     assert (found.auth["username"], found.auth["project_name"], found.region_name) == ("admin", "admin", "RegionOne")
 
 
-def test_what_is_there_alike_is_not_written_again(state: State) -> None:
+def test_an_unchanged_file_is_not_rewritten(state: State) -> None:
     cloud = load("lab")
     before = clouds_yaml.write(cloud, state).stat().st_ino
     assert clouds_yaml.write(cloud, state).stat().st_ino == before
@@ -39,12 +39,12 @@ def test_what_is_there_alike_is_not_written_again(state: State) -> None:
     assert "other" not in clouds_yaml.write(cloud, state).read_text()
 
 
-def test_another_address_of_the_api_is_told(state: State) -> None:
-    """Nothing serves at the old one while services are restarted one after another."""
+def test_a_changed_api_address_gives_a_warning(state: State) -> None:
+    """The old address stops working during the rolling restart."""
     cloud = load("lab")
     assert not clouds_yaml.address_change_warning(cloud, state)
     path = clouds_yaml.write(cloud, state)
     assert not clouds_yaml.address_change_warning(cloud, state)
     path.write_text(path.read_text().replace("10.71.0.10", "10.71.0.9"))
-    told = clouds_yaml.address_change_warning(cloud, state)
-    assert told.startswith("the API moves from https://10.71.0.9:5000/v3 to https://10.71.0.10:5000/v3: ")
+    warning = clouds_yaml.address_change_warning(cloud, state)
+    assert "from https://10.71.0.9:5000/v3 to https://10.71.0.10:5000/v3" in warning

@@ -1,8 +1,9 @@
-"""From the words of a command line to what is printed and the exit code."""
+"""Argument parsing, help, error output and exit codes of the command line."""
 
 from __future__ import annotations
 
 import errno
+import importlib
 import json
 import os
 import subprocess
@@ -26,7 +27,8 @@ from fournines.state import State
 
 @pytest.fixture
 def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Nines:
-    """Runs a command line in this process, with a state folder of its own."""
+    """Like the shared fixture, but allows the report of a bug."""
+    monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
     monkeypatch.delenv("NINES_CLOUD", raising=False)
 
@@ -44,8 +46,8 @@ def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], t
 
 
 @dataclass(frozen=True)
-class Local:
-    """A host whose commands are shown, not run."""
+class RecordingHost:
+    """A host whose command lines are recorded instead of run."""
 
     name: str
 
@@ -55,12 +57,12 @@ class Local:
 
 @pytest.fixture
 def execs(monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
-    """Programs that a verb turned into."""
+    """The argument lists that verbs passed to `execvp`."""
     seen: list[list[str]] = []
 
     def connect(given: str | None) -> tuple[Cloud, State, Fleet]:
         cloud = clouds.load(given)
-        return cloud, State(cloud.name), {host.name: Local(host.name) for host in cloud.hosts}
+        return cloud, State(cloud.name), {host.name: RecordingHost(host.name) for host in cloud.hosts}
 
     def execvp(file: str, argv: list[str]) -> None:
         assert file == argv[0]
@@ -71,89 +73,117 @@ def execs(monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
     return seen
 
 
-def test_help_names_every_verb(nines: Nines) -> None:
-    said = nines("--help")
-    assert said.code == 0
+def test_help_lists_every_verb_with_its_whole_summary(nines: Nines) -> None:
+    result = nines("--help")
+    assert result.code == 0
     files = {path.stem for path in Path(verbs.__path__[0]).glob("[a-z]*.py")}
     assert {"schema", "plan", "apply", "up", "down", "status", "ssh", "logs", "drill", "certs"} <= files
     for verb in files:
-        assert f"\n  {verb} " in said.out
-        assert nines(verb, "--help").code == 0
-    assert "..." not in said.out.split("Commands:")[1]
+        summary = getattr(importlib.import_module(f"{verbs.__name__}.{verb}"), verb).__doc__.splitlines()[0]
+        assert f"\n  {verb:<9} {summary}\n" in result.out
+        own = nines(verb, "--help")
+        assert own.code == 0
+        assert "\nOptions:\n" in own.out
+        assert max(map(len, own.out.splitlines())) <= 80, verb
+    assert "..." not in result.out.split("Commands:")[1]
 
 
-def test_an_unknown_verb_suggests_the_near_one(nines: Nines) -> None:
-    said = nines("shema")
-    assert said.code == 2
-    assert "'schema'" in said.err
+def test_an_unknown_verb_suggests_a_similar_one(nines: Nines) -> None:
+    result = nines("shema")
+    assert result.code == 2
+    assert "'schema'" in result.err
 
 
-def test_a_bad_file_is_told_by_place_all_at_once(nines: Nines, tmp_path: Path) -> None:
+def test_all_problems_of_an_invalid_file_are_reported_with_positions(nines: Nines, tmp_path: Path) -> None:
     path = tmp_path / "bad.yaml"
     path.write_text("name: lab\nhost: {}\nnetworks:\n  management: {cidr: nonsense}\n")
     for verb in ("plan", "apply", "up", "status"):
-        said = nines(verb, str(path))
-        assert (said.code, said.out) == (2, "")
-        assert f"{path}:2:1: " in said.err
-        assert f"{path}:4:" in said.err
+        result = nines(verb, str(path))
+        assert (result.code, result.out) == (2, "")
+        assert f"{path}:2:1: " in result.err
+        assert f"{path}:4:" in result.err
+        assert {"FILE-UNKNOWN-KEY", "FILE-BAD-VALUE"} <= {*result.codes}
 
 
-def test_a_name_without_a_file_suggests_the_near_one(nines: Nines) -> None:
-    said = nines("plan", "labb")
-    assert said.code == 2
-    assert "did you mean lab?" in said.err
+def test_an_unknown_cloud_suggests_a_similar_one(nines: Nines) -> None:
+    result = nines("plan", "labb")
+    assert (result.code, result.codes) == (2, ["FILE-NOT-FOUND"])
+    assert "did you mean lab?" in result.err
 
 
-def test_schema_is_a_json_schema_with_the_services_in_it(nines: Nines) -> None:
-    said = nines("schema")
-    assert said.code == 0
-    schema = json.loads(said.out)
+def test_the_schema_includes_the_services(nines: Nines) -> None:
+    result = nines("schema")
+    assert result.code == 0
+    schema = json.loads(result.out)
     assert schema["$schema"].startswith("https://json-schema.org/")
     assert "keystone" in json.dumps(schema["properties"]["services"])
 
 
-def test_two_runs_at_once_are_refused_naming_the_other(nines: Nines) -> None:
+def test_a_concurrent_run_is_refused_and_names_the_lock_holder(nines: Nines) -> None:
     with State("lab").lock("up"):
         for verb in ("plan", "apply"):
-            said = nines(verb)
-            assert said.code == 4
-            assert f"nines up (pid {os.getpid()})" in said.err
+            result = nines(verb)
+            assert (result.code, result.codes) == (4, ["CLOUD-LOCKED"])
+            assert f"nines up (pid {os.getpid()})" in result.err
 
 
-def test_two_clouds_are_refused(nines: Nines) -> None:
+def test_conflicting_clouds_are_refused(nines: Nines) -> None:
     assert nines("plan", "lab", "--cloud", "other").code == 2
 
 
-def test_a_known_error_is_told_with_its_remedy(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_error_is_printed_with_its_remedy_and_code(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(given: object) -> None:
-        raise HostError("c1", "is down", "power it on")
+        raise HostError("c1", "is down", "power it on", code="HOST-POWERED-OFF")
 
     monkeypatch.setattr(clouds, "connect", fail)
-    assert nines("status") == Said(5, "", "c1: is down\nto do: power it on\n")
+    footer = "code: HOST-POWERED-OFF (see nines explain HOST-POWERED-OFF)\n"
+    assert nines("status") == Said(5, "", f"c1: is down\nto do: power it on\n{footer}")
 
 
-def test_a_bug_is_told_in_two_lines_and_its_traceback_saved(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    ("codes", "footer"),
+    [
+        (["UNIT-FAILED", "TIMEOUT", "UNIT-FAILED"], "code: UNIT-FAILED, TIMEOUT (see nines explain CODE)"),
+        (["TIMEOUT", "TIMEOUT"], "code: TIMEOUT (see nines explain TIMEOUT)"),
+    ],
+)
+def test_a_combined_error_lists_each_code_once_on_one_line(
+    nines: Nines, monkeypatch: pytest.MonkeyPatch, codes: list[str], footer: str
+) -> None:
     def fail(given: object) -> None:
-        raise ZeroDivisionError("one by none")
+        error = NinesError("several hosts failed")
+        error.failures = tuple(HostError("c1", "failed", code=code) for code in codes)
+        raise error
 
     monkeypatch.setattr(clouds, "connect", fail)
-    said = nines("status")
-    assert (said.code, said.out) == (70, "")
-    first, second = said.err.splitlines()
-    assert first == "this is a bug in nines: ZeroDivisionError: one by none"
+    result = nines("status")
+    assert result.err.splitlines() == ["several hosts failed", footer]
+    assert result.codes == [*dict.fromkeys(codes)]
+
+
+def test_a_bug_is_reported_in_two_lines_and_its_traceback_saved(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(given: object) -> None:
+        raise ZeroDivisionError("division by zero")
+
+    monkeypatch.setattr(clouds, "connect", fail)
+    result = nines("status")
+    assert (result.code, result.out) == (70, "")
+    first, second = result.err.splitlines()
+    assert first == "this is a bug in nines: ZeroDivisionError: division by zero"
     saved = Path(second.split()[-1])
     assert saved.stat().st_mode & 0o777 == 0o600
-    assert "ZeroDivisionError: one by none" in saved.read_text()
+    assert "ZeroDivisionError: division by zero" in saved.read_text()
 
 
-def test_a_full_disk_of_this_machine_is_no_bug(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_full_local_disk_is_not_a_bug(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(given: object) -> None:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
     monkeypatch.setattr(clouds, "connect", fail)
-    said = nines("status")
-    assert (said.code, said.out) == (1, "")
-    assert said.err.endswith(": No space left on device\nto do: make room there; run it again\n")
+    result = nines("status")
+    assert (result.code, result.codes, result.out) == (1, ["LOCAL-WRITE-FAILED"], "")
+    assert os.environ["NINES_STATE"] in result.err
+    assert ": No space left on device\nto do: " in result.err
 
 
 def test_interrupted(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -161,20 +191,22 @@ def test_interrupted(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
         raise KeyboardInterrupt
 
     monkeypatch.setattr(clouds, "connect", interrupt)
-    said = nines("status")
-    assert (said.code, said.out, said.err) == (130, "", "interrupted\n")
+    result = nines("status")
+    assert (result.code, result.out, result.err) == (130, "", "interrupted\n")
 
 
-def test_interrupted_and_not_healed(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_cleanup_after_an_interrupt_is_reported(nines: Nines, monkeypatch: pytest.MonkeyPatch) -> None:
     def interrupt(given: object) -> None:
-        raise KeyboardInterrupt("SIGINT") from HostError("c1", "no end after 60 s")
+        raise KeyboardInterrupt("SIGINT") from HostError("c1", "timed out after 60 s", code="HOST-COMMAND-TIMEOUT")
 
     monkeypatch.setattr(clouds, "connect", interrupt)
-    said = nines("status")
-    assert (said.code, said.err) == (130, "c1: no end after 60 s\ninterrupted\n")
+    result = nines("status")
+    assert (result.code, result.codes) == (130, ["HOST-COMMAND-TIMEOUT"])
+    first, _, last = result.err.splitlines()
+    assert (first, last) == ("c1: timed out after 60 s", "interrupted")
 
 
-def test_a_reader_that_goes_away_is_no_bug() -> None:
+def test_a_broken_pipe_is_not_a_bug() -> None:
     read, write = os.pipe()
     os.close(read)
     done = subprocess.run([sys.executable, "-m", "fournines.cli", "schema"], stdout=write, stderr=subprocess.PIPE)
@@ -182,7 +214,7 @@ def test_a_reader_that_goes_away_is_no_bug() -> None:
     assert (done.returncode, done.stderr) == (1, b"")
 
 
-def test_ssh_becomes_the_command_on_the_host(nines: Nines, execs: list[list[str]]) -> None:
+def test_ssh_execs_the_command_on_the_host(nines: Nines, execs: list[list[str]]) -> None:
     nines("ssh", "c1")
     nines("ssh", "c2", "systemctl status | head -1")
     nines("ssh", "-c", "lab", "c3", "ls", "-l", "--help", "a b")
@@ -195,18 +227,18 @@ def test_ssh_becomes_the_command_on_the_host(nines: Nines, execs: list[list[str]
     ]
 
 
-def test_ssh_runs_nothing_in_another_cloud_than_was_named(nines: Nines, execs: list[list[str]]) -> None:
-    """Options after the host were the command's, the cloud's name too, and it ran in the default one."""
-    said = nines("ssh", "c1", "-c", "small", "--", "reboot")
-    assert said.code == 2
-    assert "put it before" in said.err
+def test_ssh_refuses_options_after_the_host(nines: Nines, execs: list[list[str]]) -> None:
+    """Otherwise `-c` would go to the command, which would run in the default cloud."""
+    result = nines("ssh", "c1", "-c", "small", "--", "reboot")
+    assert result.code == 2
+    assert "nines ssh -c ... c1" in result.err
     assert execs == []
 
 
-def test_ssh_to_no_such_host_suggests_the_near_one(nines: Nines, execs: list[list[str]]) -> None:
-    said = nines("ssh", "c11")
-    assert said.code == 5
-    assert "did you mean c1?" in said.err
+def test_ssh_to_an_unknown_host_suggests_a_similar_one(nines: Nines, execs: list[list[str]]) -> None:
+    result = nines("ssh", "c11")
+    assert (result.code, result.codes) == (5, ["HOST-UNKNOWN"])
+    assert "did you mean c1?" in result.err
     assert execs == []
 
 
@@ -220,29 +252,29 @@ def test_logs_of_a_service_are_those_of_its_units(nines: Nines, execs: list[list
     ]
 
 
-def test_logs_of_no_such_service_suggest_the_near_one(nines: Nines, execs: list[list[str]]) -> None:
-    said = nines("logs", "c1", "keyston")
-    assert said.code == 1
-    assert "did you mean keystone?" in said.err
+def test_logs_of_an_unknown_service_suggest_a_similar_one(nines: Nines, execs: list[list[str]]) -> None:
+    result = nines("logs", "c1", "keyston")
+    assert (result.code, result.codes) == (1, ["LOGS-SERVICE-UNKNOWN"])
+    assert "did you mean keystone?" in result.err
     assert execs == []
 
 
-def test_a_drill_with_an_unknown_fault_names_the_near_one(nines: Nines) -> None:
-    said = nines("drill", "power-los")
-    assert said.code == 7
-    assert "power-loss" in said.err
+def test_an_unknown_fault_suggests_a_similar_one(nines: Nines) -> None:
+    result = nines("drill", "power-los")
+    assert (result.code, result.codes) == (7, ["FAULT-UNKNOWN"])
+    assert "power-loss" in result.err
 
 
-def test_a_drill_that_injures_wants_a_target(nines: Nines) -> None:
-    said = nines("drill", "power-loss")
-    assert said.code == 2
-    assert "--target" in said.err
+def test_a_fault_without_a_default_needs_a_target(nines: Nines) -> None:
+    result = nines("drill", "power-loss")
+    assert result.code == 2
+    assert "--target" in result.err
 
 
-def test_certs_lists_what_there_is_and_makes_none(nines: Nines, execs: list[list[str]]) -> None:
-    said = nines("certs")
-    assert said.code == 0
-    assert "galera-c2      none yet              c2\n" in said.out
+def test_listing_certificates_issues_none(nines: Nines, execs: list[list[str]]) -> None:
+    result = nines("certs")
+    assert result.code == 0
+    assert "galera-c2      none yet              c2\n" in result.out
     vault = State("lab").vault()
     assert vault.certificates() == {}
     vault.certificate("api", ["10.71.0.10"])
@@ -250,16 +282,14 @@ def test_certs_lists_what_there_is_and_makes_none(nines: Nines, execs: list[list
     assert json.loads(nines("certs", "--json").out)["api"]["hosts"] == ["c1", "c2", "c3"]
 
 
-def seen(*away: str) -> Callable[[Cloud, Fleet], dict[str, HostView]]:
-    """What a look at a cloud finds in which these hosts are off."""
-
+def fake_inspect(*unreachable: str) -> Callable[[Cloud, Fleet], dict[str, HostView]]:
     def inspected(cloud: Cloud, fleet: Fleet) -> dict[str, HostView]:
-        return {host.name: HostView(host.name not in away, "", {}) for host in cloud.hosts}
+        return {host.name: HostView(host.name not in unreachable, "", {}) for host in cloud.hosts}
 
     return inspected
 
 
-def test_certs_rotate_goes_on_without_a_host_that_is_off(
+def test_certs_rotate_skips_an_unreachable_host(
     nines: Nines, execs: list[list[str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     renewed: list[set[str]] = []
@@ -268,14 +298,14 @@ def test_certs_rotate_goes_on_without_a_host_that_is_off(
         renewed.append({part.host for stage in stages for part in stage.parts})
 
     monkeypatch.setattr(apply, "apply", applied)
-    monkeypatch.setattr(inspect, "inspect", seen("c3"))
-    said = nines("certs", "rotate")
-    assert said.code == 0
-    assert "no answer from c3: once back, nines apply renews those there" in said.err
+    monkeypatch.setattr(inspect, "inspect", fake_inspect("c3"))
+    result = nines("certs", "rotate")
+    assert result.code == 0
+    assert "unreachable c3: run nines apply" in result.err
     assert renewed == [{host.name for host in clouds.load("lab").hosts} - {"c3"}]
 
 
-def test_certs_rotate_rolls_new_ones_out_under_the_lock(
+def test_certs_rotate_deploys_new_certificates_under_the_lock(
     nines: Nines, execs: list[list[str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     vault = State("lab").vault()
@@ -291,17 +321,16 @@ def test_certs_rotate_rolls_new_ones_out_under_the_lock(
         left.append(list(state.vault().certificates()))
 
     monkeypatch.setattr(build, "build", rolled)
-    monkeypatch.setattr(inspect, "inspect", seen())
+    monkeypatch.setattr(inspect, "inspect", fake_inspect())
     assert nines("certs", "rotate").code == 0
-    assert left == [["bmc", "ca"]], "those of the cloud's daemons, for the services to ask for anew"
+    assert left == [["bmc", "ca"]], "the daemons' certificates are dropped, so that the build issues new ones"
     assert vault.certificates()["ca"] == old["ca"]
     assert nines("certs", "rotte").code == 2
 
 
-def test_down_leaves_real_hosts_alone(nines: Nines) -> None:
-    said = nines("down", "metal-example")
-    assert said.code == 1
-    assert "real" in said.err
+def test_down_refuses_real_hosts(nines: Nines) -> None:
+    result = nines("down", "metal-example")
+    assert (result.code, result.codes) == (1, ["CLOUD-NOT-A-LAB"])
 
 
 @pytest.mark.parametrize(
@@ -313,13 +342,13 @@ def test_down_leaves_real_hosts_alone(nines: Nines) -> None:
         ("", "file"),
     ],
 )
-def test_the_name_is_known_though_the_file_is_broken(tmp_path: Path, text: str, name: str) -> None:
+def test_the_name_is_read_from_an_invalid_file(tmp_path: Path, text: str, name: str) -> None:
     path = tmp_path / "file.yaml"
     path.write_text(text)
     assert clouds.name(str(path)) == name
 
 
-def test_the_name_is_known_though_there_is_no_file(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_name_without_a_file(monkeypatch: pytest.MonkeyPatch) -> None:
     assert clouds.name("t1") == "t1"
     monkeypatch.delenv("NINES_CLOUD", raising=False)
     assert clouds.name(None) == "lab"
@@ -328,6 +357,7 @@ def test_the_name_is_known_though_there_is_no_file(monkeypatch: pytest.MonkeyPat
 
 
 @pytest.mark.parametrize("given", ["..", "UPPER", "a" * 17, "."])
-def test_what_is_no_name_is_refused(given: str) -> None:
-    with pytest.raises(NinesError):
+def test_an_invalid_name_is_refused(given: str) -> None:
+    with pytest.raises(NinesError) as caught:
         clouds.name(given)
+    assert caught.value.code == "CLOUD-BAD-NAME"

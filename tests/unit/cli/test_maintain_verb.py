@@ -1,4 +1,4 @@
-"""`nines maintain` on a cloud that is not there: nothing is done, and nothing is claimed."""
+"""`nines maintain` without a running cloud: it changes nothing, and reports the state as unknown."""
 
 from __future__ import annotations
 
@@ -10,46 +10,46 @@ import pytest
 from rich.console import Console
 from said import Nines
 
-from fournines.ops import status
+from fournines.ops import status_table
 from fournines.ops.maintain import lines
 
 
-def test_a_host_that_the_cloud_has_not_is_told_with_the_near_one(nines: Nines) -> None:
-    said = nines("maintain", "s11")
-    assert said.code == 5
-    assert "no such host in this cloud" in said.err
-    assert "s1" in said.err
+def test_an_unknown_host_suggests_a_similar_one(nines: Nines) -> None:
+    result = nines("maintain", "s11")
+    assert (result.code, result.codes) == (5, ["HOST-UNKNOWN"])
+    assert "did you mean s1?" in result.err
 
 
 def test_done_needs_a_host(nines: Nines) -> None:
-    said = nines("maintain", "--done")
-    assert said.code == 2
-    assert "of which host?" in said.err
+    result = nines("maintain", "--done")
+    assert result.code == 2
+    assert "needs a host" in result.err
 
 
-def test_a_cloud_that_does_not_answer_refuses(nines: Nines) -> None:
-    said = nines("maintain", "s1")
-    assert (said.code, said.out) == (1, "")
-    assert "the cloud is not well, so it cannot spare s1: c1 does not answer" in said.err
+def test_an_unreachable_cloud_is_refused(nines: Nines) -> None:
+    result = nines("maintain", "s1")
+    assert (result.code, result.codes, result.out) == (1, ["MAINTAIN-CLOUD-UNHEALTHY"], "")
+    assert "s1" in result.err
+    assert "c1 is unreachable" in result.err
 
 
-def test_nobody_claims_what_nobody_said(nines: Nines) -> None:
-    said = nines("maintain", "s1", "--done")
-    assert (said.code, said.out) == (1, "")
-    assert "nobody says whether s1 is in maintenance" in said.err
-    said = nines("maintain", "--json")
-    assert said.code == 1
-    found = json.loads(said.out)
+def test_an_unreadable_maintenance_state_is_reported_as_unknown(nines: Nines) -> None:
+    result = nines("maintain", "s1", "--done")
+    assert (result.code, result.codes, result.out) == (1, ["MAINTAIN-STATE-UNKNOWN"], "")
+    assert "s1" in result.err
+    result = nines("maintain", "--json")
+    assert result.code == 1
+    found = json.loads(result.out)
     assert found["cloud"] == "lab"
     assert found["maintenance"] == {}
     assert {"control", "storage"} <= set(found["unknown"])
-    assert "nobody says of which host, or none: " in nines("maintain").out
+    assert f"unknown for: {', '.join(found['unknown'])}\n" in nines("maintain").out
 
 
 @pytest.mark.parametrize("width", [80, 120])
-def test_status_tells_who_is_in_maintenance(width: int) -> None:
-    said = lines({"s1": ("storage", "control")})
-    assert said == ["s1 is in maintenance (storage, control): nines maintain s1 --done"]
+def test_status_lists_hosts_in_maintenance(width: int) -> None:
+    (line,) = lines({"s1": ("storage", "control")})
+    assert line == "s1 is in maintenance (storage, control): nines maintain s1 --done"
     console = Console(record=True, width=width, file=io.StringIO(), highlight=False)
     found: dict[str, Any] = {
         "hosts": {},
@@ -59,5 +59,5 @@ def test_status_tells_who_is_in_maintenance(width: int) -> None:
         "clouds_yaml": None,
         "problems": [],
     }
-    status.draw(found | {"maintenance": {"s1": ["storage", "control"]}, "ok": True, "cloud": "lab"}, console)
-    assert said[0] in console.export_text()
+    status_table.draw(found | {"maintenance": {"s1": ["storage", "control"]}, "ok": True, "cloud": "lab"}, console)
+    assert line in console.export_text()

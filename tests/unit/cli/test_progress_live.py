@@ -1,4 +1,4 @@
-"""Progress on a terminal: what is drawn, and that it fits."""
+"""Progress on a terminal: the content of the table, and its size."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_a_host_in_each_state(board: Board, clock: Clock) -> None:
     title, header, row, *below = draw(board)
     assert title == "up lab  1:05"
     assert header.split() == ["stage", "c1", "c2", "c3"]
-    assert row.split() == ["galera", "works", "65s", "12.3s", "waits", "65s", "FAILED"]
+    assert row.split() == ["galera", "run", "65s", "12.3s", "wait", "65s", "FAILED"]
     assert below == [
         "galera c3 FAILED: exit 1",
         "galera c2 waiting for the member to be synced",
@@ -57,10 +57,10 @@ def test_a_host_in_each_state(board: Board, clock: Clock) -> None:
 def test_a_wait_counts_from_its_first_event(board: Board, clock: Clock) -> None:
     for clock.now in (10, 11, 30):
         board.observe(Event("wait", "galera", "x", host="c1"))
-    assert "waits 20s" in draw(board)[2]
+    assert "wait 20s" in draw(board)[2]
 
 
-def test_a_stage_that_is_done_waits_for_nobody(board: Board) -> None:
+def test_a_finished_stage_clears_its_waits(board: Board) -> None:
     board.observe(Event("wait", "galera", "c1 to be synced", host="c1"))
     board.observe(Event("done", "galera", seconds=2))
     assert "waiting" not in "\n".join(draw(board))
@@ -77,15 +77,15 @@ def test_three_hosts_and_all_stages_fit_a_small_terminal(board: Board, clock: Cl
     assert len(lines) < 24
     assert max(len(line) for line in lines) <= 80
     assert [line.split()[0] for line in lines[2:14]] == ["preflight", "image", "network", "hosts", *STAGES]
-    assert lines[2].split()[3:] == ["waits", "83m"] * 3
+    assert lines[2].split()[3:] == ["wait", "83m"] * 3
 
 
 @pytest.mark.parametrize(("width", "height"), [(80, 24), (40, 10), (20, 6), (200, 60)])
 @pytest.mark.parametrize("hosts", [1, 3, 40])
-def test_it_never_overflows(board: Board, width: int, height: int, hosts: int) -> None:
+def test_the_board_never_overflows(board: Board, width: int, height: int, hosts: int) -> None:
     for stage in STAGES:
         for number in range(hosts):
-            board.observe(Event("wait", stage, "somebody " * 30, host=f"compute{number}"))
+            board.observe(Event("wait", stage, "a member " * 30, host=f"compute{number}"))
     lines = draw(board, width, height)
     assert len(lines) < height or height < 8
     assert max(len(line) for line in lines) <= width

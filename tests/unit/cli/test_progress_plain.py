@@ -1,4 +1,4 @@
-"""Progress off a terminal: one line an event, waits not too often."""
+"""Progress without a terminal: one line for each event, with waits rate-limited."""
 
 from __future__ import annotations
 
@@ -32,18 +32,18 @@ def test_each_kind_has_its_line() -> None:
         (12.34, Event("wait", "galera", "the member to be synced; last seen: Joining", host="c1", seconds=11)),
         (20, Event("done", "galera", host="c1", seconds=19.54)),
         (21, Event("note", "galera", "a note")),
-        (22, Event("fail", "galera", "no end", host="c2", seconds=3)),
+        (22, Event("fail", "galera", "timed out", host="c2", seconds=3)),
     ) == [
-        "[   0.0s] galera          begins",
+        "[   0.0s] galera          started",
         "[   0.5s] galera     c1   + /etc/mysql/galera.cnf",
         "[  12.3s] galera     c1   waiting for the member to be synced; last seen: Joining (11.0 s)",
         "[  20.0s] galera     c1   done (19.5 s)",
         "[  21.0s] galera          a note",
-        "[  22.0s] galera     c2   FAILED: no end (3.0 s)",
+        "[  22.0s] galera     c2   FAILED: timed out (3.0 s)",
     ]
 
 
-def test_a_wait_is_told_every_five_seconds_for_each_subject() -> None:
+def test_a_wait_is_printed_every_five_seconds_for_each_host() -> None:
     events = [
         (0.5 * tick, Event("wait", "galera", f"{host} at {tick}", host=host))
         for tick in range(21)
@@ -56,7 +56,7 @@ def test_a_wait_is_told_every_five_seconds_for_each_subject() -> None:
     assert len(lines) == 6
 
 
-def test_a_wait_after_something_else_is_told_at_once() -> None:
+def test_a_wait_after_another_event_is_printed_immediately() -> None:
     lines = lines_of(
         (0, Event("wait", "galera", "one", host="c1")),
         (1, Event("done", "galera", host="c1")),
@@ -65,6 +65,6 @@ def test_a_wait_after_something_else_is_told_at_once() -> None:
     assert len(lines) == 3
 
 
-def test_every_line_of_a_text_is_found_by_grep() -> None:
+def test_every_line_of_a_text_has_the_prefix() -> None:
     lines = lines_of((0, Event("change", "keystone", "a\nb\nc", host="c3")))
     assert [line.split()[2:] for line in lines] == [["keystone", "c3", each] for each in "abc"]

@@ -24,52 +24,50 @@ def test_invalid_durations(text: str) -> None:
 
 
 def test_a_limit_is_required(nines: Nines) -> None:
-    said = nines("prove")
-    assert said.code == 2
-    assert "--for 8h" in said.err
+    result = nines("prove")
+    assert result.code == 2
+    assert "--for 8h" in result.err
     assert nines("prove", "--for", "8 hours").code == 2
 
 
 def test_resume_takes_no_other_options(nines: Nines) -> None:
     assert nines("prove", "--resume", "--seed", "0").code == 2
-    said = nines("prove", "--resume", "--connections", "kept")
-    assert said.code == 2
-    assert "--resume" in said.err
-    assert "original options" in said.err
+    result = nines("prove", "--resume", "--connections", "kept")
+    assert result.code == 2
+    assert "--resume" in result.err
+    assert "original options" in result.err
 
 
 @pytest.mark.parametrize("words", [("drill", "null"), ("prove", "--drills", "3")])
 def test_there_are_two_kinds_of_connections(nines: Nines, words: tuple[str, ...]) -> None:
-    said = nines(*words, "--connections", "keep")
-    assert said.code == 2
+    result = nines(*words, "--connections", "keep")
+    assert result.code == 2
     for word in ("--connections", "'keep'", "'fresh'", "'kept'"):
-        assert word in said.err
+        assert word in result.err
 
 
 def test_only_optional_probes_can_be_requested(nines: Nines) -> None:
     assert nines("prove", "--resume", "--probe", "create-to-answer").code == 2
-    said = nines("prove", "--drills", "3", "--probe", "token")
-    assert said.code == 7
-    assert "token" in said.err
-    assert "attach, create-to-answer" in said.err
+    result = nines("prove", "--drills", "3", "--probe", "token")
+    assert (result.code, result.codes) == (7, ["PROBE-UNKNOWN"])
+    assert "token" in result.err
+    assert "attach, create-to-answer" in result.err
 
 
 def test_nothing_to_resume(nines: Nines) -> None:
-    said = nines("prove", "--resume")
-    assert (said.code, said.out) == (7, "")
-    assert "CAMPAIGN-NOT-RESUMABLE" in said.err
-    assert "lab" in said.err
+    result = nines("prove", "--resume")
+    assert (result.code, result.codes, result.out) == (7, ["CAMPAIGN-NOT-RESUMABLE"], "")
+    assert "lab" in result.err
 
 
 def test_an_unknown_class_lists_the_valid_ones(nines: Nines) -> None:
-    said = nines("prove", "--drills", "3", "--classes", "o,Z")
-    assert said.code == 7
-    assert "CAMPAIGN-CLASS-UNKNOWN" in said.err
-    assert ": Z\n" in said.err
-    assert f"O {CLASSES['O'].partition(':')[0]}" in " ".join(said.err.split())
+    result = nines("prove", "--drills", "3", "--classes", "o,Z")
+    assert (result.code, result.codes) == (7, ["CAMPAIGN-CLASS-UNKNOWN"])
+    assert ": Z\n" in result.err
+    assert f"O {CLASSES['O'].partition(':')[0]}" in " ".join(result.err.split())
 
 
 def test_an_unknown_fault_suggests_the_closest_name(nines: Nines) -> None:
-    said = nines("prove", "--drills", "3", "--faults", "null,power-los")
-    assert said.code == 7
-    assert "power-loss?" in said.err
+    result = nines("prove", "--drills", "3", "--faults", "null,power-los")
+    assert (result.code, result.codes) == (7, ["FAULT-UNKNOWN"])
+    assert "power-loss?" in result.err

@@ -9,18 +9,18 @@ from fournines.cli.ticker import ticker
 from fournines.events import Event
 
 
-def test_a_terminal_that_was_closed_ends_nothing() -> None:
-    """A campaign that its shell had disowned ended with the next thing that it said."""
-    far, near = pty.openpty()
-    terminal = os.fdopen(near, "w")
-    with ticker(terminal) as (observer, told):
+def test_a_closed_terminal_does_not_end_the_run() -> None:
+    """A disowned campaign must survive its next write."""
+    master, slave = pty.openpty()
+    terminal = os.fdopen(slave, "w")
+    with ticker(terminal) as (observer, echo):
         observer(Event("start", "baseline"))
         seen = b""
-        while b"baseline begins" not in seen:  # a terminal gives what was written in as many parts as it likes
-            assert select.select([far], [], [], 60)[0], seen
-            seen += os.read(far, 100)
-        os.close(far)
+        while b"baseline started" not in seen:  # a pty may deliver one write in several parts
+            assert select.select([master], [], [], 60)[0], seen
+            seen += os.read(master, 100)
+        os.close(master)
         observer(Event("done", "baseline"))
-        told("   1 ok", terminal)
+        echo("   1 ok", terminal)
     with contextlib.suppress(OSError):
         terminal.close()

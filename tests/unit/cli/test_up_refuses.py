@@ -1,14 +1,15 @@
-"""`nines up` builds no design with an error that nobody accepted, and has touched nothing by then."""
+"""`nines up` refuses a design with an unaccepted error before it changes anything."""
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 from said import Nines
 
-from fournines.cli import build
+from fournines.cli import bring_up, build
 from fournines.model import Cloud
 from fournines.state import State
 
@@ -17,22 +18,24 @@ GOOD = Path(__file__).parents[2] / "support/good.yaml"
 
 @pytest.fixture
 def built(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Clouds that were built, none of them really."""
+    """The names of the clouds that reached the faked build. No host or BMC is contacted."""
     seen: list[str] = []
 
-    def pretend(cloud: Cloud, state: State, *rest: object, always_prove: bool) -> object:
+    def fake_build(cloud: Cloud, state: State, *rest: object, always_prove: bool) -> object:
         seen.append(cloud.name)
         return SimpleNamespace(
             cloud=cloud, text=lambda: "did nothing", as_json=lambda: {"cloud": cloud.name}, verified=()
         )
 
-    monkeypatch.setattr(build, "build", pretend)
+    monkeypatch.setattr(build, "build", fake_build)
+    monkeypatch.setattr(bring_up, "power_on_all", lambda site: [])
+    monkeypatch.setattr(bring_up.hardware, "gather", lambda cloud, fleet, state: cloud)
     return seen
 
 
 @pytest.fixture
 def cloud(tmp_path: Path) -> Path:
-    """The good design on one feed, its BMCs with a password that can be read."""
+    """The good design, reduced to one power feed, with a readable BMC password."""
     password = tmp_path / "password"
     password.write_text("secret\n")
     text = GOOD.read_text().replace("feeds: [a, b], switches: [s1, s2]", "feeds: [a], switches: [s1, s2]")
@@ -44,33 +47,31 @@ def cloud(tmp_path: Path) -> Path:
 ACCEPTED = ("--accept", "SPOF-FEED", "--accept", "QUORUM-DOMAIN")
 
 
-def test_an_error_keeps_it_from_being_built(nines: Nines, built: list[str], cloud: Path, tmp_path: Path) -> None:
-    said = nines("up", str(cloud))
-    assert (said.code, said.out) == (1, "")
+def test_an_error_blocks_the_build(nines: Nines, built: list[str], cloud: Path, tmp_path: Path) -> None:
+    result = nines("up", str(cloud))
+    assert (result.code, result.codes, result.out) == (1, ["DESIGN-REJECTED"], "")
     assert not built
     assert not (tmp_path / "state").exists()
-    assert f"{cloud}:" in said.err
-    assert "SPOF-FEED" in said.err
-    assert "nines check" in said.err
-    offered = said.err.split("to build it all the same: ")[1].split(", or")[0].split()
-    assert {*offered[1::2]} == {*ACCEPTED[1::2]}
-    assert {*offered[::2]} == {"--accept"}
+    assert f"{cloud}:" in result.err
+    assert "SPOF-FEED" in result.err
+    assert "nines check" in result.err
+    assert {*re.findall(r"--accept ([A-Z-]+)", result.err)} == {*ACCEPTED[1::2]}
 
 
-def test_nobody_is_told_to_accept_what_is_never_built(nines: Nines, built: list[str]) -> None:
-    said = nines("up", "two-controllers")
-    assert (said.code, built) == (1, [])
-    assert "nothing here builds a cloud with STRATEGY-DRBD, STRATEGY-SHARED-DISK" in " ".join(said.err.split())
-    assert "--accept" not in said.err
+def test_accept_is_not_suggested_for_an_unsupported_design(nines: Nines, built: list[str]) -> None:
+    result = nines("up", "two-controllers")
+    assert (result.code, result.codes, built) == (1, ["DESIGN-UNSUPPORTED"], [])
+    assert "with STRATEGY-DRBD, STRATEGY-SHARED-DISK" in " ".join(result.err.split())
+    assert "--accept" not in result.err
 
 
-def test_it_is_built_when_all_of_them_are_accepted(nines: Nines, built: list[str], cloud: Path) -> None:
-    said = nines("up", str(cloud), *ACCEPTED)
-    assert (said.code, built) == (0, ["good"])
-    assert "did nothing" in said.out
+def test_accepting_every_error_allows_the_build(nines: Nines, built: list[str], cloud: Path) -> None:
+    result = nines("up", str(cloud), *ACCEPTED)
+    assert (result.code, built) == (0, ["good"])
+    assert "did nothing" in result.out
 
 
-def test_it_is_built_when_the_file_accepts_them(nines: Nines, built: list[str], cloud: Path) -> None:
+def test_errors_accepted_in_the_file_count_too(nines: Nines, built: list[str], cloud: Path) -> None:
     with cloud.open("a") as file:
         file.write("accept: {SPOF-FEED: a test}\n")
     assert nines("up", str(cloud)).code == 1
@@ -78,21 +79,21 @@ def test_it_is_built_when_the_file_accepts_them(nines: Nines, built: list[str], 
     assert built == ["good"]
 
 
-def test_one_that_is_accepted_is_not_all(nines: Nines, built: list[str], cloud: Path, tmp_path: Path) -> None:
+def test_accepting_only_some_errors_is_not_enough(nines: Nines, built: list[str], cloud: Path, tmp_path: Path) -> None:
     for accepted in (ACCEPTED[:2], ACCEPTED[2:], ("--accept", "NO-SUCH-CODE"), ("--accept", "spof-feed")):
-        said = nines("up", str(cloud), *accepted)
-        assert said.code == 1
+        result = nines("up", str(cloud), *accepted)
+        assert result.code == 1
         assert not built
         assert not (tmp_path / "state").exists()
     assert "SPOF-FEED" not in nines("up", str(cloud), *ACCEPTED[:2]).err
 
 
-def test_a_code_that_there_is_not_is_told(nines: Nines, built: list[str], cloud: Path) -> None:
-    said = nines("up", str(cloud), "--accept", "SPOF-FED")
-    assert (said.code, built) == (1, [])
-    assert "did you mean SPOF-FEED?" in said.err
+def test_an_unknown_code_suggests_a_similar_one(nines: Nines, built: list[str], cloud: Path) -> None:
+    result = nines("up", str(cloud), "--accept", "SPOF-FED")
+    assert (result.code, result.codes, built) == (1, ["FINDING-UNKNOWN"], [])
+    assert "did you mean SPOF-FEED?" in result.err
 
 
-def test_a_code_may_be_in_small_letters(nines: Nines, built: list[str], cloud: Path) -> None:
+def test_accept_ignores_case(nines: Nines, built: list[str], cloud: Path) -> None:
     assert nines("up", str(cloud), *(word.lower() for word in ACCEPTED)).code == 0
     assert built == ["good"]

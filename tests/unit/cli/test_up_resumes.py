@@ -1,4 +1,4 @@
-"""A host that is fenced while `up` works on it: its processes end first, and a moment later it is off."""
+"""`nines up` detects a host that is fenced during the build. Its processes die shortly before it is reported off."""
 
 from __future__ import annotations
 
@@ -20,30 +20,30 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> State:
     return State("lab")
 
 
-def seen(monkeypatch: pytest.MonkeyPatch, *looks: Mapping[str, str]) -> list[object]:
-    """What looks at the lab see, the last one from then on."""
-    left, asked = list(looks), list[object]()
+def fake_power(monkeypatch: pytest.MonkeyPatch, *states: Mapping[str, str]) -> list[object]:
+    """Make `lab.running` return these states in turn, repeating the last. Returns the list of calls."""
+    left, calls = list(states), list[object]()
 
     def running(state: State) -> Mapping[str, Any]:
-        asked.append(state)
+        calls.append(state)
         return left.pop(0) if len(left) > 1 else left[0]
 
     monkeypatch.setattr(lab, "running", running)
-    return asked
+    return calls
 
 
-def test_one_that_is_off_a_moment_later_is_waited_for(state: State, monkeypatch: pytest.MonkeyPatch):
+def test_a_host_that_powers_off_a_moment_later_is_found(state: State, monkeypatch: pytest.MonkeyPatch):
     on, off = {"c1": "on", "c3": "on"}, {"c1": "on", "c3": "off"}
-    seen(monkeypatch, on, on, off)
-    assert bring_up._went_off(state) == ["c3"]  # pyright: ignore[reportPrivateUsage]
+    fake_power(monkeypatch, on, on, off)
+    assert bring_up._powered_off_hosts(state) == ["c3"]  # pyright: ignore[reportPrivateUsage]
 
 
-def test_one_that_is_off_already_is_told_at_once(state: State, monkeypatch: pytest.MonkeyPatch):
-    asked = seen(monkeypatch, {"c1": "off"})
-    assert bring_up._went_off(state) == ["c1"]  # pyright: ignore[reportPrivateUsage]
-    assert len(asked) == 1
+def test_a_host_that_is_already_off_is_found_immediately(state: State, monkeypatch: pytest.MonkeyPatch):
+    calls = fake_power(monkeypatch, {"c1": "off"})
+    assert bring_up._powered_off_hosts(state) == ["c1"]  # pyright: ignore[reportPrivateUsage]
+    assert len(calls) == 1
 
 
-def test_where_none_goes_off_the_wait_ends(state: State, monkeypatch: pytest.MonkeyPatch):
-    seen(monkeypatch, {"c1": "on"})
-    assert bring_up._went_off(state) == []  # pyright: ignore[reportPrivateUsage]
+def test_the_wait_ends_if_no_host_powers_off(state: State, monkeypatch: pytest.MonkeyPatch):
+    fake_power(monkeypatch, {"c1": "on"})
+    assert bring_up._powered_off_hosts(state) == []  # pyright: ignore[reportPrivateUsage]

@@ -1,4 +1,4 @@
-"""`--wipe` frees the disk that was named, and no other."""
+"""`--wipe` allows erasing the named disk, and no other."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.cli.clouds import load, wiping
+from fournines.cli.clouds import allow_wipe, load
 from fournines.errors import NinesError
 from fournines.model import Cloud
 from fournines.model.resources import Disk
@@ -18,7 +18,7 @@ REPOSITORY = Path(__file__).parents[3]
 
 @pytest.fixture
 def cloud(tmp_path: Path) -> Cloud:
-    """Each disk with a device for block.db."""
+    """The lab, with a block.db device for each disk."""
     text = (REPOSITORY / "clouds/lab.yaml").read_text(encoding="utf-8")
     plain = "disks: {a: {}, b: {}}"
     assert plain in text
@@ -27,8 +27,8 @@ def cloud(tmp_path: Path) -> Cloud:
     return load(str(file))
 
 
-def free(cloud: Cloud, state: State) -> set[tuple[str, str]]:
-    """Disks that may be made empty: host, path."""
+def erasable(cloud: Cloud, state: State) -> set[tuple[str, str]]:
+    """(host, path) of the disks that may be erased."""
     service = catalogue()["ceph-osd"]
     return {
         (host.name, each.path)
@@ -38,21 +38,25 @@ def free(cloud: Cloud, state: State) -> set[tuple[str, str]]:
     }
 
 
-def test_only_what_was_named_may_be_lost(cloud: Cloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_the_named_disk_may_be_erased(cloud: Cloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
     state = State(cloud.name)
-    assert free(cloud, state) == set()
-    assert free(wiping(cloud, ["s2-a"]), state) == {("s2", "/srv/disks/a")}, "its journal may be another disk's"
-    assert free(wiping(cloud, ["s2:/srv/disks/a.db"]), state) == {("s2", "/srv/disks/a.db")}
+    assert erasable(cloud, state) == set()
+    assert erasable(allow_wipe(cloud, ["s2-a"]), state) == {("s2", "/srv/disks/a")}, (
+        "its block.db may belong to another disk"
+    )
+    assert erasable(allow_wipe(cloud, ["s2:/srv/disks/a.db"]), state) == {("s2", "/srv/disks/a.db")}
 
 
 @pytest.mark.parametrize("name", ["s2-c", "s2:/srv/disks/a", "/srv/disks/a.db"])
-def test_one_that_the_cloud_has_not(cloud: Cloud, name: str) -> None:
-    with pytest.raises(NinesError, match="no disk of lab is called so"):
-        wiping(cloud, [name])
+def test_an_unknown_disk_is_refused(cloud: Cloud, name: str) -> None:
+    with pytest.raises(NinesError) as caught:
+        allow_wipe(cloud, [name])
+    assert caught.value.code == "WIPE-DISK-UNKNOWN"
+    assert name in caught.value.message
 
 
-def test_one_without_a_serial_number_in_the_file_is_called_as_the_refusal_says(
+def test_a_disk_without_a_serial_number_is_named_by_host_and_device(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("NINES_STATE", str(tmp_path))
@@ -61,4 +65,4 @@ def test_one_without_a_serial_number_in_the_file_is_called_as_the_refusal_says(
     disks = catalogue()["ceph-osd"].resources(metal, metal.host("sto2"), state.vault())
     called = next(each.called for each in disks if isinstance(each, Disk))
     assert called == "sto2:/dev/disk/by-path/pci-0000:3b:00.0-sas-phy0-lun-0"
-    assert free(wiping(metal, [called]), state) == {("sto2", called.partition(":")[2])}
+    assert erasable(allow_wipe(metal, [called]), state) == {("sto2", called.partition(":")[2])}

@@ -1,1 +1,1 @@
-"""One file a verb; the file's name is the verb, its function of that name the command, the docstring its help."""
+"""One module for each verb. The function with the module's name is the command, and its docstring is the help."""

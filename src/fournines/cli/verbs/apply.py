@@ -16,13 +16,16 @@ def apply(
         list[str] | None,
         typer.Option(
             metavar="HOST",
-            help="Leave this dead host as it is, for a later apply. Repeat for more.",
+            help="Skip this dead host; a later apply updates it. Repeatable.",
             show_default=False,
         ),
     ] = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Make the hosts as the cloud's file says."""
+    """Change the hosts to match the cloud file.
+
+    Verifies each API if anything changed. Idempotent.
+    """
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch

@@ -17,13 +17,17 @@ def certs(
     action: Annotated[
         Action | None,
         typer.Argument(
-            help="rotate: renew all but the authority's and roll them out without an outage, to all hosts that answer."
+            help="rotate: renew all certificates except the CA's, and roll them out to every reachable host without an "
+            "outage."
         ),
     ] = None,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """List the cloud's certificates, or renew them. Exit 0: all that hosts show are good."""
+    """List the cloud's TLS certificates, or rotate them.
+
+    Exit 0: no certificate has a problem. 1: at least one has.
+    """
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
@@ -38,20 +42,24 @@ def certs(
     vault = state.vault()
     if action is Action.ROTATE:
         with state.lock("certs rotate"), watch(f"certs rotate {resolved.name}") as observer:
-            away = [name for name, view in inspect(resolved, fleet).items() if not view.reachable]
-            there = {host.name for host in resolved.hosts} - {*away}
-            if not there:
-                raise NinesError("no host answers: nothing was renewed", "nines status")
-            # Killed after this, any later apply makes the new ones and rolls them out.
+            unreachable = [name for name, view in inspect(resolved, fleet).items() if not view.reachable]
+            reachable = {host.name for host in resolved.hosts} - {*unreachable}
+            if not reachable:
+                raise NinesError(
+                    "no host is reachable: no certificate was renewed", "see nines status", code="HOST-UNREACHABLE"
+                )
+            # If the run is killed after this, the next apply issues the new certificates and rolls them out.
             vault.forget_certificates(certificates.names(resolved))
-            if away:
-                apply(stages.renewal(resolved, vault, there), fleet, observer, state.journal)
-                later = f"no answer from {', '.join(away)}: once back, nines apply renews those there"
-                observer(Event("note", "certs", later))
+            if unreachable:
+                apply(stages.renewal(resolved, vault, reachable), fleet, observer, state.journal)
+                note = (
+                    f"skipped unreachable {', '.join(unreachable)}: run nines apply later to renew certificates there"
+                )
+                observer(Event("note", "certs", note))
             else:
                 build(resolved, state, fleet, observer, always_prove=True)
     views = inspect(resolved, fleet)
     found = certificates.of(resolved, vault, views)
-    away = [name for name, view in views.items() if not view.reachable]
-    typer.echo(json.dumps(found) if as_json else certificates.text(found, away))
+    unreachable = [name for name, view in views.items() if not view.reachable]
+    typer.echo(json.dumps(found) if as_json else certificates.text(found, unreachable))
     raise typer.Exit(1 if any(one["problems"] for one in found.values()) else 0)

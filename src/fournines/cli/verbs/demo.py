@@ -12,13 +12,13 @@ from fournines.cli.options import CloudArgument, CloudOption, JsonOption, either
 def demo(
     cloud: CloudArgument = None,
     cloud_option: CloudOption = None,
-    delete: Annotated[bool, typer.Option("--delete", help="Remove all of it.")] = False,
+    delete: Annotated[bool, typer.Option("--delete", help="Delete the guest and the demo's other resources.")] = False,
     as_json: JsonOption = False,
 ) -> None:
-    """Start a guest and wait until it answers.
+    """Start a demo guest (VM) and wait until it responds.
 
-    It has a volume, a network behind a router, and a floating IP; an image, a security group, a key and a bucket are
-    made too. Safe to repeat.
+    The guest has a volume, a network behind a router, and a floating IP. Also creates an image, a security group, a
+    key pair and a bucket. Idempotent.
     """
     from fournines.cli.clouds import load
     from fournines.cli.progress import watch
@@ -37,7 +37,7 @@ def demo(
         typer.echo(json.dumps(asdict(found) | {"cloud": resolved.name, "url": found.url}))
         return
     typer.echo(
-        f"{found.status.hostname} on {found.host} answered after {found.seconds:.1f} s.\n"
+        f"{found.status.hostname} on {found.host} responded after {found.seconds:.1f} s.\n"
         f"  curl {found.url}\n"
         f"  openstack --os-cloud {resolved.name} console log show nines-demo"
     )

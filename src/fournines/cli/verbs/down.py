@@ -10,11 +10,13 @@ from fournines.cli.options import CloudArgument, CloudOption, either
 def down(
     cloud: CloudArgument = None,
     cloud_option: CloudOption = None,
-    keep_data: Annotated[bool, typer.Option("--keep-data", help="Keep what the hosts wrote; `up` goes on.")] = False,
+    keep_data: Annotated[
+        bool, typer.Option("--keep-data", help="Keep the hosts' data, so that `nines up` resumes the lab.")
+    ] = False,
 ) -> None:
     """Remove a lab with all its data.
 
-    The image stays, and so do its secrets. Works by name when the cloud's file is gone or broken.
+    Keeps the lab image and the cloud's secrets. Works by name even if the cloud file is missing or invalid.
     """
     from fournines.cli import clouds
     from fournines.cli.progress import watch
@@ -23,9 +25,9 @@ def down(
 
     given = either(cloud, cloud_option)
     name = clouds.name(given)
-    clouds.refuse_unless_lab(given)
+    clouds.require_lab(given)
     state = State(name)
     with state.lock("down"), watch(f"down {name}") as observer:
-        there = lab.exists(state)
+        existed = lab.exists(state)
         lab.down(name, state, observer, keep_data)
-    typer.echo(f"{name} is down." if there else f"There was no lab {name}.")
+    typer.echo(f"{name} is down." if existed else f"No lab named {name} exists.")

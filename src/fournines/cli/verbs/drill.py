@@ -11,31 +11,39 @@ from fournines.cli.options import CloudOption, ConnectionsOption, JsonOption, Pr
 
 
 def drill(
-    fault: Annotated[str, typer.Argument(help="Such as power-loss or osd-kill; null injures nothing.")],
+    fault: Annotated[
+        str, typer.Argument(help="The fault, such as power-loss or osd-kill; null injects none and measures noise.")
+    ],
     target: Annotated[
         str | None,
         typer.Option(
-            "--target", "-t", help="vip, writer, a host, or as in storage:2, rabbitmq:minority; some faults have one."
+            "--target",
+            "-t",
+            metavar="TARGET",
+            help="A host, vip, writer, or a selector such as storage:2 or rabbitmq:minority. Some faults have a "
+            "default.",
         ),
     ] = None,
     also: Annotated[
-        str | None, typer.Option("--also", metavar="FAULT", help="A second fault, which strikes while the first holds.")
+        str | None, typer.Option("--also", metavar="FAULT", help="A second fault, injected while the first is active.")
     ] = None,
     also_target: Annotated[
         str | None,
         typer.Option(
-            "--also-target", metavar="TEXT", help="Of that one [default: its own, if it has one, else the same]."
+            "--also-target",
+            metavar="TARGET",
+            help="Target of the second fault [default: that fault's own, else the first fault's].",
         ),
     ] = None,
     connections: ConnectionsOption = None,
     probe: ProbeOption = None,
-    speed: Annotated[float | None, speed_option("1, less in a lab of many hosts or slow cores")] = None,
+    speed: Annotated[float | None, speed_option("1, less in a lab with many hosts or slow cores")] = None,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Break the cloud under load, heal it, say what clients saw.
+    """Inject a fault under load, heal it, and measure the outage.
 
-    Exit 0: every audit is ok. 1: one is not. 7: the measurement is void.
+    Exit 0: every audit is ok. 1: an audit failed or was inconclusive. 7: the drill is void or could not run.
     """
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
@@ -45,21 +53,21 @@ def drill(
     from fournines.drills.targets import NO_TARGET
     from fournines.ops.maintain import in_maintenance
 
-    injury = faults.named(fault)
-    target = target or injury.target
-    if not target and (injury.injures or injury.service):
-        raise typer.BadParameter(f"{fault} strikes a host: name it, vip or writer", param_hint="--target")
+    chosen = faults.named(fault)
+    target = target or chosen.target
+    if not target and (chosen.injures or chosen.service):
+        raise typer.BadParameter(f"{fault} needs a target, such as a host, vip or writer", param_hint="--target")
     if also:
         other = faults.named(also)
         target = faults.AND.join((target, also_target or other.target or target))
         fault = faults.AND.join((fault, also))
-        injury = faults.named(fault)
+        chosen = faults.named(fault)
     elif also_target:
-        raise typer.BadParameter("of which fault? name it by --also", param_hint="--also-target")
+        raise typer.BadParameter("only with --also", param_hint="--also-target")
     resolved, state, fleet = connect(cloud)
     with watch(f"drill {fault} on {resolved.name}") as observer:
         report = run(
-            *(resolved, fleet, state, injury, target or NO_TARGET, observer),
+            *(resolved, fleet, state, chosen, target or NO_TARGET, observer),
             speed=speed or default_rate(resolved),
             aside=lambda views: in_maintenance(resolved, views),
             connections=connections or "fresh",

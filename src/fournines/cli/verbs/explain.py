@@ -1,31 +1,64 @@
 from __future__ import annotations
 
 import shutil
-from textwrap import wrap
-from typing import Annotated
+import textwrap
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+if TYPE_CHECKING:
+    from fournines.design.checks import Code
+
+WIDTH = 80
+
 
 def explain(
-    code: Annotated[str | None, typer.Argument(help="Of a finding, such as SPOF-HOST; without: all there are.")] = None,
+    code: Annotated[
+        str | None,
+        typer.Argument(help="A code such as SPOF-HOST or HOST-UNREACHABLE, in any case. Omit it to list all codes."),
+    ] = None,
 ) -> None:
-    """Say what a finding of `check` means and what to do."""
+    """Explain the code of an error, a status line or a finding."""
+    from fournines import codes
     from fournines.design import checks
+    from fournines.errors import NinesError
+    from fournines.model.spec.problems import suggest
 
-    width = min(shutil.get_terminal_size().columns, 100)
+    findings, others = checks.codes(), codes.catalogue()
     if code is None:
-        for found in checks.codes().values():
-            typer.echo(f"{found.code:<24} {found.severity:<8} {found.title}")
+        for each in findings.values():
+            typer.echo(_row(f"{each.code:<24} {each.severity:<8} ", each.title))
+        typer.echo("\nErrors and status lines:")
+        for each in others.values():
+            typer.echo(_row(f"{each.code:<28} ", each.title))
         return
-    found = checks.explain(code)
-    typer.echo(f"{found.code} ({found.severity}): {found.title}\n")
-    for paragraph in (found.why, f"What to do: {found.fix}"):
-        typer.echo("\n".join(wrap(paragraph, width)) + "\n")
-    if not found.builds:
-        typer.echo("Such a cloud is checked and predicted, not built. To be told no more:\n")
-    elif found.severity == "error":
-        typer.echo(f"To build it all the same: nines up --accept {found.code}\nor in the cloud file\n")
+    wanted = code.upper()
+    if finding := findings.get(wanted):
+        _print(f"{finding.code} ({finding.severity})", finding.title, finding.why, finding.fix)
+        typer.echo(f"\n{_how_to_accept(finding)}\n\naccept:\n  {finding.code}: your reason")
+    elif other := others.get(wanted):
+        _print(other.code, other.title, other.why, other.fix)
     else:
-        typer.echo("It keeps nobody from building. To be told no more, in the cloud file\n")
-    typer.echo(f"accept:\n  {found.code}: why you may")
+        near = suggest(wanted, [*findings, *others])
+        # Without a near miss, `suggest` offers the first twelve of several hundred codes.
+        hint = near if near.endswith("?") else ""
+        raise NinesError(f"unknown code {code[:30]!r}{hint}", "`nines explain` lists all codes", code="CODE-UNKNOWN")
+
+
+def _row(head: str, title: str) -> str:
+    return textwrap.fill(title, WIDTH, initial_indent=head, subsequent_indent=" " * len(head))
+
+
+def _print(label: str, title: str, why: str, fix: str) -> None:
+    width = min(shutil.get_terminal_size().columns, WIDTH)
+    paragraphs = (f"{label}: {title}", why, f"What to do: {fix}")
+    # Flags and codes contain hyphens, and must stay whole to be copied.
+    typer.echo("\n\n".join(textwrap.fill(each, width, break_on_hyphens=False) for each in paragraphs))
+
+
+def _how_to_accept(finding: Code) -> str:
+    if not finding.builds:
+        return "Such a cloud is checked and predicted, but not built.\nTo accept the finding, add to the cloud file:"
+    if finding.severity == "error":
+        return f"To build anyway, run nines up --accept {finding.code}\nor add to the cloud file:"
+    return "This finding does not block a build. To accept it, add to the cloud file:"

@@ -9,22 +9,22 @@ from fournines.cli.options import CloudOption
 
 
 def logs(
-    host: Annotated[str, typer.Argument()],
-    service: Annotated[str | None, typer.Argument(help="Such as galera; default: all.")] = None,
-    follow: Annotated[bool, typer.Option("--follow", "-f", help="Go on as lines arrive, until Ctrl-C.")] = False,
-    lines: Annotated[int, typer.Option("--lines", "-n", min=0, help="How many of the last lines.")] = 100,
+    host: Annotated[str, typer.Argument(help="A host of the cloud, such as c1.")],
+    service: Annotated[str | None, typer.Argument(help="A service, such as galera [default: all].")] = None,
+    follow: Annotated[bool, typer.Option("--follow", "-f", help="Keep printing new lines until Ctrl-C.")] = False,
+    lines: Annotated[int, typer.Option("--lines", "-n", metavar="N", min=0, help="Print the last N lines.")] = 100,
     cloud: CloudOption = None,
 ) -> None:
-    """Print a host's journal, or one service's part of it."""
+    """Print the journal of a host, or of one service on it."""
     from fournines.cli.clouds import connect
-    from fournines.cli.clouds import host as one_of
+    from fournines.cli.clouds import host as find_host
 
     resolved, _, fleet = connect(cloud)
-    there = one_of(fleet, host)
+    target = find_host(fleet, host)
     units = _units(service, [each for each, placed in resolved.services.items() if resolved.host(host) in placed.hosts])
     command = ["journalctl", "--no-pager", f"--lines={lines}", *(["--follow"] if follow else []), *units]
-    argv = there.argv(command)
-    os.execvp(argv[0], argv)  # noqa: S606 - nothing is left to do here
+    argv = target.argv(command)
+    os.execvp(argv[0], argv)  # noqa: S606 - replaces this process on purpose
 
 
 def _units(service: str | None, known: list[str]) -> list[str]:
@@ -33,9 +33,11 @@ def _units(service: str | None, known: list[str]) -> list[str]:
     from fournines.model.spec.problems import suggest
     from fournines.services import catalogue
 
-    # An error in one of these stages names them as if they were services.
+    # Errors in these stages suggest `nines logs HOST STAGE`, although they are not services.
     if service in (None, base.NAME, stages.LAST):
         return []
     if service not in known:
-        raise NinesError(f"no such service on this host: {service}{suggest(service, known)}")
+        raise NinesError(
+            f"no such service on this host: {service}{suggest(service, known)}", code="LOGS-SERVICE-UNKNOWN"
+        )
     return [f"--unit={unit}" for unit in catalogue()[service].log_units]

@@ -11,41 +11,56 @@ from fournines.cli.options import CloudOption, JsonOption
 
 def lost(
     hosts: Annotated[
-        list[str], typer.Argument(metavar="HOST...", help="Controllers or compute hosts that are off, and stay so.")
+        list[str],
+        typer.Argument(metavar="HOST", help="Controllers or compute hosts that are powered off and will stay off."),
     ],
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask at a terminal before confirming.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation on a terminal.")] = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Confirm that a host is dead, and go on without it.
+    """Force quorum without a dead controller, or evacuate a dead host.
 
-    A controller: forces quorum without it. Needed when all lost power at once and one does not come back.
-    May lose writes that only it had committed. Repaired, it rejoins and takes the others' data.
+    For a controller: committed writes may be lost, if only that controller had them. Needed when the survivors wait
+    for it, as after all controllers lost power and one does not come back. Once repaired, it rejoins and copies the
+    others' data.
 
-    A compute host that cannot be fenced: its guests are evacuated. If it still runs, their disks may be corrupted.
-    The confirmation ends when the host answers again.
+    For a compute host that cannot be fenced: confirms that it is off, so that its guests are evacuated. If it still
+    runs, their disks may be corrupted. The confirmation ends when the host responds again.
 
-    Refused (exit 1) while the host answers or its BMC says On. Safe to repeat.
+    Asks for confirmation if standard input is a terminal. Refused (exit 1) while the host responds or its BMC reports
+    On. Idempotent.
     """
     from fournines.cli.clouds import connect
-    from fournines.cli.clouds import host as one_of
+    from fournines.cli.clouds import host as find_host
     from fournines.cli.progress import watch
     from fournines.errors import NinesError
     from fournines.ops.maintain.confirm_off import confirmation_warning, declare_lost, protected
+    from fournines.ops.maintain.lost import voters
     from fournines.ops.maintain.site import Site
 
     resolved, state, fleet = connect(cloud)
-    names = list(dict.fromkeys(one_of(fleet, host).name for host in hosts))
-    said = ", ".join(names)
-    if computes := protected(resolved, names):
+    names = list(dict.fromkeys(find_host(fleet, host).name for host in hosts))
+    listed = ", ".join(names)
+    computes = protected(resolved, names)
+    controllers = [name for name in names if name in voters(resolved)]
+    if controllers:
+        typer.echo(
+            f"Quorum will be forced without {', '.join(controllers)}. Committed writes that no other controller has "
+            "will be lost. If you can, power the host on instead.",
+            err=True,
+        )
+    if computes:
         typer.echo(confirmation_warning(computes), err=True)
-        if not yes and sys.stdin.isatty() and not typer.confirm(f"Is {', '.join(computes)} powered off?", err=True):
-            raise NinesError("not confirmed: nothing was changed")
-    with state.lock(f"lost {said}"), watch(f"lost {said}") as observer:
+    # sys.stdin is None if it is closed.
+    if (controllers or computes) and not yes and sys.stdin and sys.stdin.isatty():
+        question = f"Confirm that {listed} {'is' if len(names) == 1 else 'are'} powered off, and continue?"
+        if not typer.confirm(question, err=True):
+            raise NinesError("not confirmed: nothing was changed", code="LOST-NOT-CONFIRMED")
+    with state.lock(f"lost {listed}"), watch(f"lost {listed}") as observer:
         left = declare_lost(Site(resolved, fleet, state.vault(), observer), names)
     if as_json:
         typer.echo(json.dumps({"cloud": resolved.name, "lost": names, "left": left}))
     elif computes:
-        typer.echo(f"{said}: confirmed off; remaining guests are evacuated, see nines status")
+        typer.echo(f"{listed}: confirmed off; remaining guests are evacuated, see nines status")
     else:
-        typer.echo(f"{', '.join(left)} go on without {said}; see nines status")
+        typer.echo(f"quorum forced without {listed}; remaining: {', '.join(left)}; see nines status")

@@ -16,25 +16,25 @@ def plan(
     cloud: CloudArgument = None,
     cloud_option: CloudOption = None,
     detailed_exitcode: Annotated[
-        bool, typer.Option("--detailed-exitcode", help=f"Exit {DIFFERS} when there is something to do.")
+        bool, typer.Option("--detailed-exitcode", help=f"Exit {DIFFERS} if the plan is not empty.")
     ] = False,
     wipe: WipeOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Show what `apply` would change, and change nothing."""
+    """Show what `apply` would change (a dry run)."""
     from fournines.cli.clouds import connect
     from fournines.deploy import clouds_yaml, stages
     from fournines.deploy.plan import plan as plan_of
     from fournines.deploy.preflight import bmc_checks
 
     resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True)
-    # Locked: the first look at a cloud makes its secrets, and one under way would be seen half done.
+    # Take the lock: the first plan generates the cloud's secrets, and a concurrent apply would look half done.
     with state.lock("plan"):
         found = plan_of(stages.stages(resolved, state.vault()), fleet, bmc_checks(fleet))
     for warning in found.warnings:
         typer.echo(f"warning: {warning}", err=True)
-    if moves := clouds_yaml.address_change_warning(resolved, state):
-        typer.echo(moves, err=True)
+    if address_warning := clouds_yaml.address_change_warning(resolved, state):
+        typer.echo(address_warning, err=True)
     if as_json:
         typer.echo(json.dumps(found.as_json()))
     else:
@@ -45,7 +45,7 @@ def plan(
 
 
 def color_diff(text: str) -> str:
-    """The plan's text with its diffs, which are indented by four, as terminals show diffs."""
+    """Color a plan's text. Its diff lines are indented by four spaces."""
     colors = {"+": typer.colors.GREEN, "-": typer.colors.RED, "@": typer.colors.CYAN}
     lines = text.splitlines()
     for number, line in enumerate(lines):

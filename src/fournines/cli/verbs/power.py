@@ -16,21 +16,26 @@ class Action(StrEnum):
 
 
 def power(
-    action: Annotated[Action, typer.Argument(metavar="on|off|status", show_default=False)],
-    host: Annotated[str, typer.Argument(show_default=False)],
+    action: Annotated[
+        Action, typer.Argument(metavar="on|off|status", help="What to do; see above.", show_default=False)
+    ],
+    host: Annotated[str, typer.Argument(help="A host of the cloud, such as g1.", show_default=False)],
     force: Annotated[bool, typer.Option("--force", help="Power off a host that is not in maintenance.")] = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
     """Power a host on or off, or test its BMC.
 
-    on: waits until the host accepts SSH. A fenced compute host stays off until then.
-    off: cuts the power without a shutdown; refused (exit 1) unless the host is in maintenance.
-    status: prints the power state; exit 5 and the reason if the BMC account could not fence the host.
-    Safe to repeat.
+    on: waits until the host accepts SSH. A fenced compute host stays off until this or `nines up`.
+
+    off: cuts the power without a shutdown. Refused (exit 1) unless the host is in maintenance.
+
+    status: prints the power state. Exits 5 with the reason if the BMC account could not fence the host.
+
+    Every action is idempotent.
     """
     from fournines.cli.clouds import connect
-    from fournines.cli.clouds import host as one_of
+    from fournines.cli.clouds import host as find_host
     from fournines.cli.progress import watch
     from fournines.events import silent
     from fournines.hosts.fleet import redfish
@@ -40,7 +45,7 @@ def power(
     if force and action != Action.OFF:
         raise typer.BadParameter("only with `power off`", param_hint="--force")
     resolved, state, fleet = connect(cloud)
-    name = one_of(fleet, host).name
+    name = find_host(fleet, host).name
     if action == Action.STATUS:
         now, changed = switch(Site(resolved, fleet, state.vault(), silent), name).power(), False
     else:
@@ -49,7 +54,7 @@ def power(
             site = Site(resolved, fleet, state.vault(), observer)
             changed = power_on(site, name) if action == Action.ON else power_off(site, name, force=force)
         now = action.value
-    told = {"cloud": resolved.name, "host": name, "power": now, "changed": changed}
-    typer.echo(json.dumps(told) if as_json else f"{name} is powered {now}")
+    data = {"cloud": resolved.name, "host": name, "power": now, "changed": changed}
+    typer.echo(json.dumps(data) if as_json else f"{name} is powered {now}")
     if action == Action.STATUS and (bmc := redfish(resolved.host(name), state)):
         bmc.check_privileges()

@@ -8,35 +8,38 @@ import typer
 
 from fournines.cli.options import CloudOption
 
-# What follows the host belongs to the command, options too.
+# Everything after the host belongs to the remote command, including options.
 CONTEXT = {"allow_interspersed_args": False}
 
 
 def ssh(
-    host: Annotated[str, typer.Argument()],
-    command: Annotated[list[str] | None, typer.Argument(help="One word is given to a shell, as ssh does.")] = None,
+    host: Annotated[str, typer.Argument(help="A host of the cloud, such as c1.")],
+    command: Annotated[
+        list[str] | None,
+        typer.Argument(help="The command [default: a login shell]. A single argument is run by a shell, as with ssh."),
+    ] = None,
     cloud: CloudOption = None,
 ) -> None:
-    """Log in to a host, or run one command there."""
+    """Log in to a host, or run a command on it."""
     from fournines.cli.clouds import connect
-    from fournines.cli.clouds import host as one_of
+    from fournines.cli.clouds import host as find_host
     from fournines.hosts import Remote
 
-    wanted = command or []
-    if wanted[:1] == ["--"]:
-        wanted = wanted[1:]
-    elif wanted and wanted[0].startswith("-"):
-        # Taken for the command's own, a cloud named there would be another one than the command ran in.
-        raise typer.BadParameter(f"{wanted[0]} stands after the host; put it before: nines ssh {wanted[0]} ... {host}")
+    words = command or []
+    if words[:1] == ["--"]:
+        words = words[1:]
+    elif words and words[0].startswith("-"):
+        # A `--cloud` here would be ignored, and the command would run in the default cloud.
+        raise typer.BadParameter(f"{words[0]} must come before the host: nines ssh {words[0]} ... {host}")
     _, _, fleet = connect(cloud)
-    wanted = wanted or ["bash", "-l"]
-    if len(wanted) == 1:
-        wanted = ["bash", "-c", wanted[0]]
-    there = one_of(fleet, host)
+    words = words or ["bash", "-l"]
+    if len(words) == 1:
+        words = ["bash", "-c", words[0]]
+    target = find_host(fleet, host)
     if sys.stdin.isatty() and sys.stdout.isatty():
-        # Hosts give every command a clean environment, in which programs would take any terminal for a dumb one.
-        wanted = ["env", f"TERM={os.environ.get('TERM', 'dumb')}", *wanted]
-        argv = there.terminal(wanted) if isinstance(there, Remote) else there.argv(wanted)
+        # Commands on hosts get a clean environment; without TERM they would assume a dumb terminal.
+        words = ["env", f"TERM={os.environ.get('TERM', 'dumb')}", *words]
+        argv = target.terminal(words) if isinstance(target, Remote) else target.argv(words)
     else:
-        argv = there.argv(wanted)
-    os.execvp(argv[0], argv)  # noqa: S606 - the point: the terminal is the command's own from here on
+        argv = target.argv(words)
+    os.execvp(argv[0], argv)  # noqa: S606 - the command takes over the terminal on purpose

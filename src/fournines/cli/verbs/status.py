@@ -8,14 +8,17 @@ from fournines.cli.options import CloudArgument, CloudOption, JsonOption, either
 
 
 def status(cloud: CloudArgument = None, cloud_option: CloudOption = None, as_json: JsonOption = False) -> None:
-    """Say how the cloud is, from real round trips. Exit 0: all is well."""
+    """Show the health of hosts, services and quorums.
+
+    Runs each service's health check on its hosts. Exit 0: healthy. 1: there is a problem.
+    """
     from fournines.cli.clouds import connect
-    from fournines.ops import status as condition
+    from fournines.ops.status import look, show
 
     resolved, state, fleet = connect(either(cloud, cloud_option))
-    found = condition.look(resolved, state, fleet)
+    found = look(resolved, state, fleet)
     if as_json:
         typer.echo(json.dumps(found))
     else:
-        condition.show(found)
+        show(found)
     raise typer.Exit(0 if found["ok"] else 1)

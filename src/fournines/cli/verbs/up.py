@@ -16,18 +16,20 @@ def up(
     cloud_option: CloudOption = None,
     wipe: WipeOption = None,
     accept: AcceptOption = None,
-    no_guest: Annotated[bool, typer.Option("--no-guest", help="Start no guest; one that is there stays.")] = False,
+    no_guest: Annotated[
+        bool, typer.Option("--no-guest", help="Do not start the demo guest. An existing one keeps running.")
+    ] = False,
     as_json: JsonOption = False,
 ) -> None:
-    """Build the cloud and prove each of its APIs by a round trip.
+    """Build the cloud and verify each API.
 
-    Refuses a design in which `check` finds an error that nobody accepted.
-    Starts the lab's hosts where the cloud has a lab, then does what `apply` does.
-    A lab ends with a guest that answers over TCP, as `demo` makes it; on real hosts none is started.
-    Safe to repeat at any time, also after a run that was killed.
+    Refuses a design for which `check` reports an unaccepted error. Starts a lab's hosts or powers real hosts on, then
+    converges them as `apply` does. In a lab it also starts the `demo` guest and waits until it responds over TCP.
+
+    Idempotent, also after an interrupted run.
     """
-    from fournines.cli.bring_up import stand
-    from fournines.cli.clouds import load_placed, wiping
+    from fournines.cli.bring_up import bring_up
+    from fournines.cli.clouds import allow_wipe, load_placed
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
     from fournines.clients.demo import possible
@@ -37,23 +39,23 @@ def up(
     given = either(cloud, cloud_option)
     resolved, places = load_placed(given)
     refuse(resolved, places, accept or ())
-    resolved = wiping(resolved, wipe)
+    resolved = allow_wipe(resolved, wipe)
     state = State(resolved.name)
     with state.lock("up"), watch(f"up {resolved.name}") as observer:
-        standing = stand(resolved, state, observer, began, guest=not no_guest)
+        running = bring_up(resolved, state, observer, began, guest=not no_guest)
     if as_json:
-        typer.echo(json.dumps(standing.as_json()))
+        typer.echo(json.dumps(running.as_json()))
         return
-    which = f" -c {shlex.quote(given)}" if given and given != "lab" else ""
-    # The launcher says how it was called.
+    cloud_flag = f" -c {shlex.quote(given)}" if given and given != "lab" else ""
+    # The launcher exports the name by which it was invoked.
     nines = shlex.quote(os.environ.get("NINES_COMMAND", "nines"))
     lines = [
         f"export OS_CLIENT_CONFIG_FILE={shlex.quote(str(state.clouds_yaml))}",
         f"openstack --os-cloud {resolved.name} token issue",
-        *([f"curl {standing.guest.url}"] if standing.guest else []),
-        f"{nines} status{which}",
+        *([f"curl {running.guest.url}"] if running.guest else []),
+        f"{nines} status{cloud_flag}",
     ]
-    # Real hosts are not ours to take down, and a drill on them is nothing to suggest in passing.
+    # Real hosts cannot be removed, and a drill on them is too risky to suggest as a next step.
     verbs = ("drill power-loss --target vip", "down") if resolved.provider == "lab" else ("demo",) * possible(resolved)
-    lines += [f"{nines} {verb}{which}" for verb in verbs]
-    typer.echo("\n".join([standing.text(), "", "Next:", *(f"  {line}" for line in lines)]))
+    lines += [f"{nines} {verb}{cloud_flag}" for verb in verbs]
+    typer.echo("\n".join([running.text(), "", "Next:", *(f"  {line}" for line in lines)]))

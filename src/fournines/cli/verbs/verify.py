@@ -13,11 +13,13 @@ def verify(
     cloud: CloudArgument = None,
     cloud_option: CloudOption = None,
     as_json: JsonOption = False,
-    seconds: Annotated[float, typer.Option("--within", metavar="SECONDS", min=1, help="Try again until then.")] = 60,
+    seconds: Annotated[
+        float, typer.Option("--within", metavar="SECONDS", min=1, help="Retry a failing API for this long.")
+    ] = 60,
 ) -> None:
-    """Make a real round trip through each API: create, read, delete.
+    """Test each API with a round trip: create, read, delete.
 
-    Exit 0: all went well. 1: one did not, and which.
+    Exit 0: no round trip failed. 1: at least one failed.
     """
     from fournines.cli.clouds import load
     from fournines.cli.progress import watch

@@ -10,17 +10,19 @@ from fournines.cli.options import CloudOption, ProbeOption, speed_option
 def watch(
     cloud: CloudOption = None,
     listen: Annotated[
-        str, typer.Option("--listen", metavar="HOST:PORT", help="Where Prometheus finds /metrics.")
+        str, typer.Option("--listen", metavar="HOST:PORT", help="Address on which to serve /metrics.")
     ] = "127.0.0.1:9464",
     speed: Annotated[float, speed_option()] = 0.2,
     probe: ProbeOption = None,
     rules: Annotated[
-        bool, typer.Option("--rules", help="Print Prometheus rules for the cloud's SLA instead; asks no host.")
+        bool, typer.Option("--rules", help="Print Prometheus rules for the cloud's SLO and exit. Contacts no host.")
     ] = False,
 ) -> None:
-    """Ask the cloud for ever, as drills do, for Prometheus. Only reads, unless more is requested by --probe.
+    """Probe the cloud continuously and export Prometheus metrics.
 
-    Ends at SIGINT or SIGTERM, with exit 0. 7: the prober died.
+    Uses the same probes as drills, but only the read-only ones unless --probe adds more.
+
+    Exit 0: stopped by SIGINT or SIGTERM. 7: the prober died.
     """
     from fournines.cli.clouds import load
 
@@ -36,13 +38,13 @@ def watch(
     from fournines.state import State
 
     try:
-        where = Listen.parse(listen)
+        address = Listen.parse(listen)
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--listen") from None
     state = State(resolved.name)
-    at, vault = api(resolved, state), state.vault()
+    endpoints, vault = api(resolved, state), state.vault()
 
-    def tell(text: str) -> None:
+    def log(text: str) -> None:
         typer.echo(text, err=True)
 
-    watch(resolved, at, where, speed, tell, probe or (), lambda: certs.expiries(resolved, vault))
+    watch(resolved, endpoints, address, speed, log, probe or (), lambda: certs.expiries(resolved, vault))
