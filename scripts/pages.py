@@ -29,7 +29,7 @@ REPOSITORY = Path(__file__).parents[1]
 os.chdir(REPOSITORY)  # so that locations print as clouds/NAME.yaml:LINE:COLUMN
 
 from fournines.cli import findings  # noqa: E402
-from fournines.cli.clouds import Places, load_placed  # noqa: E402
+from fournines.cli.clouds import Places, load_located  # noqa: E402
 from fournines.design.checks._formatting import listed  # noqa: E402
 from fournines.design.predict import report  # noqa: E402
 from fournines.design.predict.prediction import Prediction, predict  # noqa: E402
@@ -47,7 +47,7 @@ SIMULATED = re.compile(r"(?<=met)(?: +[0-9.]+){4}$", re.MULTILINE)
 
 @cache
 def loaded(name: str) -> tuple[Cloud, Places]:
-    return load_placed(name)
+    return load_located(name)
 
 
 @cache

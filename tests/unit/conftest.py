@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from cli_result import CliResult, Nines
 from fake_cloud import FakeCloud
-from said import Nines, Said
 
 from fournines.cli import app
 from fournines.state import Vault, masking
@@ -22,7 +22,7 @@ def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], t
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.delenv("NINES_CLOUD", raising=False)
 
-    def run(*words: str) -> Said:
+    def run(*words: str) -> CliResult:
         monkeypatch.setattr(sys, "argv", ["nines", *words])
         with pytest.raises(SystemExit) as ended:
             app.run()
@@ -31,7 +31,7 @@ def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], t
         assert isinstance(code, int)
         assert "Traceback" not in seen.out + seen.err
         assert "a bug in nines" not in seen.err, seen.err
-        return Said(code, seen.out, seen.err)
+        return CliResult(code, seen.out, seen.err)
 
     yield run
     # Verbs that end soon do without.

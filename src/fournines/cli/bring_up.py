@@ -79,7 +79,7 @@ def _attempt(
             lab.up(cloud, stages.packages(cloud), stages.masked(cloud), state, observer, _small_cloud)
         else:
             power_on_all(Site(cloud, hosts, state.vault(), observer))
-        built = build.build(hardware.gather(cloud, hosts, state), state, hosts, observer, always_prove=True)
+        built = build.build(hardware.gather(cloud, hosts, state), state, hosts, observer, always_verify=True)
         return built, ensure(cloud, state, observer) if guest else None
     except (HostError, WaitError) as error:
         off = _powered_off_hosts(state)

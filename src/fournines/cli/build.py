@@ -74,7 +74,7 @@ def build(
     fleet: Fleet,
     observer: Observer,
     *,
-    always_prove: bool,
+    always_verify: bool,
     without: Collection[str] = (),
 ) -> Built:
     """`without`: hosts to skip. The caller holds the lock. Raises HostError, WaitError, NinesError."""
@@ -105,7 +105,7 @@ def build(
         raise
     clouds_yaml.write(cloud, state)
     verified = None
-    if always_prove or outcome.changed:
+    if always_verify or outcome.changed:
         verified = verify(skip_hosts.cloud_without(cloud, without), vault, observer, cloud.timers.member_start)
         require_verified(verified)
         _warn_about_fencing(cloud, fleet, observer)

@@ -19,10 +19,10 @@ from fournines.state import State
 
 def load(given: str | None) -> Cloud:
     """Load a cloud by file or name. None means $NINES_CLOUD, else `lab`. Raises SpecError."""
-    return load_placed(given)[0]
+    return load_located(given)[0]
 
 
-def load_placed(given: str | None, changes: Sequence[str] = ()) -> tuple[Cloud, Places]:
+def load_located(given: str | None, changes: Sequence[str] = ()) -> tuple[Cloud, Places]:
     """Like `load`, with `--set` overrides. Also returns the positions of the file's keys."""
     from fournines.model import load_with_places
     from fournines.services import catalogue

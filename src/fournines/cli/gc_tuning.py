@@ -9,7 +9,7 @@ import atexit
 import gc
 
 
-def leave() -> None:
+def disable_gc() -> None:
     """Disable garbage collection for the rest of the process, including the one at exit."""
     gc.disable()
     atexit.register(gc.freeze)

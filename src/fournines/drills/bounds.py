@@ -16,7 +16,7 @@ failover times of a request's dependencies combine by **max**, not by sum:
     a host with guests       guest_failover     declared down, fenced, guests rescheduled and booted
     guests' QEMU processes   guest_restarted    detected by libvirt, restarted in place
     guests' virtual switch   switch_back        restarted with its flows; the guests do not move
-    a host for new guests    compute_left_out   Nova's schedulers see it as down, or it is fenced sooner
+    a host for new guests    compute_marked_down   Nova's schedulers see it as down, or it is fenced sooner
     a network's DHCP agent   network_reassigned only if it is the sole agent: with several, all of them answer
     an OSD host              block_failover     for volumes and objects: missed heartbeats, reports, monitor consensus
 

@@ -36,7 +36,7 @@ def test_the_remedy_of_a_timeout_names_hosts_in_maintenance(
     monkeypatch.setattr(apply, "apply", time_out)
     monkeypatch.setattr(inspect, "inspect", views)
     with pytest.raises(WaitError) as caught:
-        build.build(load("lab"), State("lab"), {}, silent, always_prove=False)
+        build.build(load("lab"), State("lab"), {}, silent, always_verify=False)
     assert caught.value.remedy == remedy
 
 

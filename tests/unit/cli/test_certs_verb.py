@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from said import Nines
+from cli_result import Nines
 
 from fournines.cli.clouds import load
 from fournines.ops import certs

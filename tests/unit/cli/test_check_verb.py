@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from said import Nines, Said
+from cli_result import CliResult, Nines
 
 from fournines.design import checks
 from fournines.design.checks import Check
@@ -18,7 +18,7 @@ ONE_FEED = ("--set", "racks.r1.feeds=[a]", "--set", "racks.r2.feeds=[a]", "--set
 KEYS = ["code", "severity", "subject", "why", "fix", "place", "accepted"]
 
 
-def listed(result: Said) -> list[dict[str, Any]]:
+def listed(result: CliResult) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = json.loads(result.out)
     for each in found:
         assert [*each] == KEYS
@@ -115,7 +115,7 @@ def test_an_invalid_file_gives_one_finding_per_location_and_exits_2(nines: Nines
 def test_a_missing_file_is_a_finding_too(nines: Nines) -> None:
     result = nines("check", "labb", "--json")
     assert result.code == 2
-    (found,) = listed(Said(2, result.out.replace('"place": ""', '"place": "none"'), ""))
+    (found,) = listed(CliResult(2, result.out.replace('"place": ""', '"place": "none"'), ""))
     assert "did you mean lab?" in found["why"]
     assert found["place"] == "none"
 
@@ -177,7 +177,7 @@ def test_explain_ignores_case_and_suggests_a_similar_code(nines: Nines) -> None:
     result = nines("explain", "SPOF-HOTS")
     assert (result.code, result.out) == (1, "")
     assert "SPOF-HOST" in result.err
-    assert "FINDING-UNKNOWN" in result.err
+    assert "CODE-UNKNOWN" in result.err
     for nonsense in ("", "x" * 5000, "\x00", "é☃"):
         assert nines("explain", nonsense).code == 1
 

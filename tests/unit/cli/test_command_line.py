@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from said import Nines, Said
+from cli_result import CliResult, Nines
 
 from fournines.cli import app, build, clouds, verbs
 from fournines.deploy import apply, inspect
@@ -32,7 +32,7 @@ def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], t
     monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
     monkeypatch.delenv("NINES_CLOUD", raising=False)
 
-    def run(*words: str) -> Said:
+    def run(*words: str) -> CliResult:
         monkeypatch.setattr(sys, "argv", ["nines", *words])
         with pytest.raises(SystemExit) as ended:
             app.run()
@@ -40,7 +40,7 @@ def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], t
         code = ended.value.code
         assert isinstance(code, int)
         assert "Traceback" not in seen.out + seen.err
-        return Said(code, seen.out, seen.err)
+        return CliResult(code, seen.out, seen.err)
 
     return run
 
@@ -137,7 +137,7 @@ def test_an_error_is_printed_with_its_remedy_and_code(nines: Nines, monkeypatch:
 
     monkeypatch.setattr(clouds, "connect", fail)
     footer = "code: HOST-POWERED-OFF (see nines explain HOST-POWERED-OFF)\n"
-    assert nines("status") == Said(5, "", f"c1: is down\nto do: power it on\n{footer}")
+    assert nines("status") == CliResult(5, "", f"c1: is down\nto do: power it on\n{footer}")
 
 
 @pytest.mark.parametrize(
@@ -314,8 +314,8 @@ def test_certs_rotate_deploys_new_certificates_under_the_lock(
     old = vault.certificates()
     left: list[list[str]] = []
 
-    def rolled(cloud: object, state: State, *rest: object, always_prove: bool) -> None:
-        assert always_prove
+    def rolled(cloud: object, state: State, *rest: object, always_verify: bool) -> None:
+        assert always_verify
         with pytest.raises(NinesError), state.lock("another"):
             pass
         left.append(list(state.vault().certificates()))

@@ -12,9 +12,9 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import pytest
+from cli_result import CliResult
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
-from said import Said
 
 from fournines.cli import app
 from fournines.design.predict.rates import defaults
@@ -33,7 +33,7 @@ TREE = (
     b'<define-basic-event name="d"><float value="0.4"/></define-basic-event></model-data></opsa-mef>'
 )
 
-Run = Callable[..., Said]
+Run = Callable[..., CliResult]
 bounded = settings(max_examples=60, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 
 
@@ -41,7 +41,7 @@ bounded = settings(max_examples=60, suppress_health_check=[HealthCheck.function_
 def nines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Run]:
     """Module-scoped, since Hypothesis runs many examples in one test."""
 
-    def run(*words: str) -> Said:
+    def run(*words: str) -> CliResult:
         out, err = io.StringIO(), io.StringIO()
         with pytest.MonkeyPatch.context() as patch, redirect_stdout(out), redirect_stderr(err):
             patch.setenv("NINES_STATE", str(state))
@@ -51,7 +51,7 @@ def nines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Run]:
         gc.enable()
         code = exited.value.code
         assert isinstance(code, int)
-        return Said(code, out.getvalue(), err.getvalue())
+        return CliResult(code, out.getvalue(), err.getvalue())
 
     state = tmp_path_factory.mktemp("state") / "state"
     yield run
@@ -63,7 +63,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("fuzz") / "cloud.yaml"
 
 
-def clean_exit(result: Said) -> int:
+def clean_exit(result: CliResult) -> int:
     assert result.code in (0, 1, 2), result.err
     assert "Traceback" not in result.out + result.err
     assert "a bug in nines" not in result.err

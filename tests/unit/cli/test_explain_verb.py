@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from said import Nines
+from cli_result import Nines
 
 from fournines import codes
 from fournines.cli.verbs.explain import explain

@@ -10,7 +10,7 @@ import sys
 from collections.abc import Callable, Iterator
 
 import pytest
-from said import Nines
+from cli_result import Nines
 
 from fournines.ops.maintain import confirm_off
 

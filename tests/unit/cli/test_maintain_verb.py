@@ -7,8 +7,8 @@ import json
 from typing import Any
 
 import pytest
+from cli_result import Nines
 from rich.console import Console
-from said import Nines
 
 from fournines.ops import status_table
 from fournines.ops.maintain import lines

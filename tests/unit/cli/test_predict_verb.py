@@ -9,7 +9,7 @@ from typing import Any
 from xml.etree import ElementTree
 
 import pytest
-from said import Nines, Said
+from cli_result import CliResult, Nines
 
 GOOD = str(Path(__file__).parents[2] / "support/good.yaml")
 QUICK = ("--years", "200")
@@ -38,7 +38,7 @@ def guestless(tmp_path: Path) -> str:
     return str(file)
 
 
-def parsed(result: Said) -> Any:
+def parsed(result: CliResult) -> Any:
     assert (result.code, result.err) == (0, "")
     return json.loads(result.out)
 

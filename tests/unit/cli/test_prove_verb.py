@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 import typer
-from said import Nines
+from cli_result import Nines
 
 from fournines.cli.verbs.prove import duration
 from fournines.model.budgets import CLASSES

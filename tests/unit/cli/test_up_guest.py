@@ -8,7 +8,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from said import Nines
+from cli_result import Nines
 
 from fournines.cli import bring_up
 from fournines.cli.clouds import load
@@ -34,7 +34,7 @@ class FakeBuild:
     def up(self, cloud: Cloud, *rest: object) -> None:
         self.done.append("hosts")
 
-    def build(self, cloud: Cloud, *rest: object, always_prove: bool) -> object:
+    def build(self, cloud: Cloud, *rest: object, always_verify: bool) -> object:
         self.done.append("services")
         data = {"cloud": cloud.name, "changed": False}
         return SimpleNamespace(cloud=cloud, text=lambda: "did nothing", as_json=lambda: data, verified=())

@@ -7,7 +7,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from said import Nines
+from cli_result import Nines
 
 from fournines.cli import bring_up, build
 from fournines.model import Cloud
@@ -21,7 +21,7 @@ def built(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """The names of the clouds that reached the faked build. No host or BMC is contacted."""
     seen: list[str] = []
 
-    def fake_build(cloud: Cloud, state: State, *rest: object, always_prove: bool) -> object:
+    def fake_build(cloud: Cloud, state: State, *rest: object, always_verify: bool) -> object:
         seen.append(cloud.name)
         return SimpleNamespace(
             cloud=cloud, text=lambda: "did nothing", as_json=lambda: {"cloud": cloud.name}, verified=()

@@ -74,7 +74,7 @@ def test_the_remedy_suggests_skipping_an_unreachable_host(
 
     monkeypatch.setattr(apply, "apply", fails)
     with pytest.raises(HostError) as caught:
-        build.build(load("lab"), state, {}, silent, always_prove=False, without=["n1"])
+        build.build(load("lab"), state, {}, silent, always_verify=False, without=["n1"])
     if flags:
         assert caught.value.remedy.startswith("is it up?; ")
         assert caught.value.remedy.endswith(f"nines apply{flags}")
@@ -93,7 +93,7 @@ def test_the_remedy_covers_hosts_with_different_errors(
 
     monkeypatch.setattr(apply, "apply", fails)
     with pytest.raises(HostError) as caught:
-        build.build(load("lab"), state, {}, silent, always_prove=False)
+        build.build(load("lab"), state, {}, silent, always_verify=False)
     if flags:
         assert caught.value.remedy.endswith(f"nines apply{flags}")
     else:
@@ -109,7 +109,7 @@ def test_cell_mapping_ignores_a_skipped_host(state: State, monkeypatch: pytest.M
         return Outcome((), (), (), 0)
 
     monkeypatch.setattr(apply, "apply", record)
-    build.build(load("lab"), state, {}, silent, always_prove=False, without=["g1"])
+    build.build(load("lab"), state, {}, silent, always_verify=False, without=["g1"])
     (step,) = [step for stage in applied for step in stage.steps if step.name == "map the compute hosts into the cell"]
     assert "'g2'" in str(step)
     assert "g1" not in str(step)

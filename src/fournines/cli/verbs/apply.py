@@ -32,5 +32,5 @@ def apply(
 
     resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True)
     with state.lock("apply"), watch(f"apply {resolved.name}") as observer:
-        built = build(resolved, state, fleet, observer, always_prove=False, without=without or ())
+        built = build(resolved, state, fleet, observer, always_verify=False, without=without or ())
     typer.echo(json.dumps(built.as_json()) if as_json else built.text())

@@ -57,7 +57,7 @@ def certs(
                 )
                 observer(Event("note", "certs", note))
             else:
-                build(resolved, state, fleet, observer, always_prove=True)
+                build(resolved, state, fleet, observer, always_verify=True)
     views = inspect(resolved, fleet)
     found = certificates.of(resolved, vault, views)
     unreachable = [name for name, view in views.items() if not view.reachable]

@@ -22,13 +22,13 @@ def check(
     """
     from fournines.cli import gc_tuning
 
-    gc_tuning.leave()
+    gc_tuning.disable_gc()
     from fournines.cli import findings
-    from fournines.cli.clouds import load_placed
+    from fournines.cli.clouds import load_located
     from fournines.errors import SpecError
 
     try:
-        resolved, places = load_placed(either(cloud, cloud_option), changes or ())
+        resolved, places = load_located(either(cloud, cloud_option), changes or ())
     except SpecError as error:
         if as_json:
             typer.echo(json.dumps([each.as_json() for each in findings.from_spec_error(error)], indent=1))

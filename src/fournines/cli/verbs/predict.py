@@ -61,7 +61,7 @@ def predict(
     """
     from fournines.cli import gc_tuning
 
-    gc_tuning.leave()
+    gc_tuning.disable_gc()
     if open_psa:
         _solve(open_psa, top, limit_order, as_json)
         return
@@ -70,13 +70,13 @@ def predict(
     names = [*(clouds or []), *([cloud_option] if cloud_option else [])] or [None]
     if len(names) > 2 or (len(names) > 1 and changes):
         raise typer.BadParameter("give one cloud, or two to compare; --set works with only one", param_hint="CLOUDS")
-    from fournines.cli.clouds import load_placed
+    from fournines.cli.clouds import load_located
     from fournines.design.predict import report
 
     width = min(shutil.get_terminal_size().columns, 120)
-    designs = [load_placed(name)[0] for name in names]
+    designs = [load_located(name)[0] for name in names]
     if changes:
-        designs.append(load_placed(names[0], changes)[0])
+        designs.append(load_located(names[0], changes)[0])
     cloud = designs[-1]
     if rates:
         from fournines.design.predict.rates import rates as known

@@ -29,7 +29,7 @@ def up(
     Idempotent, also after an interrupted run.
     """
     from fournines.cli.bring_up import bring_up
-    from fournines.cli.clouds import allow_wipe, load_placed
+    from fournines.cli.clouds import allow_wipe, load_located
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
     from fournines.clients.demo import possible
@@ -37,7 +37,7 @@ def up(
 
     began = time.monotonic()
     given = either(cloud, cloud_option)
-    resolved, places = load_placed(given)
+    resolved, places = load_located(given)
     refuse(resolved, places, accept or ())
     resolved = allow_wipe(resolved, wipe)
     state = State(resolved.name)

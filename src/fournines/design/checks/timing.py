@@ -113,7 +113,7 @@ def _bounds(design: Design) -> Iterable[_Bound]:
     if guests := costs.get("compute-agent"):
         columns: tuple[Column, ...] = ("attach", "volume-io", "fip", "dhcp")
         yield _Bound("H", columns, guests, "the host is fenced and its guests are evacuated")
-        yield _Bound("H", ("create",), Timers.compute_left_out, "Nova stops scheduling guests to the host")
+        yield _Bound("H", ("create",), Timers.compute_marked_down, "Nova stops scheduling guests to the host")
     if router := costs.get("neutron-l3"):
         for letter in ("G", "S"):
             yield _Bound(letter, ("fip",), router, "VRRP fails over to another host")

@@ -99,9 +99,9 @@ def test_a_majority_must_be_left(small: Cloud) -> None:
 
 
 def test_a_controller_of_two_cannot_be_drained() -> None:
-    from fournines.cli.clouds import load_placed
+    from fournines.cli.clouds import load_located
 
-    design, _ = load_placed("two-controllers")
+    design, _ = load_located("two-controllers")
     for host in design.having("control"):
         views = healthy(design)
         assert refusal(design, views, {}, host.name) is not None
