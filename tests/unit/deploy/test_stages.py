@@ -94,7 +94,7 @@ def test_the_labs_stages(lab: Cloud, vault: Vault) -> None:
     assert names[-1] == "leftovers"
     assert set(stages[-1].after) == set(names[:-1])
     # Draining a disk takes days, and must not hold up the services that depend on Ceph.
-    assert "empty disks that left the spec" in {step.name for step in stages[-1].steps}
+    assert "drain undeclared OSDs" in {step.name for step in stages[-1].steps}
     for position, stage in enumerate(stages):
         assert set(stage.after) <= set(names[:position]), f"{stage.name} comes before what it needs"
         assert {part.host for part in stage.parts} <= {host.name for host in lab.hosts}

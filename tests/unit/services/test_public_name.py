@@ -58,7 +58,7 @@ def test_only_external_clients_use_the_name(vault: Vault) -> None:
         step
         for stage in stages.stages(cloud, vault)
         for step in stage.steps
-        if step.name.startswith("enter every service")
+        if step.name.startswith("register services")
     )
     assert f'"url": "https://{cloud.vip}:8774/v2.1", "public": "https://{NAME}:8774/v2.1"' in catalog.run.stdin
 

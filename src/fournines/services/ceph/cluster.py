@@ -372,7 +372,7 @@ def provide(
             for pool in pools
         },
     }
-    return ensure(cloud, f"make the pools and users of {service} in Ceph", wanted)
+    return ensure(cloud, f"create the Ceph pools and users of {service}", wanted)
 
 
 def ensure(cloud: Cloud, name: str, wanted: Mapping[str, object]) -> Step:

@@ -73,7 +73,7 @@ class Ceph(Service):
         for name in hosts:
             awaits = "it to be in the monmap"
             yield Step(
-                name="let mons return that were forgotten",
+                name="let removed monitors rejoin",
                 host=name,
                 when="before",
                 done=program(awaits, "welcome", name),
@@ -81,7 +81,7 @@ class Ceph(Service):
             )
         awaits = "removed mons to leave the monmap"
         yield Step(
-            name="forget mons that left the spec",
+            name="remove undeclared monitors",
             host=hosts[0],
             when="started",
             done=program(awaits, "forgotten", ",".join(hosts)),

@@ -183,7 +183,7 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
         )
 
     yield Step(
-        name="empty disks that left the spec",
+        name="drain undeclared OSDs",
         host=mon,
         done=program("ceph_retire.py", "drained", own, *domain),
         run=program("ceph_retire.py", "drain", own, *domain, timeout=_DRAIN_TIMEOUT),
@@ -191,13 +191,13 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
     for host in cloud.services["ceph-osd"].hosts:
         yield Step(
             # Distinct names make the hosts go one at a time.
-            name=f"end the OSDs of disks that left {host.name}",
+            name=f"stop undeclared OSDs on {host.name}",
             host=host.name,
             done=program("ceph_osd_remove.py", "ended", own),
             run=program("ceph_osd_remove.py", "end", own, timeout=_DRAIN_TIMEOUT),
         )
     yield Step(
-        name="forget disks that left the spec",
+        name="purge undeclared OSDs",
         host=mon,
         done=program("ceph_retire.py", "forgotten", own, *domain),
         run=program("ceph_retire.py", "forget", own, *domain, timeout=120),

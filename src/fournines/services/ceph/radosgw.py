@@ -200,7 +200,7 @@ def _zone(host: Host) -> Step:
     # No admin socket, or these tools would take over the daemon's.
     identity = ("--conf", _CONF, "--name", f"client.{_user(host)}", "--admin_socket=")
     return Step(
-        name="make the gateways' zone",
+        name="create the RGW zone",
         host=host.name,
         when="before",
         done=Command(

@@ -93,7 +93,7 @@ class Etcd(Service):
             return Command(awaits=awaits, argv=argv, stdin=_member(cloud, host), timeout=20)
 
         # Before new members join: etcd refuses to add a member while another one is dead.
-        name = "forget etcd's members that are no more"
+        name = "remove undeclared etcd members"
         yield Step(name=name, host=host.name, when="before", done=command("check"), run=command("forget"), bound=20)
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate, Certificate]:

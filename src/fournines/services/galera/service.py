@@ -159,7 +159,7 @@ class Galera(Service):
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield Step(
-            name="let nines ask the database who the writer is",
+            name="create the database user that finds the writer",
             host=cloud.services[self.name].hosts[0].name,
             done=Command(
                 awaits=f"the database user {_PROBE}",
@@ -171,7 +171,7 @@ class Galera(Service):
             ),
         )
         yield Step(
-            name="make the table in which drills try to write",
+            name="create the table for split-brain checks",
             host=cloud.services[self.name].hosts[0].name,
             done=Command(
                 awaits="the table fournines.trial",

@@ -180,7 +180,7 @@ def _segment(cloud: Cloud, vault: Vault) -> Step:
     return admin_steps.step(
         cloud,
         vault,
-        name="make a failover segment of the compute hosts",
+        name="create the failover segment",
         done=admin_steps.no_differences("the segment", queries),
         program="masakari_segment.py",
         nova=admin_steps.url(cloud, "nova"),

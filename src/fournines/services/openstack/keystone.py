@@ -243,7 +243,7 @@ def _catalog(cloud: Cloud, vault: Vault) -> Step:
     return admin_steps.step(
         cloud,
         vault,
-        name="enter every service and its user in the catalogue",
+        name="register services, users and endpoints",
         done=database.sql("every service to be in the catalogue", f"USE keystone; {query}", str(3 * len(services))),
         program="keystone_catalog.py",
         region=cloud.region,

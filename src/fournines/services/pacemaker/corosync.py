@@ -71,7 +71,7 @@ class Corosync(Service):
         program = on_host("corosync_config_check.py")
         for host in cloud.services[self.name].hosts:
             yield Step(
-                name="have Corosync take its configuration",
+                name="reload the Corosync configuration",
                 host=host.name,
                 when="before",
                 done=Command(

@@ -143,7 +143,7 @@ class Pacemaker(Service):
         hosts = cloud.services[self.name].hosts
         desired = cib.text(self._configuration(cloud))
         yield Step(
-            name="put the cluster configuration in place",
+            name="apply the Pacemaker configuration",
             host=hosts[0].name,
             done=Command(
                 awaits="Pacemaker to run the VIP and fencing",
@@ -157,7 +157,7 @@ class Pacemaker(Service):
         names = ("nines", *(host.name for host in hosts))
         remove = f'for name in $({_REMOVED_NODES}); do crm_node --force --remove "$name"; done'
         yield Step(
-            name="forget controllers that are no more",
+            name="remove undeclared Pacemaker nodes",
             host=hosts[0].name,
             done=Command(awaits="Pacemaker to drop removed nodes", argv=("sh", "-c", f"! {_REMOVED_NODES}", *names)),
             run=Command(awaits="", argv=("sh", "-c", remove, *names), timeout=60),
@@ -183,7 +183,7 @@ def start_step(cloud: Cloud, unit: str) -> Step:
     name = unit.removesuffix(".service")
     found = f"crm_resource --locate --resource {name} 2>&1 | grep 'is running on'"
     return Step(
-        name=f"have Pacemaker run {name}",
+        name=f"add the Pacemaker resource {name}",
         host=cloud.services["pacemaker"].hosts[0].name,
         done=Command(awaits=f"Pacemaker to run {name}", argv=("sh", "-c", found)),
         run=Command(awaits="", argv=("crm_resource", "--cleanup", "--resource", name), timeout=60),

@@ -158,7 +158,7 @@ class Rabbitmq(Service):
         forget = f'for name in $({_REMOVED_NODES}); do rabbitmqctl forget_cluster_node "$name"; done'
         for host in hosts:
             yield Step(
-                name=f"have the broker of {host.name} forget those that are no more",
+                name=f"remove undeclared RabbitMQ nodes on {host.name}",
                 host=host.name,
                 when="before",
                 done=Command(

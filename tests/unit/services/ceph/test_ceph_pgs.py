@@ -80,7 +80,7 @@ def test_the_smallest_domain_counts_when_each_holds_a_copy():
 def requested_pools(cloud, vault):
     """Pool -> its creation arguments, across all services."""
     steps = [step for name in cloud.services for step in catalogue()[name].steps(cloud, vault)]
-    wanted = [json.loads(step.run.stdin) for step in steps if step.name.startswith("make the pools")]
+    wanted = [json.loads(step.run.stdin) for step in steps if step.name.startswith("create the Ceph pools")]
     return {name: pool["create"] for each in wanted for name, pool in each["pools"].items()}
 
 

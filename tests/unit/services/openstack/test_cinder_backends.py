@@ -47,7 +47,7 @@ def section(cloud, vault):
 
 
 def in_ceph(cloud, vault):
-    (step,) = [step for step in CINDER.steps(cloud, vault) if step.name.startswith("make the pools")]
+    (step,) = [step for step in CINDER.steps(cloud, vault) if step.name.startswith("create the Ceph pools")]
     return json.loads(step.run.stdin)
 
 

@@ -18,7 +18,7 @@ from fournines.state import Vault
 def test_nova_may_write_to_the_images_pool(cloud: Cloud, vault: Vault) -> None:
     images = configparser.RawConfigParser()
     images.read_string(glance_files(cloud, vault)["/etc/glance/glance-api.conf"])
-    step = next(step for step in catalogue()["nova"].steps(cloud, vault) if "in Ceph" in step.name)
+    step = next(step for step in catalogue()["nova"].steps(cloud, vault) if "Ceph pools" in step.name)
     caps = json.loads(step.run.stdin)["users"]["client.nova"]["caps"]
     assert f"profile rbd pool={images['ceph']['rbd_store_pool']}" in caps["osd"].split(", ")
 

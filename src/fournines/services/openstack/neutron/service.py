@@ -250,7 +250,7 @@ def _delete_removed_agents(cloud: Cloud, vault: Vault) -> Step:
     return admin_steps.step(
         cloud,
         vault,
-        name="forget network agents of hosts that left",
+        name="remove Neutron agents of undeclared hosts",
         done=admin_steps.no_differences(
             "stale Neutron agents to be deleted",
             [f"SELECT 1 FROM neutron.agents WHERE ({elsewhere}) AND {stale}"],

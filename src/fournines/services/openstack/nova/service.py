@@ -293,7 +293,7 @@ def _delete_removed_services(cloud: Cloud, vault: Vault) -> Step:
     return admin_steps.step(
         cloud,
         vault,
-        name="have Nova forget hosts that left",
+        name="remove Nova services of undeclared hosts",
         done=admin_steps.no_differences("stale Nova services to be deleted", [query]),
         program="nova_remove_services.py",
         nova=admin_steps.url(cloud, Nova.name),
@@ -367,7 +367,7 @@ def aggregates(cloud: Cloud, vault: Vault) -> Step:
     return admin_steps.step(
         cloud,
         vault,
-        name="make host aggregates of the racks",
+        name="create a host aggregate for each rack",
         done=admin_steps.no_differences("the host aggregates", queries),
         program="nova_aggregates.py",
         nova=admin_steps.url(cloud, Nova.name),
