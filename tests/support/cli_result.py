@@ -10,7 +10,7 @@ _FOOTER = re.compile(r"^code: (.+) \(see nines explain \S+\)$", re.MULTILINE)
 
 
 @dataclass(frozen=True)
-class Said:
+class CliResult:
     code: int
     """The exit code."""
     out: str
@@ -22,5 +22,5 @@ class Said:
         return [code for listed in _FOOTER.findall(self.err) for code in listed.split(", ")]
 
 
-Nines = Callable[..., Said]
+Nines = Callable[..., CliResult]
 """The `nines` fixture: `nines("check", "lab")` runs that command line in this process."""
