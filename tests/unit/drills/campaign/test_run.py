@@ -18,7 +18,6 @@ from typing import Any
 
 import pytest
 from campaigns import choice, passing_drill, report, started, write_report
-from fournines.drills.healed import always_healed
 
 from fournines.drills.campaign.choice import Planned
 from fournines.drills.campaign.folder import DrillFolder, Folder
@@ -26,6 +25,7 @@ from fournines.drills.campaign.outcome import Outcome
 from fournines.drills.campaign.run import BACKOFF_S, MAX_INCONCLUSIVE, MIN_FREE_BYTES, Campaign, Ending, Limits
 from fournines.drills.evidence import BrokenError
 from fournines.drills.forecast import Forecast
+from fournines.drills.heal_guard import always_healed
 from fournines.errors import DrillError, HostError, LockedError
 
 Drill = Callable[[Planned, DrillFolder], None]
