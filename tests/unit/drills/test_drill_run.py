@@ -228,7 +228,7 @@ def test_a_host_fenced_late_is_powered_on_again(keystone: FakeCloud, tmp_path: P
 def test_a_rebooted_host_boots_before_the_heal(
     keystone: FakeCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("fournines.drills.faults.FENCED_S", 0.1)
+    monkeypatch.setattr("fournines.drills.faults.FENCE_SETTLE_S", 0.1)
     host = Switch("c3", keystone.tables.folder)
 
     class Reset(Stop):

@@ -99,7 +99,8 @@ def test_yearly_statistics_use_the_campaigns_cloud(report: Report, tmp_path: Pat
         tmp_path / "evidence", [FakeDrill(down={"token": [(0.0, 4.5)]}), FakeDrill(), FakeDrill(hosts=("c2",))]
     )
     year = json.loads(report("--from", folder, "--json").out)["year"]
-    token = next(each for each in year["services"] if each["name"] == TITLES["token"])
+    token = next(each for each in year["services"] if each["name"] == "a token")
+    assert token["title"] == TITLES["token"]
     assert token["interval_95"][0] <= token["p_sla_met"] <= token["interval_95"][1]
     assert token["p_if_nothing_were_drilled"] != token["p_sla_met"]
     likeliest = [cut["probability"] for cut in year["cuts"]]

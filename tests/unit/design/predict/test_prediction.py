@@ -305,7 +305,7 @@ def inflated(kinds: Sequence[str]) -> list[str]:
 @pytest.mark.parametrize("service", ["token", "volume-io"])
 def test_a_renewal_simulation_agrees_with_the_exact_result(service: str) -> None:
     found = analysed(service, "lab", *inflated([kind for kind in KINDS if kind != "system"]))
-    parts = [renewal.Part(name, (1 - u) / u, 1.0) for name, u in found.probabilities.items() if u]
+    parts = [renewal.Component(name, (1 - u) / u, 1.0) for name, u in found.probabilities.items() if u]
     hours = 150_000
     seen = renewal.simulate(parts, found.tree, hours, seed=5)
     low, high = seen.interval_95

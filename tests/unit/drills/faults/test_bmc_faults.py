@@ -40,7 +40,7 @@ class Server(Switched):
 
 @pytest.fixture
 def means(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Means:
-    monkeypatch.setattr("fournines.drills.faults.FENCED_S", 0)
+    monkeypatch.setattr("fournines.drills.faults.FENCE_SETTLE_S", 0)
     cloud, log = load("lab"), []
     fleet = {host.name: Server(host.name, log, tmp_path) for host in cloud.hosts}
     return Means(cloud, fleet, Vault(tmp_path / "vault"), lambda target: [target])

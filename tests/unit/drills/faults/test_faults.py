@@ -343,7 +343,7 @@ class Booting(Quiet):
 
 def test_booted_waits_for_a_booting_host(monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise every drill that fences a real host would fail in its heal."""
-    monkeypatch.setattr("fournines.drills.faults.FENCED_S", 0.01)
+    monkeypatch.setattr("fournines.drills.faults.FENCE_SETTLE_S", 0.01)
     host = Booting()
     booted(host)
     assert host.refuses == -1

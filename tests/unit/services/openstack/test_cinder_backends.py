@@ -146,7 +146,7 @@ def test_plan_reports_a_missing_shares_file(with_backend, vault, tmp_path):
 def test_an_invalid_backend_is_refused_at_its_line(with_backend, backend, arguments, key):
     with pytest.raises(SpecError) as raised:
         with_backend(backend, **arguments)
-    assert raised.value.code == "FILE-INVALID"
+    assert raised.value.code == "FILE-SERVICE-CONFIG"
     line = LAB.count("\n") + 5 + ([*backend].index(key) + 1 if key else 0)
     assert f"lab.yaml:{line}:" in str(raised.value)
     assert f"services.cinder.backends.{arguments.get('name', 'more')}{f'.{key}' if key else ''}:" in str(raised.value)
