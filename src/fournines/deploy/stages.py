@@ -10,7 +10,7 @@ from fournines.deploy import base, firewall
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.resources import File, Leftovers, Package, Resource, Unit
-from fournines.model.steps import HostPart, Stage
+from fournines.model.steps import DEFAULT_STEP_BOUND, HostPart, Stage, Step
 from fournines.services import Service, catalogue
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -113,10 +113,17 @@ def _stage(cloud: Cloud, vault: Vault, placement: Placement) -> Stage:
         name=service.name,
         after=(base.NAME, *dict.fromkeys(needed)),
         parts=tuple(_part(cloud, vault, service, host) for host in service.rolling_order(placement)),
-        steps=tuple(service.steps(cloud, vault)),
+        steps=tuple(_with_bound(cloud, step) for step in service.steps(cloud, vault)),
         obstacles=tuple(service.obstacles(cloud, vault)),
         bound=cloud.timers.member_start,
     )
+
+
+def _with_bound(cloud: Cloud, step: Step) -> Step:
+    """Other stages start their daemons meanwhile, which can stall the database or Ceph for as long as a start takes."""
+    if step.bound != DEFAULT_STEP_BOUND:
+        return step
+    return replace(step, bound=max(step.bound, cloud.timers.member_start))
 
 
 def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:

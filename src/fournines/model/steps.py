@@ -12,6 +12,8 @@ from typing import Any, ClassVar, Literal
 
 from fournines.model.resources import Resource, Unit
 
+DEFAULT_STEP_BOUND = 60.0
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Check:
@@ -110,8 +112,8 @@ class Step:
     done: Check
     run: Command
     """Limited by the command's own `timeout`."""
-    bound: float = 60
-    """Timeout in seconds for `done` to pass after the run."""
+    bound: float = DEFAULT_STEP_BOUND
+    """Timeout in seconds for `done` to pass after the run. A service's step with the default gets `member_start`."""
     when: Literal["before", "started", "after"] = "after"
     """`before` the stage's units start; once they have `started`, but before any rolling restart; or `after` both."""
     keep: CachedResult | None = None

@@ -8,13 +8,14 @@ import pytest
 
 from fournines.deploy.apply import apply
 from fournines.deploy.plan import plan
+from fournines.deploy.stages import stages as all_stages
 from fournines.errors import HostError
 from fournines.hosts import run
 from fournines.hosts.fleet import fleet
 from fournines.model import load
 from fournines.model.steps import Command, Stage, Step
 from fournines.services import catalogue
-from fournines.state import State
+from fournines.state import State, Vault
 
 ERANGE = "Error ERANGE: pg_num 32 size 3 would mean 864 total pgs"
 
@@ -45,3 +46,17 @@ def test_a_failed_secret_step(host, tmp_path, monkeypatch):
         assert f"{ERANGE}: *** and ***" in shown
         assert password not in shown
         assert "calvin" not in shown
+
+
+def test_a_step_whose_check_is_slower_than_its_timeout_completes(host, tmp_path):
+    done = Command(awaits="the zone", argv=("sh", "-c", f"sleep 0.3; test -e {tmp_path}/zone"), timeout=0.2)
+    run = Command(awaits="", argv=("touch", f"{tmp_path}/zone"))
+    stages = (Stage(name="rgw", after=(), parts=(), steps=(Step(name="make", host="c1", done=done, run=run),)),)
+    assert apply(stages, {"c1": host}, lambda _: None, tmp_path / "journal").steps == (("c1", "make"),)
+
+
+def test_steps_wait_as_long_as_a_daemon_may_take_to_start(tmp_path):
+    cloud = load(Path(__file__).parents[3] / "clouds/lab.yaml", catalogue())
+    bounds = {step.name: step.bound for stage in all_stages(cloud, Vault(tmp_path)) for step in stage.steps}
+    assert bounds["create the RGW zone"] == cloud.timers.member_start > 60
+    assert bounds["load the firewall"] == 5

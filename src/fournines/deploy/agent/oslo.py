@@ -131,7 +131,7 @@ def load_schema(machine: Machine, wanted: set[str], channel: Channel) -> Data:
         missing = sorted(wanted - known["namespaces"].keys())
         if missing:
             source = oslo_schema.__loader__.get_source(oslo_schema.__name__)
-            with channel.heartbeat(lambda: f"the option schema of {', '.join(missing)}"):
+            with channel.heartbeat(lambda: f"the option schemas of {len(missing)} namespaces"):
                 # No -S: it needs the host's site packages. -B: it must not write bytecode among them.
                 result = programs.execute(["python3", "-IB", "-c", source, *missing], timeout=QUERY_TIMEOUT)
             if result.exit != 0:

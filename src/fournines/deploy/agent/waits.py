@@ -17,10 +17,13 @@ _MIN_ATTEMPT_S = 10.0
 _ABORT_CHECK_S = 20.0
 
 
-def wait_for(check: Data, bound: float, channel: Channel, should_abort: Callable[[], bool] = bool) -> Data:
+def wait_for(
+    check: Data, bound: float, channel: Channel, should_abort: Callable[[], bool] = bool, *, backoff: bool = False
+) -> Data:
     """Poll the check until it passes or `bound` seconds have elapsed.
 
-    Stops early if the operator disconnects, or if `should_abort`, which is called periodically, returns true.
+    Stops early if the operator disconnects, or if `should_abort`, which is called periodically, returns true. With
+    `backoff`, an attempt that times out doubles the next one's timeout: on a busy host every attempt may be that slow.
     """
     began = abort_checked = time.monotonic()
     last: Data = {"ok": False, "seen": "", "seconds": 0.0}
@@ -29,6 +32,8 @@ def wait_for(check: Data, bound: float, channel: Channel, should_abort: Callable
         while True:
             # Give even the last attempt time to finish: its output goes into the error message.
             last = evaluate(check, max(_MIN_ATTEMPT_S, bound - (time.monotonic() - began)))
+            if backoff and last["seconds"] >= check["timeout"]:
+                check = {**check, "timeout": 2 * check["timeout"]}
             spent = time.monotonic() - began
             finished = last["ok"] or spent >= bound or channel.closed
             if not finished and time.monotonic() - abort_checked >= _ABORT_CHECK_S:
@@ -72,6 +77,6 @@ def run(machine: Machine, request: Data, channel: Channel) -> Data:
             ran = programs.execute(list(command["argv"]), command["stdin"], float(command["timeout"]))
         seconds = round(time.monotonic() - began, 3)
         # After an interrupted run the command may fail because its work is already done, so the check decides.
-        after = wait_for(done, float(request["bound"]), channel) if ran.exit == 0 else evaluate(done)
+        after = wait_for(done, float(request["bound"]), channel, backoff=True) if ran.exit == 0 else evaluate(done)
         out, err = ("", "") if command["secret"] and ran.exit == 0 else (tail(ran.out), tail(ran.err))
         return {"skipped": False, "exit": ran.exit, "stdout": out, "stderr": err, "seconds": seconds, "done": after}
