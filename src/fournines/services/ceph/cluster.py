@@ -359,6 +359,8 @@ def provide(
     chosen, pools = options(cloud), tuple(pools)
     pgs = _pgs(cloud, pools)
     wanted = {
+        # From this release on RBD uses clone format 2, which lets an image or snapshot be deleted while it has clones.
+        **({"min_client": "mimic"} if any(pool.application == "rbd" for pool in pools) else {}),
         "users": {entity: {"key": cephx(vault, entity), "caps": dict(caps)} for entity, caps in users.items()},
         "rule": [_rule(chosen), chosen.failure_domain],
         "pools": {

@@ -20,6 +20,7 @@ from fournines.programs import on_host
 from fournines.services import Options, Service
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
+from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common.oslo import account
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
 from fournines.services.render import ini, unit
@@ -31,6 +32,8 @@ _PASSWORD = "/etc/ceph/radosgw.keystone"  # noqa: S105 - a path
 UNIT = "ceph-radosgw.service"
 _UNIT = f"/etc/systemd/system/{UNIT}"
 _SOCKET = "/run/ceph/radosgw.asok"
+_RESELLER = "ResellerAdmin"
+"""Swift's role for access to every project's account, as needed to set its quota. No user has it by default."""
 
 
 class RadosgwOptions(Options):
@@ -109,6 +112,7 @@ class Radosgw(Service):
         users = {f"client.{_user(host)}": caps for host in hosts}
         yield ceph.provide(cloud, vault, self.name, pools=pools.RADOSGW, users=users)
         yield _zone(hosts[0])
+        yield admin_steps.role(cloud, vault, _RESELLER)
 
     def _options(self, cloud: Cloud) -> RadosgwOptions:
         return RadosgwOptions.model_validate(cloud.services[self.name].options)
@@ -148,6 +152,7 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         "rgw_keystone_verify_ssl": True,
         # Not `reader`: this version has no read-only role.
         "rgw_keystone_accepted_roles": "admin, member",
+        "rgw_keystone_accepted_admin_roles": _RESELLER,
         "rgw_keystone_token_cache_size": 1000 if small else 10_000,
         # Each project has its own bucket namespace.
         "rgw_keystone_implicit_tenants": True,
@@ -155,6 +160,7 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         "rgw_user_default_quota_max_size": options.project_gigabytes << 30,
         "rgw_swift_account_in_url": True,
         "rgw_swift_versioning_enabled": True,
+        "rgw_swift_enforce_content_length": True,
         # Time out a stalled Keystone connection, as during a VIP failover, after this instead of 300 s.
         "rgw_curl_low_speed_time": 10,
     }

@@ -16,6 +16,7 @@ from collections.abc import Iterable, Mapping
 from pydantic import Field, PositiveInt, field_validator
 
 from fournines.model.cloud import Cloud, Endpoint, Host
+from fournines.model.names import ENCRYPTED_TYPE
 from fournines.model.offers import Complaint
 from fournines.model.resources import Resource, User
 from fournines.model.steps import Command, Obstacle, Step
@@ -25,8 +26,8 @@ from fournines.services import Options, Remark, Said
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
-from fournines.services.openstack import cinder_backends
-from fournines.services.openstack.common import database, oslo, removed_hosts
+from fournines.services.openstack import barbican, cinder_backends
+from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
     BUS,
     NEEDS,
@@ -45,6 +46,7 @@ from fournines.state import Vault
 _CONF = "/etc/cinder/cinder.conf"
 _CONVERSION = "/var/lib/cinder/conversion"
 """Where Cinder converts an image to raw before it writes the image to a volume."""
+_CACHE_OWNER = "cinder-image-cache"
 
 
 class CinderOptions(Options):
@@ -68,9 +70,9 @@ class Cinder(OpenStack):
     """Facts: `silent` (see `stale_heartbeats.query`)."""
 
     name = user = "cinder"
-    needs = (*NEEDS, BUS, *etcd.NEEDS, *ceph.NEEDS)
-    endpoints = (Endpoint("cinder", 8776, "/v3", "volumev3"),)
-    oslo = ("cinder", "oslo.privsep", *DAEMONS)
+    needs = (*NEEDS, BUS, *etcd.NEEDS, *ceph.NEEDS, barbican.NEEDED)
+    endpoints = (Endpoint("cinder", 8776, "/v3", "volumev3", also=(("block-storage", "/v3"),)),)
+    oslo = ("cinder", "oslo.privsep", barbican.CLIENT_OSLO, *DAEMONS)
     strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     moved = ("cinder-volume.service",)
     packages = (
@@ -153,6 +155,8 @@ class Cinder(OpenStack):
             done=database.sql("stale Cinder services to be deleted", f"SELECT count(*) FROM ({gone}) gone", "0"),
             run=Command(awaits="", argv=("sh", "-ec", forget, "sh", gone), timeout=300),
         )
+        if ceph.used(cloud):
+            yield _encrypted_type(cloud, vault)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         clustered = cloud.services[self.name].strategy == ACTIVE_ACTIVE
@@ -195,6 +199,11 @@ class Cinder(OpenStack):
                     "service_down_time": cloud.timers.service_down,
                     "state_path": "/var/lib/cinder",
                     "glance_api_servers": cloud.url("glance"),
+                    # All backends serve all of Nova's zones, so a volume may be requested in any of them.
+                    "allow_availability_zone_fallback": True,
+                    # The owner of the image-volume cache. Cinder never looks these IDs up in Keystone.
+                    "cinder_internal_tenant_project_id": _CACHE_OWNER,
+                    "cinder_internal_tenant_user_id": _CACHE_OWNER,
                     **(_BACKUP if ceph.used(cloud) else {}),
                     # A starting scheduler sends no heartbeat until a backend has reported or a minute has passed.
                     **({} if backends else {"scheduler_driver_init_wait_time": 1}),
@@ -203,6 +212,7 @@ class Cinder(OpenStack):
                 "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
                 "service_user": {"send_service_user_token": True, **oslo.login(cloud, vault, self.name)},
                 "nova": {"interface": "internal", **oslo.client(cloud, vault, self.name)},
+                **barbican.client_sections(cloud, vault, self.name),
                 "coordination": {"backend_url": etcd.tooz_url(cloud)},
                 "oslo_concurrency": {"lock_path": "/run/lock/cinder"},
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
@@ -243,6 +253,20 @@ class Cinder(OpenStack):
         return CinderOptions.model_validate(cloud.services[self.name].options)
 
 
+def _encrypted_type(cloud: Cloud, vault: Vault) -> Step:
+    """The step that creates a volume type with LUKS, unless the cloud has volume types of its own."""
+    own = "deleted = 0 AND name <> '__DEFAULT__' AND name NOT LIKE 'fournines-%'"
+    return admin_steps.step(
+        cloud,
+        vault,
+        name=f"create the volume type {ENCRYPTED_TYPE}",
+        done=database.sql("a volume type", f"SELECT count(*) > 0 FROM cinder.volume_types WHERE {own}", "1"),
+        program="cinder_encrypted_type.py",
+        cinder=admin_steps.url(cloud, Cinder.name),
+        type=ENCRYPTED_TYPE,
+    )
+
+
 def _foreign_users(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
     """Refuses to replace the key of a backend's Ceph user that the operator created."""
     entities = sorted({f"client.{rbd.user}" for rbd in cinder_backends.in_own_ceph(cloud).values()} - {"client.cinder"})
@@ -275,6 +299,11 @@ _RBD: oslo.Options = {
     "rbd_flatten_volume_from_snapshot": False,
     "rbd_max_clone_depth": 5,
     "report_discard_supported": True,
+    # Ceph clones only raw images. Others are converted once, and later volumes are clones of the result. The limits
+    # keep the cache within its owner's default quota.
+    "image_volume_cache_enabled": True,
+    "image_volume_cache_max_count": 10,
+    "image_volume_cache_max_size_gb": 500,
 }
 _BACKUP: oslo.Options = {
     "backup_driver": "cinder.backup.drivers.ceph.CephBackupDriver",

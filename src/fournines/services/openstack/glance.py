@@ -18,8 +18,10 @@ from fournines.model.resources import Directory, File, Resource
 from fournines.services import Options
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
+from fournines.services.openstack import barbican
 from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
+from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.sizing import sizes
@@ -36,7 +38,15 @@ _RBD = {
     "rbd_store_user": "glance",
     "rbd_store_ceph_conf": ceph.CONF,
     "rbd_store_chunk_size": 8,
+    # Raw images are mostly zeros.
+    "rbd_thin_provisioning": True,
 }
+_CONVERT_TO_RAW: Sections = {
+    "image_import_opts": {"image_import_plugins": "[image_conversion]"},
+    "image_conversion": {"output_format": "raw"},
+}
+_PURGE_TRASH = "rbd --id glance trash purge --no-progress images || test $? = 16"
+"""An image that is deleted while it has clones goes to RBD's trash. Exit status 16 (EBUSY): some still have clones."""
 
 
 class GlanceOptions(Options):
@@ -49,7 +59,7 @@ class GlanceOptions(Options):
     import_methods: tuple[Literal["glance-direct", "web-download"], ...] = ()
     """Allowed in addition to plain uploads. Both let any project write without limit to the disk that holds a
     controller's database and broker. web-download also lets it make controllers fetch any URL, including addresses on
-    the management network (SSRF)."""
+    the management network (SSRF). With Ceph, imported images are converted to raw."""
 
 
 class Glance(OpenStack):
@@ -57,7 +67,7 @@ class Glance(OpenStack):
     administers = False
     needs = (*NEEDS, *ceph.NEEDS)
     endpoints = (Endpoint("glance", 9292, "", "image", idle_s=300, lasting="/file"),)
-    oslo = ("glance.api", "glance.multi_store", "oslo.db", "oslo.messaging", *LIBRARIES)
+    oslo = ("glance.api", "glance", "glance.multi_store", barbican.CLIENT_OSLO, "oslo.db", "oslo.messaging", *LIBRARIES)
     packages = ("glance-api", *ceph.CLIENT_PACKAGES)
     ceph_clients = (ceph.Client("glance", ceph.rbd_caps("images"), (pools.IMAGES,)),)
     options = GlanceOptions
@@ -99,6 +109,8 @@ class Glance(OpenStack):
         yield Directory(path=_IMAGES, owner="glance", group="glance", mode=0o750)
         yield File(path=_POLICY, content=_LOCATION_POLICY)
         yield from super().resources(cloud, host, vault)
+        if ceph.used(cloud):
+            yield from daily("glance-trash", "Purge of deleted images in Ceph", user=self.user, command=_PURGE_TRASH)
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
         yield from ((section, "file") for section in ("local", "os_glance_staging_store", "os_glance_tasks_store"))
@@ -127,6 +139,9 @@ class Glance(OpenStack):
                 "paste_deploy": {"flavor": "keystone"},
                 "glance_store": {"default_backend": "ceph" if shared else "local"},
                 **stores,
+                **(_CONVERT_TO_RAW if shared and options.import_methods else {}),
+                # For image signatures, and the keys of images that were made from encrypted volumes.
+                **barbican.client_sections(cloud, vault, self.name),
                 "os_glance_staging_store": {"filesystem_store_datadir": "/var/lib/glance/staging"},
                 "os_glance_tasks_store": {"filesystem_store_datadir": "/var/lib/glance/tasks"},
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},

@@ -3,11 +3,12 @@
 ceph_ensure.py apply   applies the desired state, a JSON object on standard input
                check   reads an array of such objects, and prints [converged, differences] for each
 
-users   entity -> {key, caps: daemon type -> capability}
-osds    [{id, uuid, key}]
-racks   host -> its rack
-rule    [name, failure domain]
-pools   name -> {application, size, min_size, keeps_own_rule, create: further arguments of `osd pool create`}
+users       entity -> {key, caps: daemon type -> capability}
+osds        [{id, uuid, key}]
+racks       host -> its rack
+min_client  the oldest release that clients may have; it is only ever raised
+rule        [name, failure domain]
+pools       name -> {application, size, min_size, keeps_own_rule, create: further arguments of `osd pool create`}
 
 The placement groups of a pool that exists are left alone; only its `pg_num_max`, if it has one, is raised.
 """
@@ -65,6 +66,13 @@ def racks(cluster: Cluster, wanted: dict[str, str]) -> Changes:
             yield old, f"renamed to {name}", {"prefix": "osd crush rename-bucket", "srcname": old, "dstname": name}, b""
 
 
+def min_client(cluster: Cluster, wanted: str) -> Changes:
+    # Release names are in alphabetical order.
+    if cluster.must("osd dump").get("require_min_compat_client", "") < wanted:
+        command = {"prefix": "osd set-require-min-compat-client", "version": wanted}
+        yield "clients", f"at least {wanted}", command, b""
+
+
 def rule(cluster: Cluster, wanted: list[str]) -> Changes:
     name, domain = wanted
     if name not in cluster.must("osd crush rule ls"):
@@ -113,6 +121,8 @@ def changes(cluster: Cluster, wanted: dict[str, Any]) -> Iterator[Changes]:
     yield osds(cluster, wanted.get("osds", []))
     if wanted.get("racks"):
         yield racks(cluster, wanted["racks"])
+    if wanted.get("min_client"):
+        yield min_client(cluster, wanted["min_client"])
     if wanted.get("pools"):
         yield rule(cluster, wanted["rule"])
         yield pools(cluster, wanted["pools"], wanted["rule"][0])

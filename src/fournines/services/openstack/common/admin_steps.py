@@ -43,3 +43,9 @@ def step(
             secret=True,
         ),
     )
+
+
+def role(cloud: Cloud, vault: Vault, name: str) -> Step:
+    """The step that creates a Keystone role."""
+    done = database.sql(f"the role {name}", f"SELECT count(*) > 0 FROM keystone.role WHERE name = '{name}'", "1")
+    return step(cloud, vault, name=f"create the role {name}", done=done, program="keystone_role.py", role=name)

@@ -44,6 +44,10 @@ CACHE_DEAD_S = 1
 fails once: with 30 s, a busy Keystone stays without its cache and never catches up."""
 
 
+_OFFICIAL_TYPES = {"volumev3": "block-storage"}
+"""Legacy service type -> the official one. The catalogue has both."""
+
+
 def account(service: str) -> str:
     """Name of a service user's password in the vault."""
     return f"service {service}"
@@ -112,8 +116,11 @@ def client(cloud: Cloud, vault: Vault, user: str) -> Options:
 
 def auth_token(cloud: Cloud, vault: Vault, user: str) -> Options:
     """`[keystone_authtoken]`: how an API validates tokens."""
+    kind = cloud.endpoints[user].kind
     return {
         **client(cloud, vault, user),
+        # Without it, every application credential with access rules is rejected.
+        "service_type": _OFFICIAL_TYPES.get(kind, kind),
         "www_authenticate_uri": cloud.public_url("keystone"),
         "memcached_servers": MEMCACHED,
         "memcache_pool_dead_retry": CACHE_DEAD_S,

@@ -15,7 +15,7 @@ from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, memory
 from fournines.services.ceph import cluster as ceph
 from fournines.services.instance_ha import compute_agent
-from fournines.services.openstack import cinder_backends
+from fournines.services.openstack import barbican, cinder_backends
 from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
@@ -46,6 +46,9 @@ class NovaComputeOptions(Options):
     none."""
     allow_emulation: bool | None = None
     """Whether a host without working KVM runs guests by QEMU's slow emulation. Default true in a lab, else false."""
+    resize_confirm_seconds: NonNegativeInt = 3600
+    """A resize that its owner has neither confirmed nor reverted is confirmed after this long; 0: never. Until then the
+    guest can be neither migrated nor evacuated."""
 
     @field_validator("cpu_model")
     @classmethod
@@ -96,6 +99,8 @@ class NovaCompute(OpenStack):
         Needs("neutron-dhcp", "any", soft=True),
         Needs("cinder", "any", soft=True),
         Needs("glance", "any", soft=True),
+        Needs("nova-ssh", "local", soft=True),
+        barbican.NEEDED,
     )
     oslo = ("nova.conf", "oslo.privsep", "oslo.limit", "os_vif", *DAEMONS)
     packages = ("nova-compute-kvm", *ceph.CLIENT_PACKAGES)
@@ -140,6 +145,9 @@ class NovaCompute(OpenStack):
                     # Otherwise thin-provisioned disks in Ceph count with their full size.
                     "disk_allocation_ratio": 10,
                     "vif_plugging_timeout": 120,
+                    "resize_confirm_window": options.resize_confirm_seconds,
+                    # 30 minutes instead of 3 for a boot volume, whose image Cinder may have to convert first.
+                    "block_device_allocate_retries": 600,
                 },
                 "libvirt": {
                     "live_migration_scheme": "tls",

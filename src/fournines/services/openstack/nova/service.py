@@ -13,10 +13,12 @@ from fournines.services import Options, Remark, Said
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED
+from fournines.services.openstack import barbican
 from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
 from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
+from fournines.services.openstack.nova import flavors
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.services.tls import authority_file
@@ -57,6 +59,7 @@ class Nova(OpenStack):
         Needs("glance", "any", soft=True),
         Needs("neutron", "any", soft=True),
         Needs("cinder", "any", soft=True),
+        barbican.NEEDED,
     )
     endpoints = (
         Endpoint("nova", 8774, "/v2.1", "compute"),
@@ -171,6 +174,7 @@ class Nova(OpenStack):
             yield ceph.provide(cloud, vault, self.name, pools=pools, users={"client.nova": caps})
         yield _map_cells(cloud)
         yield _delete_removed_services(cloud, vault)
+        yield flavors.step(cloud, vault)
         if not cloud.having("compute"):
             yield aggregates(cloud, vault)
 
@@ -182,7 +186,7 @@ class Nova(OpenStack):
         workers, common = self._workers(cloud), common_sections(cloud, host, vault)
         return {
             _CONF: {
-                "DEFAULT": common["DEFAULT"],
+                "DEFAULT": {**common["DEFAULT"], "allow_resize_to_same_host": True},
                 "api_database": database.oslo_options(cloud, vault, self.name, "nova_api"),
                 "database": database.oslo_options(cloud, vault, self.name),
                 "cache": {
@@ -197,7 +201,7 @@ class Nova(OpenStack):
                 "conductor": {"workers": workers["conductor"]},
                 "scheduler": {"workers": workers["scheduler"], "discover_hosts_in_cells_interval": 60},
                 "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
-                **common,
+                **{name: section for name, section in common.items() if name != "DEFAULT"},
                 "neutron": {
                     **common["neutron"],
                     "service_metadata_proxy": True,
@@ -245,6 +249,7 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
             "server_listen": host.management,
             "server_proxyclient_address": host.management,
         },
+        **barbican.client_sections(cloud, vault, user),
         "oslo_concurrency": {"lock_path": "/run/lock/nova"},
     }
 

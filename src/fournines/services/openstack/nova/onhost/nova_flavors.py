@@ -1,0 +1,13 @@
+"""Creates the public flavors that are missing.
+
+nova_flavors.py < {keystone, password, nova, flavors: {name: {vcpus, ram, disk}}}
+"""
+
+from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+
+log_in()
+url = f"{request['nova']}/flavors"
+existing = {each["name"] for each in call_api("GET", f"{url}?is_public=None")["flavors"]}
+for name, size in request["flavors"].items():
+    if name not in existing:
+        call_api("POST", url, {"flavor": {"name": name, **size}})

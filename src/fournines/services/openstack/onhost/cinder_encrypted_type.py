@@ -1,0 +1,23 @@
+"""Creates a public volume type with LUKS encryption. Idempotent.
+
+    cinder_encrypted_type.py < {keystone, password, cinder, type}
+
+The type is private and has another name until its encryption is set, so no volume of it is ever unencrypted.
+"""
+
+from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+
+DRAFT = "fournines-encrypted"
+LUKS = {"provider": "luks", "cipher": "aes-xts-plain64", "key_size": 256, "control_location": "front-end"}
+
+log_in()
+types = f"{request['cinder']}/types"
+existing = {each["name"]: each for each in call_api("GET", f"{types}?is_public=None")["volume_types"]}
+if request["type"] not in existing:
+    private = {"name": DRAFT, "os-volume-type-access:is_public": False}
+    draft = existing.get(DRAFT) or call_api("POST", types, {"volume_type": private})["volume_type"]
+    url = f"{types}/{draft['id']}"
+    if not call_api("GET", f"{url}/encryption"):
+        call_api("POST", f"{url}/encryption", {"encryption": LUKS})
+    public = {"name": request["type"], "description": "LUKS, with a key in Barbican", "is_public": True}
+    call_api("PUT", url, {"volume_type": public})
