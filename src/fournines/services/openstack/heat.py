@@ -7,8 +7,11 @@ from collections.abc import Iterable, Mapping
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
+from fournines.model.resources import File, Resource
+from fournines.model.steps import Step
+from fournines.programs import on_host
 from fournines.services import Options
-from fournines.services.openstack.common import database, oslo
+from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import Api, OpenStack, Worker
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
@@ -17,6 +20,10 @@ from fournines.services.tls import authority_file
 from fournines.state import Vault
 
 _CONF = "/etc/heat/heat.conf"
+_CFN_APPLICATION = "/usr/local/lib/fournines/heat_cfn.py"
+_DOMAIN, _DOMAIN_ADMIN, _STACK_ROLE = "heat", "heat_domain_admin", "heat_stack_user"
+"""Guests signal wait conditions and deployments as users of this domain, whose role allows nothing else."""
+_DOMAIN_PASSWORD = "heat domain admin"  # noqa: S105 - its name in the vault
 
 
 class HeatOptions(Options):
@@ -38,7 +45,7 @@ class Heat(OpenStack):
     oslo = (
         *("heat.common.cache", "heat.common.config", "heat.common.context", "heat.common.crypt", "heat.common.wsgi"),
         *("heat.engine.clients", "heat.engine.clients.os.keystone.heat_keystoneclient", "heat.engine.notification"),
-        *("heat.engine.resources", "oslo.cache"),
+        *("heat.engine.resources", "heat.api.aws.ec2token", "oslo.cache"),
         *DAEMONS,
     )
     packages = ("heat-api", "heat-api-cfn", "heat-engine")
@@ -58,7 +65,7 @@ class Heat(OpenStack):
         options = self._options(cloud)
         for unit, endpoint, script in (
             ("heat-api", "heat", "/usr/bin/heat-wsgi-api"),
-            ("heat-api-cfn", "heat-cfn", "/usr/bin/heat-wsgi-api-cfn"),
+            ("heat-api-cfn", "heat-cfn", _CFN_APPLICATION),
         ):
             yield Api(
                 unit=unit,
@@ -73,6 +80,15 @@ class Heat(OpenStack):
             unit="heat-engine", command=f"/usr/bin/heat-engine --config-file={_CONF}", processes=self._engines(cloud)
         )
 
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield from super().resources(cloud, host, vault)
+        yield File(path=_CFN_APPLICATION, content=on_host("heat_cfn.py"))
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        yield from super().steps(cloud, vault)
+        yield admin_steps.role(cloud, vault, _STACK_ROLE)
+        yield _stack_domain(cloud, vault)
+
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         login = oslo.login(cloud, vault, self.name)
         return {
@@ -83,19 +99,27 @@ class Heat(OpenStack):
                     "transport_url": oslo.transport_url(cloud, vault, self.name),
                     "num_engine_workers": self._engines(cloud),
                     "auth_encryption_key": vault.password("heat encryption")[:32],
-                    "heat_metadata_server_url": cloud.url("heat-cfn").removesuffix("/v1"),
-                    "heat_waitcondition_server_url": f"{cloud.url('heat-cfn')}/waitcondition",
+                    "heat_metadata_server_url": cloud.public_url("heat-cfn").removesuffix("/v1"),
+                    "heat_waitcondition_server_url": f"{cloud.public_url('heat-cfn')}/waitcondition",
+                    "server_keystone_endpoint_type": "public",
+                    "stack_user_domain_name": _DOMAIN,
+                    "stack_domain_admin": _DOMAIN_ADMIN,
+                    "stack_domain_admin_password": vault.password(_DOMAIN_PASSWORD),
+                    "heat_stack_user_role": _STACK_ROLE,
                     "region_name_for_services": cloud.region,
                     "rpc_response_timeout": cloud.timers.rpc_response,
                 },
                 "database": database.oslo_options(cloud, vault, self.name),
                 "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
-                # Stacks use Keystone trusts, so Heat needs no stack domain and stores no user passwords.
+                # Stacks use Keystone trusts, so Heat stores no user passwords.
                 "trustee": {
                     key: login[key] for key in ("auth_type", "auth_url", "username", "password", "user_domain_name")
                 },
                 "clients": {"ca_file": authority_file(cloud), "endpoint_type": "internalURL"},
                 "clients_keystone": {"auth_uri": cloud.url("keystone"), "ca_file": authority_file(cloud)},
+                # Guests signal this endpoint.
+                "clients_heat": {"endpoint_type": "publicURL"},
+                "ec2authtoken": {"auth_uri": cloud.url("keystone"), "ca_file": authority_file(cloud)},
                 "oslo_concurrency": {"lock_path": "/run/lock/heat"},
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
                 **oslo.messaging(cloud),
@@ -107,3 +131,21 @@ class Heat(OpenStack):
 
     def _options(self, cloud: Cloud) -> HeatOptions:
         return HeatOptions.model_validate(cloud.services[self.name].options)
+
+
+def _stack_domain(cloud: Cloud, vault: Vault) -> Step:
+    query = (
+        "SELECT count(*) > 0 FROM keystone.project d JOIN keystone.local_user u ON u.domain_id = d.id"
+        " JOIN keystone.assignment a ON a.actor_id = u.user_id AND a.target_id = d.id"
+        f" WHERE d.is_domain AND d.name = '{_DOMAIN}' AND u.name = '{_DOMAIN_ADMIN}'"
+    )
+    return admin_steps.step(
+        cloud,
+        vault,
+        name="create the stack domain",
+        done=database.sql("the stack domain and its administrator", query, "1"),
+        program="heat_domain.py",
+        domain=_DOMAIN,
+        user=_DOMAIN_ADMIN,
+        user_password=vault.password(_DOMAIN_PASSWORD),
+    )

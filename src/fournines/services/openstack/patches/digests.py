@@ -150,6 +150,11 @@ PATCHES = (
         ),
     ),
     Patch(
+        "heat_cfn",
+        ("heat",),
+        (Code("python3-heat", "heat/api/aws/ec2token.py", {"EC2Token._authorize": "afdbae878e0e"}),),
+    ),
+    Patch(
         "ceph_mgr_bcrypt",
         ("ceph-mgr",),
         (Code("ceph-mgr", "/usr/share/ceph/mgr/mgr_util.py", {"password_hash": "a9beafcd45db"}),),
