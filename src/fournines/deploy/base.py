@@ -12,7 +12,7 @@ from fournines.model.resources import Directory, File, Identity, Package, Resour
 from fournines.model.steps import Command, HostPart, Obstacle, Stage, Step
 from fournines.programs import on_host
 from fournines.services import catalogue
-from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE
+from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
 from fournines.services.openstack.patches import digests
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -81,8 +81,7 @@ def _operator_host_resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
     if not cloud.profile.operator_hosts:
         return
     addresses = {str(address): cloud.networks[network].mtu for network, address in host.addresses.items()}
-    bridged = "network" in host.roles and EXTERNAL in host.addresses
-    external = (str(host.addresses[EXTERNAL]), EXTERNAL_BRIDGE) if bridged else None
+    external = (str(host.addresses[EXTERNAL]), EXTERNAL_BRIDGE) if has_external_bridge(host) else None
     yield Identity(name=host.name, addresses=tuple(addresses.items()), bridged=external)
     if not host.container:
         # By default a host stays down after a kernel panic, and nothing fences storage hosts.

@@ -1,4 +1,4 @@
-"""`clouds.yaml`: the endpoint and admin credentials for OpenStack clients."""
+"""`clouds.yaml`: the endpoint and credentials for OpenStack clients."""
 
 from __future__ import annotations
 
@@ -12,23 +12,33 @@ from fournines.state import State, Vault, write_private
 
 def render(cloud: Cloud, vault: Vault) -> str:
     """The file's text. It holds the administrator's password."""
+    # With a public name, the public endpoint may present a certificate from another CA.
+    interface = "internal" if cloud.public else "public"
+    return _render(cloud, cloud.name, "admin", vault.password("admin"), interface, vault.ca_file)
+
+
+def render_customer(cloud: Cloud, name: str, password: str, authority: Path | None) -> str:
+    """The file of the user and project with that name. Without `authority`, clients use the system's CAs."""
+    return _render(cloud, name, name, password, "public", authority)
+
+
+def _render(cloud: Cloud, entry: str, user: str, password: str, interface: str, authority: Path | None) -> str:
     auth = {
-        "auth_url": cloud.url("keystone"),
-        "username": "admin",
-        "password": vault.password("admin"),
-        "project_name": "admin",
+        "auth_url": cloud.public_url("keystone") if interface == "public" else cloud.url("keystone"),
+        "username": user,
+        "password": password,
+        "project_name": user,
         "user_domain_name": "Default",
         "project_domain_name": "Default",
     }
     settings: dict[str, object] = {
         "region_name": cloud.region,
-        # With a public name, the public endpoint may present a certificate from another CA.
-        "interface": "internal" if cloud.public else "public",
+        "interface": interface,
         "identity_api_version": 3,
-        "cacert": str(vault.ca_file),
+        **({"cacert": str(authority)} if authority else {}),
     }
     # Any JSON scalar is a valid YAML scalar.
-    lines = ["clouds:", f"  {json.dumps(cloud.name)}:", "    auth:"]
+    lines = ["clouds:", f"  {json.dumps(entry)}:", "    auth:"]
     lines += [f"      {key}: {json.dumps(value)}" for key, value in auth.items()]
     lines += [f"    {key}: {json.dumps(value)}" for key, value in settings.items()]
     return "\n".join(lines) + "\n"

@@ -19,7 +19,7 @@ from fournines.model.ports import Port, Reach
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Step
 from fournines.services import catalogue
-from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE
+from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
 
 PACKAGES = ("nftables",)
 UNIT = "fournines-firewall.service"
@@ -100,7 +100,7 @@ def _block_external_ssh(host: Host, ports: Iterable[Port]) -> list[str]:
     if host.ssh.address not in {str(address) for name, address in host.addresses.items() if name != EXTERNAL}:
         return []
     numbers = _set({(port.number, port.number) for port in ports if port.reach == "everybody"})
-    bridged = "network" in host.roles
+    bridged = has_external_bridge(host)
     external = f'iifname "{EXTERNAL_BRIDGE}"' if bridged else f"ip daddr {host.addresses[EXTERNAL]}"
     return [f"    {external} tcp dport {{ {numbers} }} counter drop"]
 

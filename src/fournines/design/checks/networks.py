@@ -71,6 +71,15 @@ EXTERNAL_GATEWAY = Code(
     "also cannot detect an uplink that drops all traffic.",
     "Set networks.external.gateway to the address of the upstream router.",
 )
+EXTERNAL_PARTIAL = Code(
+    "NET-EXTERNAL-PARTIAL",
+    "warning",
+    "only some compute hosts have the external network",
+    "A guest with a port directly on the external network runs only on a compute host that has an address there. "
+    "Nova's scheduler does not know that: creating, migrating or evacuating such a guest fails when it picks another "
+    "host. Guests behind routers are not affected.",
+    "Put all compute hosts on the external network (hosts.*.networks.external), or attach no guest to it directly.",
+)
 ONE_KNET_LINK = Code(
     "NET-ONE-KNET-LINK",
     "warning",
@@ -84,7 +93,7 @@ ONE_KNET_LINK = Code(
 
 class NetworksCheck(Check):
     name = "networks"
-    codes = (ONE_LINK, UNBONDED, MTU, STORAGE_SHARED, EXTERNAL_SMALL, EXTERNAL_GATEWAY, ONE_KNET_LINK)
+    codes = (ONE_LINK, UNBONDED, MTU, STORAGE_SHARED, EXTERNAL_SMALL, EXTERNAL_GATEWAY, EXTERNAL_PARTIAL, ONE_KNET_LINK)
 
     def check(self, design: Design) -> Iterable[Finding]:
         yield from _trunks(design)
@@ -92,6 +101,7 @@ class NetworksCheck(Check):
         yield from _mtu(design)
         yield from _storage(design)
         yield from _external(design)
+        yield from _external_on_compute(design)
         yield from _corosync(design)
 
 
@@ -196,6 +206,17 @@ def _external(design: Design) -> Iterable[Finding]:
         f"{text}{against}: once they are used, no more routers or floating IPs can be created",
         ("networks", "external", key),
     )
+
+
+def _external_on_compute(design: Design) -> Iterable[Finding]:
+    hosts = design.hosts_of("nova-compute")
+    without = [host.name for host in hosts if "external" not in host.addresses]
+    if 0 < len(without) < len(hosts):
+        yield EXTERNAL_PARTIAL.found(
+            "network external",
+            f"guests directly on it cannot run on {listed(without)}",
+            ("networks", "external"),
+        )
 
 
 def _corosync(design: Design) -> Iterable[Finding]:

@@ -166,6 +166,10 @@ MUTATIONS: dict[str, tuple[Change, set[str]]] = {
     "storage on one of two switches": (to("networks", "storage", "trunk", value=False), {"NET-UNBONDED"}),
     "an unbonded external network": (to("networks", "external", "trunk", value=False), {"NET-UNBONDED"}),
     "no external gateway": (to("networks", "external", "gateway", value=None), {"NET-EXTERNAL-GATEWAY"}),
+    "two compute hosts on the external network": (
+        to("hosts", COMPUTE[0], "networks", "external", value="203.0.113.[41-42]"),
+        {"NET-EXTERNAL-PARTIAL"},
+    ),
     "one network that controllers share": (one_network_of_controllers, {"NET-ONE-KNET-LINK"}),
     # Ceph.
     "min_size 1": (to(*CEPH, "min_size", value=1), {"CEPH-MIN-SIZE"}),

@@ -2,12 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from dataclasses import replace
+
 from fournines.model.cloud import Cloud, Host
 from fournines.model.strategies import SPREAD
+from fournines.services.openstack.common.base import Worker
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.neutron.agent import METADATA_RATE_LIMIT, METADATA_RATE_LIMIT_OSLO, OSLO, NeutronAgent
 from fournines.services.openstack.neutron.service import Neutron, NeutronOptions
 from fournines.state import Vault
+
+_DNSMASQ_CONF = "/run/neutron-dnsmasq.conf"
+"""Additional options of every dnsmasq, written at each start of the agent."""
+_RESOLVED = "/run/systemd/resolve/resolv.conf"
+"""The real servers of systemd-resolved. Its stub in /etc/resolv.conf is unreachable from a network's namespace."""
 
 
 class NeutronDhcp(NeutronAgent):
@@ -21,7 +30,27 @@ class NeutronDhcp(NeutronAgent):
     log_units = (f"{binary}.service",)
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
-        return {"DEFAULT": {"enable_isolated_metadata": True, "resync_interval": 5}, **METADATA_RATE_LIMIT}
+        options = _options(cloud)
+        servers = [str(address) for address in options.resolvers]
+        return {
+            "DEFAULT": {
+                "enable_isolated_metadata": True,
+                "resync_interval": 5,
+                "dns_domain": options.dns_domain,
+                "dnsmasq_config_file": _DNSMASQ_CONF,
+                **({"dnsmasq_dns_servers": servers} if servers else {"dnsmasq_local_resolv": True}),
+            },
+            **METADATA_RATE_LIMIT,
+        }
+
+    def workers(self, cloud: Cloud) -> Iterable[Worker]:
+        # dnsmasq refuses a `resolv-file` in a folder that does not exist.
+        command = f"/bin/sh -c '(test ! -e {_RESOLVED} || echo resolv-file={_RESOLVED}) >{_DNSMASQ_CONF}'"
+        return (replace(worker, precondition=command) for worker in super().workers(cloud))
+
+
+def _options(cloud: Cloud) -> NeutronOptions:
+    return NeutronOptions.model_validate(cloud.services[Neutron.name].options)
 
 
 def one_agent_per_network(cloud: Cloud) -> bool:

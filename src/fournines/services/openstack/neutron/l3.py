@@ -48,4 +48,5 @@ class NeutronL3(NeutronAgent):
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
         options = {"agent_mode": "legacy", "ha_vrrp_advert_int": cloud.timers.vrrp_advert}
-        return {"DEFAULT": options, **METADATA_RATE_LIMIT}
+        extensions = ["fip_qos", "gateway_ip_qos", "port_forwarding"]
+        return {"DEFAULT": options, "agent": {"extensions": extensions}, **METADATA_RATE_LIMIT}

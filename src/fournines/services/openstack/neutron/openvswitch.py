@@ -83,9 +83,14 @@ class OpenVSwitch(Service):
         )
 
 
+def has_external_bridge(host: Host) -> bool:
+    """Whether the host's routers or guests can be attached to the external network."""
+    return EXTERNAL in host.addresses and not host.roles.isdisjoint(OpenVSwitch.roles)
+
+
 def _configuration(cloud: Cloud, host: Host) -> str:
     bridges = {TUNNEL_BRIDGE: (TUNNEL, True)}
-    if "network" in host.roles:
+    if has_external_bridge(host):
         bridges[EXTERNAL_BRIDGE] = (EXTERNAL, False)
     content = {
         "host": host.name,

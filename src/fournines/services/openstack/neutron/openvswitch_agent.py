@@ -45,12 +45,13 @@ class NeutronOpenVSwitch(NeutronAgent):
                 "tunnel_types": "vxlan",
                 "l2_population": True,
                 "arp_responder": True,
+                "extensions": "qos",
                 # A live-migrated guest has no network until the next poll. In seconds; the default is 2.
                 "polling_interval": 1,
             },
             "ovs": {
                 "local_ip": str(host.addresses[openvswitch.TUNNEL]),
-                **(external if "network" in host.roles else {}),
+                **(external if openvswitch.has_external_bridge(host) else {}),
             },
             "securitygroup": {"firewall_driver": "openvswitch", "enable_security_group": True},
         }

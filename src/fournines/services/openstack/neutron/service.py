@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from pydantic import Field, NonNegativeInt, PositiveInt, field_validator
+from pydantic import Field, IPvAnyAddress, NonNegativeInt, PositiveInt, field_validator
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.resources import Resource
@@ -33,6 +33,8 @@ _ML2 = "/etc/neutron/plugins/ml2/ml2_conf.ini"
 _VXLAN_OVERHEAD = 50
 """Bytes of encapsulation in each packet."""
 _PERIODIC = "neutron-periodic-workers"
+_LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
+_DOMAIN = rf"^({_LABEL}\.)*[a-z]([a-z0-9-]{{0,61}}[a-z0-9])?$"
 _ARGUMENTS = f"--config-file={_CONF} --config-file={_ML2}"
 
 
@@ -50,6 +52,11 @@ class NeutronOptions(Options):
     """DHCP agents that serve each network at once."""
     max_l3_agents_per_router: int = Field(default=3, ge=0)
     """Network hosts for each router, active and standby together. 0: all of them."""
+    dns_domain: str = Field(default="openstack.internal", pattern=_DOMAIN, max_length=190)
+    """Guests on one network resolve each other as NAME and NAME.DOMAIN. `openstacklocal` turns that off."""
+    resolvers: tuple[IPvAnyAddress, ...] = ()
+    """DNS servers for guests on subnets without their own. Default: those of the network hosts. Queries leave through
+    the project's router, so the servers must be reachable from the external network."""
 
     @field_validator("max_l3_agents_per_router")
     @classmethod
@@ -170,7 +177,10 @@ class Neutron(OpenStack):
                     "use_stderr": True,
                     "host": host.name,
                     "core_plugin": "ml2",
-                    "service_plugins": ["router", "segments"],
+                    "service_plugins": ["router", "segments", "qos", "trunk", "port_forwarding"],
+                    # The L3 agents run in legacy mode, and would never host a distributed router.
+                    "enable_dvr": False,
+                    "dns_domain": f"{options.dns_domain}.",
                     "transport_url": oslo.transport_url(cloud, vault, self.name),
                     "auth_strategy": "keystone",
                     "rpc_workers": rpc_workers,
@@ -202,7 +212,7 @@ class Neutron(OpenStack):
                     "type_drivers": ["flat", "vlan", "vxlan"],
                     "tenant_network_types": "vxlan",
                     "mechanism_drivers": ["openvswitch", "l2population"],
-                    "extension_drivers": "port_security",
+                    "extension_drivers": ["port_security", "qos", "dns"],
                     "path_mtu": tunnel,
                     "physical_network_mtus": f"external:{cloud.networks['external'].mtu}"
                     if "external" in cloud.networks
