@@ -42,7 +42,7 @@ class Guests:
     """Already migrating."""
     movable: tuple[Guest, ...]
     cold: tuple[Guest, ...]
-    """Not running: they stay on the host."""
+    """Not running. Those that are stopped migrate afterwards."""
     stuck: tuple[Guest, ...]
     """Running or about to, in a state that cannot migrate: building, rescued, resized or in error."""
 

@@ -1,4 +1,4 @@
-"""Compute: disables nova-compute and live-migrates running guests to hosts that Nova's scheduler picks.
+"""Compute: disables nova-compute and migrates the guests, running ones live, to hosts that Nova's scheduler picks.
 
 The same mark stops instance HA from fencing the host during its reboot, once no guest runs there.
 """
@@ -14,6 +14,7 @@ from fournines.errors import NinesError, WaitError
 from fournines.events import Event
 from fournines.model.cloud import Cloud
 from fournines.ops.maintain import REASON, Duty, Views
+from fournines.ops.maintain._cold_migration import migrate_stopped
 from fournines.ops.maintain._guests import Guest, Guests, next_step, sort
 from fournines.ops.maintain.site import Site, api_read, api_write
 
@@ -54,8 +55,7 @@ class Compute(Duty):
                 "wait for running tasks; confirm the resize of, unrescue, stop or delete the other guests",
                 code="MAINTAIN-GUEST-STUCK",
             )
-        others = [each for each in found if each.host != host and each.status == "enabled" and each.state == "up"]
-        if not others and (guests.movable or guests.moving):
+        if not _destinations(found, host) and (guests.movable or guests.moving):
             raise NinesError(
                 f"cannot migrate {len(guests.movable)} guests from {host}: no other compute host is enabled and up",
                 "add a compute host to the cloud file and apply it, or stop the guests",
@@ -66,7 +66,11 @@ class Compute(Duty):
         sdk = site.client().sdk
         _enable(sdk, host, reason=REASON)
         cold = _Drain(site, sdk, host).all()
-        return [f"{guest.text} is not running and stays on the host" for guest in cold]
+        if cold and not _destinations(api_read(lambda: list(sdk.compute.services(binary=SERVICE))), host):
+            staying = {guest.id: "no other compute host is enabled and up" for guest in cold}
+        else:
+            staying = migrate_stopped(site, sdk, host, cold)
+        return [f"{guest.text} stays on the host: {staying[guest.id]}" for guest in cold if guest.id in staying]
 
     def give(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
@@ -88,7 +92,7 @@ class _Drain:
         self.refused: dict[str, str] = {}
 
     def all(self) -> tuple[Guest, ...]:
-        """Returns the stopped guests, which stay. Raises NinesError naming the guests that failed to migrate."""
+        """Returns the guests that are not running. Raises NinesError naming the guests that failed to migrate."""
         while True:
             now = api_read(lambda: _guests(self.sdk, self.host))
             step = next_step(now, self.tried, AT_ONCE)
@@ -138,6 +142,10 @@ class _Drain:
         except failures():
             found = []
         return f"migration status {found[0].status}" if found else "Nova gave no reason"
+
+
+def _destinations(services: Sequence[Any], host: str) -> list[Any]:
+    return [each for each in services if each.host != host and each.status == "enabled" and each.state == "up"]
 
 
 def _service(sdk: Any, host: str) -> Any:

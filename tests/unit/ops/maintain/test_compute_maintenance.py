@@ -14,7 +14,7 @@ from maintenance_views import cloud, healthy
 from fournines.errors import NinesError
 from fournines.events import Event
 from fournines.model import Cloud
-from fournines.ops.maintain import compute
+from fournines.ops.maintain import _cold_migration, compute
 from fournines.ops.maintain.site import Site
 from fournines.state import Vault
 
@@ -30,6 +30,8 @@ class Nova:
     reason: str | None = None
     most: int = 0
     """The peak number of concurrent migrations."""
+    cold: list[str] = field(default_factory=list[str])
+    """The guests whose cold migration was requested."""
 
     def guest(self, name: str, status: str = "ACTIVE", power: int = 1) -> None:
         self.guests[name] = SimpleNamespace(
@@ -59,7 +61,25 @@ class Nova:
         guest.status, guest.task_state, guest.polls = "MIGRATING", "migrating", 0
         return SimpleNamespace(status_code=202, text="")
 
-    def migrations(self) -> list[Any]:
+    def migrate_server(self, name: str) -> None:
+        self.cold.append(name)
+        self.guests[name].status, self.guests[name].task_state = "RESIZE", "resize_prep"
+
+    def find_server(self, name: str, *, all_projects: bool) -> Any:
+        guest = self.guests[name]
+        shown = SimpleNamespace(**vars(guest))
+        if guest.status == "RESIZE":
+            guest.task_state = None
+            guest.status, guest.compute_host = ("SHUTOFF", "g1") if self.full else ("VERIFY_RESIZE", "g2")
+        return shown
+
+    def confirm_server_resize(self, name: str) -> None:
+        self.guests[name].status = "SHUTOFF"
+
+    def migrations(self, **query: str) -> list[Any]:
+        if query:
+            waiting = (name for name, guest in self.guests.items() if guest.status == "VERIFY_RESIZE")
+            return [SimpleNamespace(server_id=name, status="finished") for name in waiting]
         return [SimpleNamespace(server_id=name, status="error") for name in self.guests]
 
     def disable_service(self, found: Any, *, disabled_reason: str) -> None:
@@ -87,6 +107,7 @@ def seen() -> list[Event]:
 @pytest.fixture
 def at(small: Cloud, tmp_path: Path, seen: list[Event], monkeypatch: pytest.MonkeyPatch) -> FakeSite:
     monkeypatch.setattr(compute, "_POLL_S", 0)
+    monkeypatch.setattr(_cold_migration, "_POLL_S", 0)
     return FakeSite(small, {}, Vault(tmp_path), seen.append, Nova())
 
 
@@ -94,20 +115,49 @@ def possible(at: FakeSite) -> None:
     compute.Compute().possible(at, "g1", healthy(at.cloud))
 
 
-def test_running_guests_migrate_a_few_at_a_time_and_stopped_ones_stay(at: FakeSite, seen: list[Event]) -> None:
+def test_running_guests_migrate_a_few_at_a_time_and_suspended_ones_stay(at: FakeSite, seen: list[Event]) -> None:
     for name in "abcde":
         at.nova.guest(name)
-    at.nova.guest("cold", "SHUTOFF", 4)
+    at.nova.guest("cold", "SUSPENDED", 4)
     possible(at)
     left = compute.Compute().take(at, "g1")
     (note,) = left
-    assert "cold (cold, SHUTOFF)" in note
+    assert "cold (cold, SUSPENDED)" in note
     assert {guest.compute_host for name, guest in at.nova.guests.items() if name != "cold"} == {"g2"}
     assert at.nova.most == compute.AT_ONCE
     assert (at.nova.status, at.nova.reason) == ("disabled", "nines maintain")
     assert {event.text.split()[0] for event in seen} == set("abcde")
     assert all(event.kind == "wait" and event.seconds is not None for event in seen)
     assert list(compute.Compute().take(at, "g1")) == list(left), "idempotent"
+
+
+def states(at: FakeSite) -> dict[str, tuple[str, str]]:
+    return {name: (guest.compute_host, guest.status) for name, guest in at.nova.guests.items()}
+
+
+def test_stopped_guests_migrate_and_stay_stopped(at: FakeSite) -> None:
+    for name in "ab":
+        at.nova.guest(name, "SHUTOFF", 4)
+    assert list(compute.Compute().take(at, "g1")) == []
+    assert states(at) == dict.fromkeys("ab", ("g2", "SHUTOFF"))
+
+
+def test_the_cold_migration_of_a_killed_run_is_confirmed_but_not_that_of_a_running_guest(at: FakeSite) -> None:
+    for name, power in (("stopped", 4), ("running", 1)):
+        at.nova.guest(name, "VERIFY_RESIZE", power)
+        at.nova.guests[name].compute_host = "g2"
+    assert list(compute.Compute().take(at, "g1")) == []
+    assert states(at) == {"stopped": ("g2", "SHUTOFF"), "running": ("g2", "VERIFY_RESIZE")}
+
+
+@pytest.mark.parametrize(("obstacle", "tried"), [({"full": True}, ["a"]), ({"other": "down"}, [])])
+def test_stopped_guests_that_cannot_migrate_are_listed(at: FakeSite, obstacle: dict, tried: list[str]) -> None:
+    vars(at.nova).update(obstacle)
+    for name in "ab":
+        at.nova.guest(name, "SHUTOFF", 4)
+    possible(at)
+    assert [note.split()[0] for note in compute.Compute().take(at, "g1")] == ["a", "b"]
+    assert at.nova.cold == tried
 
 
 def test_a_failed_migration_is_named_and_leaves_the_host_disabled(at: FakeSite) -> None:
