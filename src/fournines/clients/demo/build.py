@@ -12,18 +12,18 @@ from fournines.clients.demo.ask import answer
 from fournines.clients.demo.find import Guest
 from fournines.clients.demo.guest import image as guest_image
 from fournines.clients.demo.guest.status import GuestStatus
-from fournines.clients.demo.pool import floating
 from fournines.clients.demo.retry import ANSWER_S, BOUND, Retry
+from fournines.clients.start import external as external_network
 from fournines.clients.verify.client import Client, TripError, clients, failures
 from fournines.clients.verify.s3 import keys, new_key, s3
 from fournines.errors import NinesError, WaitError
 from fournines.events import Event, Observer
 from fournines.model.cloud import Cloud
-from fournines.model.names import DEMO, EXTERNAL
+from fournines.model.names import DEMO
 from fournines.state import State
 
 _CIDR = "192.168.172.0/24"
-_PORTS = (("icmp", None), ("tcp", 80))
+_PORTS = (("icmp", None), ("tcp", 22), ("tcp", 80))
 _MEMORY_MB, _DISK_GB = 96, 1
 _STAGE = "demo"
 
@@ -78,7 +78,7 @@ class _Builder:
         wait("the volume", lambda: self._volume_ready(volume))
         server = make("a guest", lambda: self._server(flavor, volume, port))
         # Set up external connectivity while the guest boots.
-        external = make("the external network", self._external_network)
+        external = make("the external network", lambda: external_network.ensure(self.at, DEMO))
         make("a router", lambda: self._router(external, subnet))
         address, fixed = make("a floating IP", lambda: self._floating(external, port))
         bucket = make("a bucket", self._bucket)
@@ -109,29 +109,6 @@ class _Builder:
             # The default USB controller wakes qemu 1,000 times a second, and this guest has no driver to suspend it.
             hw_input_bus="virtio",
         ).id
-
-    def _external_network(self) -> str:
-        sdk, cloud = self.at.sdk, self.at.cloud
-        network = sdk.network.find_network(EXTERNAL) or sdk.network.create_network(
-            name=EXTERNAL,
-            description=DEMO,
-            is_router_external=True,
-            provider_network_type="flat",
-            provider_physical_network=EXTERNAL,
-        )
-        if not list(sdk.network.subnets(network_id=network.id)):
-            declared = cloud.networks[EXTERNAL]
-            first, last = floating(cloud)
-            sdk.network.create_subnet(
-                network_id=network.id,
-                name=EXTERNAL,
-                ip_version=4,
-                cidr=str(declared.cidr),
-                gateway_ip=str(declared.gateway) if declared.gateway else None,
-                is_dhcp_enabled=False,
-                allocation_pools=[{"start": str(first), "end": str(last)}],
-            )
-        return network.id
 
     def _tenant_network(self) -> tuple[str, str]:
         sdk = self.at.sdk

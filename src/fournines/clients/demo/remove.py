@@ -95,10 +95,8 @@ def _networks(at: Client) -> None:
 
 
 def _used(network: Any, external: str) -> bool:
-    """Whether another router or floating IP uses the external network."""
-    gateways: list[dict[str, str]] = [router.external_gateway_info or {} for router in network.routers()]
-    addresses = list(network.ips(floating_network_id=external))
-    return bool(addresses) or external in [each.get("network_id") for each in gateways]
+    """Whether another router, floating IP or guest uses the external network."""
+    return any(port.device_owner != "network:dhcp" for port in network.ports(network_id=external))
 
 
 def _images(at: Client) -> None:

@@ -25,6 +25,8 @@ class Trip(ABC):
 
     name: ClassVar[str]
     """The service that it verifies."""
+    creates_guest: ClassVar[bool] = False
+    """It takes much longer than the others, and runs only on request."""
 
     @abstractmethod
     def clean(self, at: Client) -> None:

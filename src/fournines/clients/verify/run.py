@@ -18,6 +18,8 @@ from fournines.state import Vault
 
 BOUND = 90.0
 """Seconds for all round trips to succeed, allowing for a cloud that has just recovered."""
+GUEST_BOUND = 300.0
+"""The least number of seconds for a round trip that creates a guest."""
 _PAUSE = 0.5
 _REPORT_S = 1.0
 
@@ -54,13 +56,23 @@ def apis(cloud: Cloud) -> tuple[str, ...]:
     return tuple(each.name for each in cloud.services.values() if any(endpoint.public for endpoint in each.endpoints))
 
 
-def verify(cloud: Cloud, vault: Vault, observer: Observer = silent, bound: float = BOUND) -> tuple[Verified, ...]:
+def verify(
+    cloud: Cloud, vault: Vault, observer: Observer = silent, bound: float = BOUND, *, guests: bool = False
+) -> tuple[Verified, ...]:
     """Run every API's round trip and return the results in deployment order. A failed one does not raise.
 
-    The caller must hold the cloud's lock, since concurrent round trips would delete each other's resources.
+    With `guests`, the round trips that create a guest follow, if no API has failed. The caller must hold the cloud's
+    lock, since concurrent round trips would delete each other's resources.
     """
+    found = _verify(cloud, vault, observer, bound, apis(cloud))
+    names = tuple(name for name, trip in catalogue().items() if trip.creates_guest and name in cloud.services)
+    if guests and names and all(each.ok is not False for each in found):
+        found += _verify(cloud, vault, observer, max(bound, GUEST_BOUND), names)
+    return found
+
+
+def _verify(cloud: Cloud, vault: Vault, observer: Observer, bound: float, names: Sequence[str]) -> tuple[Verified, ...]:
     began = time.monotonic()
-    names = apis(cloud)
     trips = {name: catalogue()[name] for name in names if name in catalogue()}
     observer(Event("start", "verify", f"{', '.join(trips)}, through the VIP"))
     run = _Run(cloud, vault, began + bound)

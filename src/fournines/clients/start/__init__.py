@@ -1,0 +1,1 @@
+"""What customers need in order to start: the external network, images, and projects with a network and a login."""
