@@ -12,6 +12,7 @@ import pytest
 from bare_hosts import DISK
 from bare_site import RACK
 from drill_support import TOO_SLOW, failed_audits
+from everyday_support import assert_access_rules_are_enforced, assert_the_demo_guest_resolves_names
 from probe_support import failed_requests, probe_during
 from running_lab import NINES, error_codes, status_lines, wait_until
 from shared_install import shared_install
@@ -102,7 +103,7 @@ def test_up_converges_after_kill_during_package_installation(site):
     (RACK.state.folder / "up.log").write_text(done.stderr)
     up = json.loads(done.stdout)
     assert up["fidelity"] == "container"
-    assert [trip["ok"] for trip in up["verified"]] == [True] * 8
+    assert [trip["ok"] for trip in up["verified"]] == [True] * 9
     counts = [line for line in done.stderr.splitlines() if re.search(r"\d+/\d+ (unpacked|configured)", line)]
     assert counts
     assert max(map(len, counts)) <= 80
@@ -126,6 +127,23 @@ def test_status_is_healthy_and_all_patches_match_the_installed_code(site):
 def test_a_second_apply_changes_nothing(site):
     applied = site.json("apply")
     assert (applied["changes"], applied["moved"], applied["steps"]) == ([], [], [])
+
+
+def test_verify_resizes_a_guest(site):
+    trips = {trip["service"]: trip for trip in site.json("verify", "--within", "900", timeout=1800)["verified"]}
+    # The scheduler prefers the emptier host, which may be the guest's own. The commands must work between hosts too.
+    assert "resized" in trips["nova-compute"]["detail"]
+    as_nova = ("setpriv", "--reuid=nova", "--regid=nova", "--clear-groups")
+    for command in ("mkdir -p", "rm -rf"):
+        site.on("g1", *as_nova, "ssh", site.cloud.host("g2").management, f"{command} /var/lib/nova/instances/test")
+
+
+def test_access_rules_are_enforced_by_every_api(site):
+    assert_access_rules_are_enforced(site)
+
+
+def test_the_guest_resolves_names(site):
+    assert_the_demo_guest_resolves_names(site)
 
 
 def test_a_rolling_change_loses_no_request(site, tmp_path):

@@ -43,6 +43,14 @@ SUITES = {
         "the default lab's up; routers and instance HA",
         ("guests", "instance_ha", "unfenceable"),
     ),
+    "everyday": (
+        "a customer's operations; encrypted volumes",
+        ("everyday", "encrypted_volumes"),
+    ),
+    "tempest": (
+        "Tempest's smoke tests with their scenarios",
+        ("tempest",),
+    ),
     "maintenance": (
         "each kind of host out of service and back",
         ("maintain",),
