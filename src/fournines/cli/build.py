@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -12,8 +12,10 @@ from fournines.clients.verify.run import Verified
 from fournines.deploy.apply import Outcome
 from fournines.errors import HostError, WaitError
 from fournines.events import Event, Observer
-from fournines.hosts import Fleet
+from fournines.hosts import Fleet, lab
 from fournines.model.cloud import Cloud
+from fournines.model.resources import Package
+from fournines.model.steps import Stage
 from fournines.state import State
 
 
@@ -68,6 +70,14 @@ def _warn_about_fencing(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
                 observer(Event("note", service.name, remark.text))
 
 
+def _packages_by_host(stages: Iterable[Stage]) -> dict[str, set[str]]:
+    found: dict[str, set[str]] = {}
+    for stage in stages:
+        for part in stage.parts:
+            found.setdefault(part.host, set()).update(each.name for each in part.resources if isinstance(each, Package))
+    return found
+
+
 def build(
     cloud: Cloud,
     state: State,
@@ -91,7 +101,10 @@ def build(
     if warning := clouds_yaml.address_change_warning(cloud, state):
         observer(Event("note", "apply", warning))
     try:
-        stages = skip_hosts.stages_without(deploy.stages(replace(cloud, away=frozenset(without)), vault), without)
+        stages = deploy.stages(replace(cloud, away=frozenset(without)), vault)
+        if cloud.provider == "lab":
+            lab.extend(cloud, _packages_by_host(stages), state, observer, without)
+        stages = skip_hosts.stages_without(stages, without)
         outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without))
     except HostError as error:
         if {*error.hosts} <= {host.name for host in cloud.hosts if skip_hosts.skippable(host)}:

@@ -100,9 +100,15 @@ def _supports_update_none() -> bool:
 
 def failure(what: str, status: int, log: Path) -> NinesError:
     """The error for a failed build, with the tail of its log and a remedy."""
-    tail = "\n".join(_noteworthy(log.read_text(errors="replace").splitlines())[-12:])
+    tail, remedy = explain(log)
     message = f"building {what} failed (exit {status}); {log} ends with:\n{tail}"
-    return NinesError(message, _remedy(tail), code="IMAGE-BUILD-FAILED")
+    return NinesError(message, remedy, code="IMAGE-BUILD-FAILED")
+
+
+def explain(log: Path) -> tuple[str, str]:
+    """The tail of the log of a failed mmdebstrap or apt-get, and a remedy."""
+    tail = "\n".join(_noteworthy(log.read_text(errors="replace").splitlines())[-12:])
+    return tail, _remedy(tail)
 
 
 def _noteworthy(lines: list[str]) -> list[str]:
@@ -149,10 +155,10 @@ class Progress:
         return f"unpacked {self.unpacked}, configured {self.configured} of {self.total} packages"
 
 
-def run(argv: Sequence[str], log: Path, stage: str, observer: Observer) -> int:
+def run(argv: Sequence[str], log: Path, stage: str, observer: Observer, parser: Progress | None = None) -> int:
     """Run the command with its output in `log`, reporting progress every second, and return its exit status."""
     start = time.monotonic()
-    progress = Progress()
+    progress = parser or Progress()
     environment = {key: value for key, value in os.environ.items() if not key.startswith(("LC_", "LANG", "DEB"))}
     process = subprocess.Popen(
         argv,
@@ -178,9 +184,8 @@ def run(argv: Sequence[str], log: Path, stage: str, observer: Observer) -> int:
                 return process.wait(1)
             except subprocess.TimeoutExpired:
                 observer(Event("wait", stage, str(progress), seconds=elapsed))
-        raise NinesError(
-            f"the image build timed out after {BUILD_TIMEOUT_S:g} s", f"see {log}", code="IMAGE-BUILD-TIMEOUT"
-        )
+        message = f"{stage}: timed out after {BUILD_TIMEOUT_S:g} s, at: {progress}"
+        raise NinesError(message, f"see {log}", code="IMAGE-BUILD-TIMEOUT")
     finally:
         if process.poll() is None:
             # Killing the first process takes down its whole pid namespace.

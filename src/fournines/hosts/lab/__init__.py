@@ -4,6 +4,7 @@
     preflight  checks that this machine can run the lab
     image      the root file system with every package
     layers     configuration and identity layers over the image
+    packages   downloads the packages that an existing lab's image lacks
     network    bridges and veths in the lab's own namespaces
     links      cuts and restores a host's links
     machine    boots one host and cuts its power
@@ -13,8 +14,7 @@
     usage      CPU time per daemon
     weights    CPU weights for a saturated machine
 
-`up` and `down` are idempotent, and each repairs what a killed run of either left behind. Their caller holds the
-cloud's lock.
+`up`, `extend` and `down` are idempotent, and repair what a killed run left behind. Their caller holds the cloud's lock.
 """
 
 from __future__ import annotations
@@ -24,21 +24,23 @@ import ctypes
 import os
 import shutil
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
-from fournines.errors import NinesError
+from fournines.errors import NinesError, PreflightError
 from fournines.events import Event, Observer
 from fournines.hosts import Power, PowerState
 from fournines.hosts.lab import bmc, image, layers, network, preflight, weights
+from fournines.hosts.lab import packages as added_packages
 from fournines.hosts.lab.cgroups import LAB_RT_US, Group
 from fournines.hosts.lab.machine import Definition, DiskFile, Machine
 from fournines.hosts.lab.names import Names
+from fournines.hosts.lab.network import Nic
 from fournines.model.cloud import Cloud, Host
 from fournines.state import State
 
-__all__ = ["down", "exists", "leftovers", "power", "running", "ssh_key", "up"]
+__all__ = ["down", "exists", "extend", "leftovers", "power", "running", "ssh_key", "up"]
 
 # For Open vSwitch ports and for guests.
 _DEVICES = ("/dev/net/tun", "/dev/kvm")
@@ -60,16 +62,23 @@ def up(
     `packages` are Debian packages for the image, `masked` units that must never start by themselves, `smaller` a cloud
     to suggest if memory is short. Raises PreflightError before anything is created; HostError or NinesError if creating
     something fails.
+
+    An existing lab keeps its layers, also for new hosts, whatever `packages` and `masked` are: see `extend`.
     """
-    wanted = _recipe(cloud, state, image.recipe(packages))
+    existing = next(filter(None, (Machine.of(state, host.name).definition() for host in cloud.hosts)), None)
+    wanted = image.recipe(packages)
+    wanted = (existing and image.reusable(Path(existing.lower[-1]), wanted)) or wanted
     preflight.require(cloud, state, wanted, smaller)
     names = Names.of(state)
     _refuse_other_image(cloud, state, image.path_of(wanted))
     root = image.ensure(wanted, observer)
-    with image.locked(observer):
-        layers.clean_configuration(root.parent / "layers")
-        configuration = layers.configuration(root, masked, root.parent / "layers")
-    definitions = _definitions(cloud, names, (str(configuration), str(root)))
+    if existing and all(Path(layer).is_dir() for layer in existing.lower):
+        lower = existing.lower
+    else:
+        with image.locked(observer):
+            layers.clean_configuration(root.parent / "layers")
+            lower = (str(layers.configuration(root, masked, root.parent / "layers")), str(root))
+    definitions = _definitions(cloud, names, lower)
     _refuse_changed(state, definitions)
     _timed(observer, "networks", lambda: network.ensure_fabric(names, cloud.networks.values()))
     raise_inotify(len(cloud.hosts), observer)
@@ -86,6 +95,33 @@ def up(
         Group(names.scope).weigh(weights.of_lab(os.uname().release))
         observer(Event("done", "hosts", seconds=time.monotonic() - start))
         endpoints.result()
+
+
+def extend(
+    cloud: Cloud, packages: Mapping[str, Collection[str]], state: State, observer: Observer, skip: Collection[str] = ()
+) -> None:
+    """Prepare the running hosts for a deployment: add their new interfaces, and a source for the packages they lack.
+
+    `packages`: host -> its Debian packages. `skip`: hosts to leave alone. Only reads files if nothing is lacking.
+    """
+    names = Names.of(state)
+    for host in cloud.hosts:
+        machine = Machine.of(state, host.name)
+        old = machine.definition()
+        new = old.lacking(network.nics(names, cloud.networks, host.name, host.addresses)) if old else ()
+        if new and host.name not in skip and machine.power() == "on":
+            networks = [cloud.networks[nic.network] for nic in new]
+            if conflicts := network.conflicts(names, networks):
+                raise PreflightError("; ".join(conflicts), network.CONFLICT_REMEDY, code="LAB-UNSUPPORTED")
+            network.ensure_fabric(names, networks)
+            _add_nics(machine, new, observer)
+    added_packages.supply(state, packages, observer, skip)
+
+
+def _add_nics(machine: Machine, new: Sequence[Nic], observer: Observer) -> None:
+    machine.add_nics(new)
+    for nic in new:
+        observer(Event("change", "hosts", f"create interface {nic.name} with {nic.address}", machine.name))
 
 
 def _definitions(cloud: Cloud, names: Names, lower: tuple[str, ...]) -> Mapping[str, Definition]:
@@ -113,12 +149,6 @@ def _disks(host: Host) -> Iterable[DiskFile]:
             yield DiskFile(disk.db, disk.db_bytes or 0)
 
 
-def _recipe(cloud: Cloud, state: State, wanted: image.Recipe) -> image.Recipe:
-    """The recipe of the lab's existing image if it is reusable, else the wanted one."""
-    existing = next(filter(None, (Machine.of(state, host.name).definition() for host in cloud.hosts)), None)
-    return (existing and image.reusable(Path(existing.lower[-1]), wanted)) or wanted
-
-
 def _refuse_other_image(cloud: Cloud, state: State, root: Path) -> None:
     """Fail before spending minutes on an image that the existing lab could not use."""
     old = {host.name: Machine.of(state, host.name).definition() for host in cloud.hosts}
@@ -129,7 +159,7 @@ def _refuse_other_image(cloud: Cloud, state: State, root: Path) -> None:
 
 
 def _refuse_changed(state: State, definitions: Mapping[str, Definition]) -> None:
-    """A writable layer fits only its original lower layers, and a running host cannot change its interfaces."""
+    """A writable layer fits only its original lower layers, and a running host can only gain interfaces."""
     changed: list[str] = []
     for name, definition in definitions.items():
         machine = Machine.of(state, name)
@@ -137,7 +167,7 @@ def _refuse_changed(state: State, definitions: Mapping[str, Definition]) -> None
         if old and old.lower != definition.lower:
             changed.append(f"{name} uses a different configuration layer")
         elif old and machine.power() == "on":
-            if (old.nics, old.gateway) != (definition.nics, definition.gateway):
+            if old.gateway != definition.gateway or not {*old.nics} <= {*definition.nics}:
                 changed.append(f"{name} is running with different addresses")
             if definition.disks and not old.disks:
                 changed.append(f"{name} is running and was created without disks")
@@ -159,9 +189,13 @@ def _boot(cloud: Cloud, state: State, host: Host, definition: Definition, public
     if machine.mains_cut:
         observer(Event("note", "hosts", "restored mains power that a drill had left cut", host.name))
         machine.restore_mains()
-    if machine.power() == "off" or machine.definition() != definition:
+    if old := machine.definition():
+        _add_nics(machine, old.lacking(definition.nics), observer)
+    # The writable layer of a mounted overlay must not be changed from outside.
+    if machine.power() == "off":
         addresses = {one.name: one.management for one in cloud.hosts}
         layers.write_node(machine.folder / "upper", host.name, cloud.name, addresses, public_key)
+    if machine.power() == "off" or machine.definition() != definition:
         machine.define(definition)
     observer(Event("start", "hosts", "boot", host.name))
     machine.start()
@@ -284,6 +318,7 @@ def _remove_data(state: State) -> None:
     for path in (state.lab / "bmc.json", state.folder / "ssh" / "known_hosts"):
         # New hosts have new SSH host keys.
         path.unlink(missing_ok=True)
+    shutil.rmtree(added_packages.folder(state), ignore_errors=True)
     # Rename first, so that a killed run leaves no half-deleted host that could boot.
     removing = state.lab / ".removing"
     try:

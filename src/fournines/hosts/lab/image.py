@@ -92,21 +92,26 @@ class Recipe:
 
 def recipe(packages: Iterable[str]) -> Recipe:
     """The recipe of an image with these Debian packages besides the base. Raises NinesError for an invalid name."""
-    wanted = sorted({*BASE, *packages})
+    return Recipe(SUITE, valid_names([*BASE, *packages]))
+
+
+def valid_names(packages: Iterable[str]) -> tuple[str, ...]:
+    """The package names, sorted and unique. Raises NinesError for an invalid one."""
+    wanted = sorted({*packages})
     if invalid := [name for name in wanted if not re.fullmatch(r"[a-z0-9][a-z0-9+.-]+", name)]:
         raise NinesError(f"invalid Debian package name: {', '.join(invalid)}", code="IMAGE-BAD-NAME")
-    return Recipe(SUITE, tuple(wanted))
+    return tuple(wanted)
 
 
 def reusable(root: Path, wanted: Recipe) -> Recipe | None:
-    """The recipe of the image at `root`, if that image has the wanted suite and packages. This lets a lab keep its
-    image when a later release changes the hooks."""
+    """The recipe of the image at `root`, if that image has the wanted suite. This lets a lab keep its image when the
+    hooks change, or when the cloud needs more packages (`packages.py`)."""
     try:
         stored = json.loads((root.parent / "recipe.json").read_text())
         found = Recipe(stored["suite"], *(tuple(stored[key]) for key in ("packages", "excluded", "hooks")))
     except (OSError, ValueError, KeyError):
         return None
-    return found if found.suite == wanted.suite and {*wanted.packages} <= {*found.packages} else None
+    return found if found.suite == wanted.suite else None
 
 
 def path_of(wanted: Recipe) -> Path:

@@ -27,7 +27,7 @@ import os
 import subprocess
 import time
 from collections.abc import Collection, Generator, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Literal
 
@@ -121,6 +121,10 @@ class Definition:
     """Relative to the lab's other hosts."""
     loads_late: bool = False
     """See `weights.loads_late`."""
+
+    def lacking(self, nics: Sequence[Nic]) -> tuple[Nic, ...]:
+        """Those of the interfaces on whose networks the host has none."""
+        return tuple(nic for nic in nics if all(nic.network != own.network for own in self.nics))
 
 
 @dataclass(frozen=True, slots=True)
@@ -248,6 +252,20 @@ class Machine:
             self._off()
 
     # Links
+
+    def add_nics(self, nics: Sequence[Nic]) -> None:
+        """Add the interfaces that the host lacks, at once if it runs, and for every later boot. Idempotent."""
+        definition = self.definition()
+        if definition is None or not (new := definition.lacking(nics)):
+            return
+        with self._power_lock():
+            try:
+                if self.power() == "on":
+                    network.attach(self.names, self.name, new)
+            except NinesError as error:
+                raise self._failed("adding an interface", error) from error
+            # Last, so that the next run repeats what a killed one began.
+            self.define(replace(definition, nics=(*definition.nics, *new)))
 
     def cut_links(self, healed_after: float, networks: Collection[str] = ()) -> None:
         """Cut the links to these networks, by default to all, for at most `healed_after` seconds, even if the caller

@@ -26,6 +26,8 @@ from fournines.errors import NinesError
 from fournines.hosts.lab.names import Names, nic
 from fournines.model.cloud import Network
 
+CONFLICT_REMEDY = "change the network's cidr, or remove the conflicting network"
+
 _NETNS = Path("/run/netns")
 _MNT_DETACH = 2
 _USE_LOSS_BASED_TCP = 'now=/proc/sys/net/ipv4/tcp_congestion_control; grep -qx cubic "$now" || echo reno > "$now"'
@@ -212,6 +214,14 @@ def plug(names: Names, host: str, interfaces: Sequence[Nic], gateway: str | None
     netns = names.netns(host)
     _ensure_netns(netns)
     _ip("netns", "exec", netns, "sh", "-c", _USE_LOSS_BASED_TCP)
+    attach(names, host, interfaces)
+    if gateway:
+        _batch(netns, [f"route add default via {gateway}"])
+
+
+def attach(names: Names, host: str, interfaces: Sequence[Nic]) -> None:
+    """Add these interfaces to a host's existing namespace, replacing what a killed run left of them."""
+    _remove_ports(names, interfaces)
     inside: list[str] = []
     fabric: list[str] = []
     for one in interfaces:
@@ -222,9 +232,7 @@ def plug(names: Names, host: str, interfaces: Sequence[Nic], gateway: str | None
             f"address add {one.address} brd + dev {one.name}",
         ]
         fabric.append(f"link set {one.port} addrgenmode none master {nic(one.network)} up")
-    if gateway:
-        inside.append(f"route add default via {gateway}")
-    _batch(netns, inside)
+    _batch(names.netns(host), inside)
     _batch(names.fabric, fabric)
     for one in interfaces:
         if one.network in _OVS_NETWORKS:
@@ -254,7 +262,11 @@ def join(names: Names, interfaces: Sequence[Nic]) -> None:
 
 def unplug(names: Names, host: str, interfaces: Sequence[Nic]) -> None:
     """Remove a host's interfaces and its namespace, and with them every address, route and rule it ever set."""
+    _remove_ports(names, interfaces)
+    _remove_netns(names.netns(host))
+
+
+def _remove_ports(names: Names, interfaces: Sequence[Nic]) -> None:
     if _is_netns(names.fabric):
         ports = _links(names.fabric)
         _batch(names.fabric, [f"link del {one.port}" for one in interfaces if one.port in ports])
-    _remove_netns(names.netns(host))

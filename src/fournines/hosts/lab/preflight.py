@@ -120,7 +120,7 @@ def check(cloud: Cloud, state: State, wanted: image.Recipe, smaller: Smaller = l
     missing += _cgroups(state)
     if shutil.which("ip"):
         missing += [
-            Problem(text, "change the network's cidr, or remove the conflicting network")
+            Problem(text, network.CONFLICT_REMEDY)
             for text in network.conflicts(Names.of(state), cloud.networks.values())
         ]
     return missing

@@ -43,8 +43,8 @@ def old_root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return root
 
 
-@pytest.mark.parametrize("packages", [["haproxy", "galera-4"], ["haproxy"], []])
-def test_an_image_with_the_packages_is_reusable_despite_other_hooks(old_root: Path, packages: list[str]) -> None:
+@pytest.mark.parametrize("packages", [["haproxy", "galera-4"], ["haproxy"], [], ["etcd-server"]])
+def test_an_image_is_reusable_despite_other_packages_and_hooks(old_root: Path, packages: list[str]) -> None:
     wanted = image.recipe(packages)
     assert wanted.digest != OLD.digest
     assert image.reusable(old_root, wanted) == OLD
@@ -56,13 +56,8 @@ def test_the_reused_recipe_leads_to_the_same_image(old_root: Path) -> None:
     assert image.path_of(found) == old_root
 
 
-@pytest.mark.parametrize(
-    "wanted",
-    [image.recipe(["haproxy", "etcd-server"]), replace(image.recipe(["haproxy"]), suite="forky")],
-    ids=["another package", "another suite"],
-)
-def test_an_image_without_the_packages_or_suite_is_not_reusable(old_root: Path, wanted: image.Recipe) -> None:
-    assert image.reusable(old_root, wanted) is None
+def test_an_image_of_another_suite_is_not_reusable(old_root: Path) -> None:
+    assert image.reusable(old_root, replace(image.recipe(["haproxy"]), suite="forky")) is None
 
 
 @pytest.mark.parametrize("text", [None, "", '{"suite": "trixie"', '{"suite": "trixie", "packages": []}'])
