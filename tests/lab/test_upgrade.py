@@ -8,11 +8,12 @@ import time
 from ipaddress import IPv4Address
 
 import pytest
-from running_lab import REPOSITORY, RunningLab, wait_until
+from running_lab import NUMBER, REPOSITORY, RunningLab, wait_until, write_edited
 
 from fournines.clients.demo.ask import ask
 from fournines.clients.verify.client import clients
 from fournines.clients.verify.s3 import new_key, s3
+from fournines.hosts import run
 
 pytestmark = [
     pytest.mark.lab,
@@ -27,16 +28,21 @@ BUCKET = "before-upgrade"
 
 @pytest.fixture(scope="module")
 def released(file, lab_state, tmp_path_factory, request):
-    """The default lab with its guest, built by the release's source with today's libraries."""
+    """The release's default lab with its guest, built by the release's source with today's libraries.
+
+    It is then operated with today's cloud file, as after `git pull`.
+    """
     source = tmp_path_factory.mktemp("release")
-    archive = subprocess.run(["git", "archive", RELEASE, "src"], cwd=REPOSITORY, capture_output=True)
+    archive = subprocess.run(["git", "archive", RELEASE, "src", "clouds"], cwd=REPOSITORY, capture_output=True)
     assert archive.returncode == 0, f"this suite needs commit {RELEASE} in the clone: {archive.stderr.decode()}"
     subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
+    renamed = ("name: lab\n", "name: test\n"), ("10.71.", f"10.{NUMBER}.")
+    old_file = write_edited((source / "clouds/lab.yaml").read_text(), source / "test.yaml", *renamed)
     lab = RunningLab(file)
     lab.nines("down")
     try:
         up = subprocess.run(
-            [sys.executable, "-P", "-m", "fournines.cli", "up", file],
+            [sys.executable, "-P", "-m", "fournines.cli", "up", old_file],
             env=os.environ | {"PYTHONPATH": str(source / "src")},
             capture_output=True,
             text=True,
@@ -61,7 +67,11 @@ def guest(lab):
     return ask(address, timeout=60)
 
 
-def test_apply_keeps_the_guest_its_volume_the_objects_and_the_secrets(released):
+def new_packages(result):
+    return {(each["host"], each["subject"]) for each in result["changes"] if each["kind"] == "package"}
+
+
+def test_apply_adds_barbican_and_keeps_the_guest_its_volume_the_objects_and_the_secrets(released):
     folder = released.state.folder / "vault"
     keys = {path.name: path.read_bytes() for path in folder.iterdir() if path.suffix in (".pem", ".key")}
     secrets = json.loads((folder / "secrets.json").read_text())
@@ -73,7 +83,17 @@ def test_apply_keeps_the_guest_its_volume_the_objects_and_the_secrets(released):
     for key, data in objects.items():
         store.put_object(Bucket=BUCKET, Key=key, Body=data)
 
-    assert released.json("apply", timeout=2000)["changes"], "the release built the same hosts as today's code"
+    barbican = {(host.name, "barbican-api") for host in released.cloud.having("control")}
+    inits = {name: host.machine.leader() for name, host in released.fleet.items()}
+    assert barbican <= new_packages(released.json("plan"))
+
+    applied = released.json("apply", timeout=2000)
+
+    assert barbican <= new_packages(applied)
+    assert {each["service"]: each["ok"] for each in applied["verified"]}["barbican"] is True
+    assert {name: host.machine.leader() for name, host in released.fleet.items()} == inits, "no host was restarted"
+    for host in released.cloud.having("compute"):
+        assert f" {host.addresses['external']}/" in run(released.fleet[host.name], ["ip", "-brief", "address"])
 
     released.wait_healthy()
     after = guest(released)
