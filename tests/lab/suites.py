@@ -9,7 +9,7 @@ from pathlib import Path
 SUITES = {
     "lab": (
         "hosts, links, BMCs and the guest's image; apt; Ceph in racks",
-        ("lab", "links", "bare_packages", "guest_image", "ceph_racks"),
+        ("lab", "lab_growth", "links", "bare_packages", "guest_image", "ceph_racks"),
     ),
     "services": (
         "plan and apply, bad hosts, TLS, the firewall, each service's own checks",
