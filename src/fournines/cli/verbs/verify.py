@@ -61,7 +61,7 @@ def verify(
 ) -> None:
     """Test each API with a round trip: create, read, delete.
 
-    With --tempest, run OpenStack's own test suite instead.
+    Then creates and resizes a guest, for up to 5 minutes. With --tempest, runs OpenStack's own test suite instead.
 
     Exit 0: no round trip or test failed. 1: at least one failed, or no test ran.
     """
@@ -89,14 +89,14 @@ def verify(
         raise typer.Exit(_tempest(resolved, Request(selection, concurrency, admin), as_json, junit))
     state = State(resolved.name)
     with state.lock("verify"), watch(f"verify {resolved.name}") as observer:
-        found = verify(resolved, state.vault(), observer, seconds)
+        found = verify(resolved, state.vault(), observer, seconds, guests=True)
     ok = all(each.ok is not False for each in found)
     if as_json:
         typer.echo(json.dumps({"cloud": resolved.name, "ok": ok, "verified": [each.as_json() for each in found]}))
     else:
         for each in found:
             took = "" if each.seconds is None else f"{each.seconds:.1f} s"
-            head = f"{each.service:<10} {mark(each):<6} {took:>6}  "
+            head = f"{each.service:<12} {mark(each):<6} {took:>6}  "
             typer.echo(textwrap.fill(head + each.detail, 80, subsequent_indent=" " * len(head)))
     raise typer.Exit(0 if ok else 1)
 

@@ -151,7 +151,7 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         "rgw_keystone_admin_project": "service",
         "rgw_keystone_verify_ssl": True,
         # Not `reader`: this version has no read-only role.
-        "rgw_keystone_accepted_roles": "admin, member",
+        "rgw_keystone_accepted_roles": f"admin, member, {_RESELLER}",
         "rgw_keystone_accepted_admin_roles": _RESELLER,
         "rgw_keystone_token_cache_size": 1000 if small else 10_000,
         # Each project has its own bucket namespace.
