@@ -1,6 +1,6 @@
 """Builds the guest image from a kernel, BusyBox and our scripts. It is raw, because Ceph clones only raw images.
 
-    images/guest/HASH/disk.raw      the sparse disk: MBR, FAT with kernel and initrd, ext4 for the guest's data
+    images/guest/HASH/disk.raw      the sparse disk: MBR, FAT with kernel and initrd, ext4 for data, ext4 for /usr
     images/guest/HASH/recipe.json   the build inputs; HASH is their digest
     images/guest/HASH/build.log     the output of mmdebstrap
     images/guest/.build-HASH/, .lock, debs/   working files of `mmdebstrap`, separate from the lab image's
@@ -8,8 +8,8 @@
 Debian's packages are only unpacked, which takes seconds. Their mkfs and boot loader run in a chroot, so this machine
 needs only mmdebstrap. The image is never mounted: SYSLINUX installs into a file.
 
-The disk boots by BIOS as `/dev/vda` (virtio-blk) on a machine with at least 96 MB. It may be larger than the image, as
-a volume is; the space after the second partition is unused.
+The disk boots by BIOS as `/dev/vda` (virtio-blk) or `/dev/sda` (virtio-scsi) on a machine with at least 96 MB. It may
+be larger than the image, as a volume is; the space after the third partition is unused.
 """
 
 from __future__ import annotations
@@ -20,18 +20,28 @@ import json
 import os
 import shutil
 import time
-from dataclasses import asdict, dataclass
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field
 from importlib.resources import files
 from pathlib import Path
 
-from fournines.clients.demo.guest import cpio, disk, modules
+from fournines.clients.demo.guest import cpio, disk, modules, usr
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
 from fournines.hosts import mmdebstrap
 from fournines.state import images_folder
 
+SSH_USER = "nines"
+"""Logs in with the server's key pair, has no password, and may use `sudo`."""
+PROPERTIES: Mapping[str, str] = {
+    "hw_rng_model": "virtio",
+    # The default USB controller wakes qemu 1,000 times a second, and this guest has no driver to suspend it.
+    "hw_input_bus": "virtio",
+}
+"""The Glance properties that the image needs."""
+
 _STAGE = "guest"
-_FORMAT = 1
+_FORMAT = 2
 """Increment when the same recipe produces a different image."""
 _PACKAGES = (
     "base-files",
@@ -43,6 +53,7 @@ _PACKAGES = (
     "linux-image-cloud-amd64",
     "mtools",
     "syslinux",
+    *usr.PACKAGES,
 )
 _MODULES = (
     "virtio_net",
@@ -56,6 +67,8 @@ _MODULES = (
     "evdev",
 )
 """Loadable or built in, depending on the kernel. The last two are for the power button."""
+_SCSI_MODULES = ("virtio_scsi", "sd_mod")
+"""For a boot disk with hw_disk_bus=scsi. Other guests neither unpack nor load them."""
 _PARAMETERS = (
     "console=ttyS0",
     "quiet",
@@ -77,8 +90,28 @@ _PARAMETERS = (
     "cryptomgr.notests",
     "initcall_blacklist=tracer_init_tracefs,trace_eval_init,xdp_metadata_init,bpf_tcp_ca_kfunc_init,jent_mod_init",
 )
-_PARTITIONS = (disk.Partition(disk.FAT16, 31), disk.Partition(disk.LINUX, 16))
+_PARTITIONS = (disk.Partition(disk.FAT16, 18), disk.Partition(disk.LINUX, 16), disk.Partition(disk.LINUX, 13))
 _SIGNATURE = 0x6E696E65
+
+_ETC = {
+    "passwd": f"root:*:0:0::/:/bin/sh\n{SSH_USER}:*:1000:1000::/home/{SSH_USER}:/bin/sh\n",
+    "group": f"root:x:0:\n{SSH_USER}:x:1000:\n",
+    "hosts": "127.0.0.1 localhost\n::1 localhost\n",
+    # What mount tries without -t, including the types whose modules are not loaded yet.
+    "filesystems": "ext4\niso9660\nvfat\n",
+}
+_LINKS = {
+    "init": "bin/busybox",
+    "bin/sh": "busybox",
+    "bin/curl": "/lib/guest/curl.sh",
+    "bin/sudo": "/lib/guest/sudo.sh",
+    "etc/mtab": "/proc/mounts",
+    "home": "data/home",
+    "lib64": "usr/lib64",
+    "sbin": "usr/sbin",
+    "tmp": "data/tmp",
+    "var/run": "/run",
+}
 
 _TOOLS = """\
 set -e
@@ -105,6 +138,12 @@ class Recipe:
     inside: dict[str, str]
     """Files of `inside/`: name -> text."""
     format: int = _FORMAT
+    scsi_modules: tuple[str, ...] = _SCSI_MODULES
+    usr_modules: tuple[str, ...] = usr.MODULES
+    etc: dict[str, str] = field(default_factory=_ETC.copy)
+    """Files of /etc: name -> text."""
+    links: dict[str, str] = field(default_factory=_LINKS.copy)
+    """Symlinks of the initrd: path -> target."""
 
     @property
     def digest(self) -> str:
@@ -117,8 +156,9 @@ class Recipe:
 def recipe() -> Recipe:
     folder = files("fournines.clients.demo.guest").joinpath("inside")
     inside = {one.name: one.read_text(encoding="utf-8") for one in folder.iterdir() if one.is_file()}
-    boot, data = _PARTITIONS
+    boot, data, programs = _PARTITIONS
     tools = _TOOLS.format(hidden=disk.FIRST * disk.MIB // disk.SECTOR, boot=boot.size * 1024, data=data.size)
+    tools += usr.SCRIPT.format(size=programs.size)
     return Recipe("trixie", _PACKAGES, _MODULES, _PARAMETERS, _PARTITIONS, tools, inside)
 
 
@@ -171,6 +211,7 @@ def _build(wanted: Recipe, observer: Observer) -> None:
     kernel = _only(root / "boot", "vmlinuz-*")
     kernel.rename(work / "vmlinuz")
     (work / "initrd").write_bytes(gzip.compress(initrd(wanted, root), mtime=0))
+    usr.add_modules(work / "usr", _only(root / "usr/lib/modules", "*"), wanted.usr_modules)
     (work / "syslinux.cfg").write_text(
         f"DEFAULT guest\nLABEL guest\n LINUX vmlinuz\n INITRD initrd\n APPEND {' '.join(wanted.parameters)}\n"
     )
@@ -187,7 +228,7 @@ def _build(wanted: Recipe, observer: Observer) -> None:
             code="DEMO-IMAGE-BUILD-FAILED",
         )
     code = (root / "usr/lib/SYSLINUX/mbr.bin").read_bytes()
-    parts = zip(wanted.partitions, (work / "boot.fat", work / "data.ext4"), strict=True)
+    parts = zip(wanted.partitions, (work / "boot.fat", work / "data.ext4", work / "usr.ext4"), strict=True)
     disk.write(staging / "disk.raw", disk.boot_record(code, _SIGNATURE, wanted.partitions), list(parts))
     shutil.rmtree(root)
     staging.rename(folder() / wanted.digest)
@@ -196,28 +237,20 @@ def _build(wanted: Recipe, observer: Observer) -> None:
 
 def initrd(wanted: Recipe, root: Path) -> bytes:
     """The initramfs, which stays the guest's root file system. `root` has the unpacked packages."""
-    loaded = modules.needed(_only(root / "usr/lib/modules", "*"), wanted.modules)
+    kernel = _only(root / "usr/lib/modules", "*")
+    loaded = modules.needed(kernel, wanted.modules)
+    scsi = {name: module for name, module in modules.needed(kernel, wanted.scsi_modules).items() if name not in loaded}
     scripts = {name: text.encode() for name, text in wanted.inside.items() if name.endswith(".sh")}
     handlers = {"status.sh": "index.cgi", "write.sh": "write", "renew.sh": "renew", "disks.sh": "disks"}
-    folders = (
-        "bin",
-        "data",
-        "dev",
-        "etc",
-        "etc/acpi",
-        "etc/acpi/PWRF",
-        "lib",
-        "lib/guest",
-        "lib/modules",
-        "proc",
-        "run",
-    )
+    top = ("bin", "data", "dev", "etc", "lib", "mnt", "proc", "run", "sys", "usr", "var", "www")
     return cpio.archive(
         [
-            *(cpio.folder(path) for path in (*folders, "sys", "tmp", "www", "www/cgi-bin")),
-            cpio.file("bin/busybox", (root / "usr/bin/busybox").read_bytes(), 0o755),
-            cpio.link("bin/sh", "busybox"),
-            cpio.link("init", "bin/busybox"),
+            *(cpio.folder(path) for path in top),
+            *(cpio.folder(path) for path in ("etc/acpi", "etc/acpi/PWRF", "lib/guest", "lib/modules", "www/cgi-bin")),
+            # Setuid for ping. Most other applets drop the privilege.
+            cpio.file("bin/busybox", (root / "usr/bin/busybox").read_bytes(), 0o4755),
+            *(cpio.link(path, target) for path, target in wanted.links.items()),
+            *(cpio.file(f"etc/{name}", text.encode()) for name, text in wanted.etc.items()),
             cpio.file("etc/inittab", wanted.inside["inittab"].encode()),
             # BusyBox's acpid runs this when the power button is pressed.
             cpio.file("etc/acpi/PWRF/00000080", b"#!/bin/sh\npoweroff\n", 0o755),
@@ -226,6 +259,9 @@ def initrd(wanted: Recipe, root: Path) -> bytes:
             *(cpio.link(f"www/cgi-bin/{name}", f"/lib/guest/{script}") for script, name in handlers.items()),
             cpio.file("lib/modules/order", "".join(f"{name}.ko\n" for name in loaded).encode()),
             *(cpio.file(f"lib/modules/{name}.ko", module) for name, module in loaded.items()),
+            cpio.file("lib/modules/order-scsi", "".join(f"{name}.ko.xz\n" for name in scsi).encode()),
+            *(cpio.file(f"lib/modules/{name}.ko.xz", modules.compressed(module)) for name, module in scsi.items()),
+            cpio.link(f"lib/modules/{kernel.name}", f"/usr/lib/modules/{kernel.name}"),
         ]
     )
 

@@ -38,6 +38,11 @@ def needed(kernel: Path, names: Iterable[str]) -> dict[str, bytes]:
     return found
 
 
+def compressed(module: bytes) -> bytes:
+    """The module as .ko.xz. The kernel's decoder knows only CRC32, and allocates the whole dictionary."""
+    return lzma.compress(module, check=lzma.CHECK_CRC32, filters=[{"id": lzma.FILTER_LZMA2, "dict_size": 1 << 20}])
+
+
 def depends(module: bytes) -> list[str]:
     """The dependencies in the module's .modinfo section."""
     match = re.search(rb"\0depends=([^\0]*)\0", module)

@@ -16,6 +16,7 @@ def test_the_digest_follows_every_script() -> None:
     made = image.recipe()
     assert made.digest == image.recipe().digest
     scripts = ("init", "dhcp", "count", "metadata", "status", "write", "renew", "disks", "since")
+    scripts += ("identity", "ssh", "login", "sudo", "curl")
     assert {"inittab", *(f"{name}.sh" for name in scripts)} == set(made.inside)
     for name, text in made.inside.items():
         changed = dataclasses.replace(made, inside={**made.inside, name: text + "\n"})
@@ -29,6 +30,14 @@ def test_every_referenced_script_exists() -> None:
     assert all(text.startswith("#!/bin/sh\n") for name, text in made.inside.items() if name.endswith(".sh"))
     called = {word for text in made.inside.values() for word in re.findall(r"/lib/guest/([a-z.]+)", text)}
     assert {"since.sh", "renew.sh"} <= called <= {*made.inside}
+
+
+def test_links_lead_to_scripts_and_no_account_has_a_password() -> None:
+    made = image.recipe()
+    linked = {target.removeprefix("/lib/guest/") for target in made.links.values() if target.startswith("/lib/guest/")}
+    assert {"sudo.sh", "curl.sh"} <= linked <= {*made.inside}
+    accounts = dict(line.split(":")[:2] for line in made.etc["passwd"].splitlines())
+    assert accounts == {"root": "*", image.SSH_USER: "*"}
 
 
 def test_the_disk_is_at_most_64_mib() -> None:

@@ -8,8 +8,9 @@ say() { # the count, a number or null; since when, in seconds of uptime; what is
 
 words() { printf %s "$1" | tr -c 'A-Za-z0-9./: -' ' '; }
 
+read -r device </run/device
 read -r at _ </proc/uptime
-until grep -q ' /data ' /proc/mounts || wrong=$(mount -t ext4 -o noatime,errors=remount-ro /dev/vda2 /data 2>&1); do
+until grep -q ' /data ' /proc/mounts || wrong=$(mount -t ext4 -o noatime,errors=remount-ro "${device}2" /data 2>&1); do
     say null "$at" "$(words "$wrong")"
     sleep 1
 done

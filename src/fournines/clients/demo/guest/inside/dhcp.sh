@@ -30,6 +30,11 @@ bound | renew)
         esac
         shift 2
     done
+    # udhcpc has checked these names. One write, and no process: this delays the first answer.
+    resolver=${search:-$domain}
+    resolver=${resolver:+search $resolver\\n}
+    for server in $dns; do resolver="${resolver}nameserver $server\\n"; done
+    printf %b "$resolver" >/etc/resolv.conf
     if [ ! -e /run/named ] && [ -n "$hostname" ]; then
         hostname "$(printf %s "$hostname" | tr -cd 'A-Za-z0-9.-')"
     fi

@@ -1,6 +1,7 @@
 #!/bin/sh
-# GET /. Every file that it reads is whole: each was renamed into its place.
-read -r hostname </proc/sys/kernel/hostname
+# GET /. Every file that it reads is whole: each was renamed into its place, or written at once.
+read -r hostname 2>/dev/null </run/named
+[ -n "$hostname" ] || read -r hostname </proc/sys/kernel/hostname
 read -r boot </proc/sys/kernel/random/boot_id
 read -r uptime _ </proc/uptime
 read -r uuid 2>/dev/null </run/uuid
