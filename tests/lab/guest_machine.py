@@ -9,11 +9,14 @@ import os
 import resource
 import socket
 import subprocess
+import sys
 import threading
 import time
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
+
+from dhcp_server import Server
 
 from fournines.clients.demo.guest import status
 from fournines.clients.demo.guest.status import GuestStatus
@@ -23,6 +26,20 @@ TIMEOUT_S = 120.0
 """Seconds for any wait: on shared cores a boot takes ten times as long as on idle ones."""
 
 _Found = TypeVar("_Found")
+_METADATA_SERVICE = """\
+import sys
+from pathlib import Path
+
+folder = Path(sys.argv[0]).parent
+method, path, _ = sys.stdin.readline().split()
+headers = dict(line.lower().split(": ", 1) for line in iter(lambda: sys.stdin.readline().strip(), ""))
+file = folder / path.rpartition("/")[2]
+if method == "POST":
+    file.write_text(sys.stdin.read(int(headers["content-length"])))
+body = file.read_text() if method == "GET" and file.is_file() else ""
+code = "200 OK" if file.is_file() else "404 Not Found"
+print(f"HTTP/1.0 {code}\\r\\nContent-Length: {len(body)}\\r\\n\\r\\n{body}", end="")
+"""
 
 
 def free_port(kind: socket.SocketKind = socket.SOCK_STREAM) -> int:
@@ -34,8 +51,11 @@ def free_port(kind: socket.SocketKind = socket.SOCK_STREAM) -> int:
 class Machine:
     """One QEMU process. `console` collects its serial output."""
 
-    def __init__(self, disk: Path, net: str, port: int = 0) -> None:
+    def __init__(
+        self, disk: Path, net: str, port: int = 0, ssh_port: int = 0, extra: Sequence[str] = (), bus: str = "blk"
+    ) -> None:
         self._port = port
+        self.ssh_port = ssh_port
         self._control = f"{disk}.qmp"
         self.console: list[str] = []
         self.started = time.monotonic()
@@ -45,8 +65,11 @@ class Machine:
                 *("-machine", "pc", "-accel", "tcg,tb-size=256", "-m", "96", "-display", "none"),
                 *("-serial", "stdio", "-monitor", "none", "-no-reboot"),
                 *("-qmp", f"unix:{disk}.qmp,server=on,wait=off"),
-                *("-drive", f"file={disk},format=raw,if=virtio,werror=report"),
+                *("-drive", f"file={disk},format=raw,if=none,id=boot,werror=report"),
+                *(("-device", "virtio-scsi-pci") if bus == "scsi" else ()),
+                *("-device", f"{'scsi-hd' if bus == 'scsi' else 'virtio-blk-pci'},drive=boot,bootindex=0"),
                 *("-netdev", f"{net},id=net", "-device", "virtio-net-pci,netdev=net"),
+                *extra,
             ],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -72,8 +95,13 @@ class Machine:
     def power_button(self) -> None:
         """Press the ACPI power button, as Nova does, and wait until the guest has powered off."""
         self._qmp("system_powerdown", {})
-        self._process.wait(TIMEOUT_S)
+        self.wait_exit()
+
+    def wait_exit(self) -> int:
+        """QEMU's exit status, once the guest has powered off or asked for a reset."""
+        code = self._process.wait(TIMEOUT_S)
         self._reader.join(10)
+        return code
 
     def fail_writes(self) -> None:
         """Make every further disk write fail, by a file size limit of 0."""
@@ -89,6 +117,16 @@ class Machine:
         """Hot-unplug that disk, and wait until the guest has released it."""
         self._qmp("device_del", {"id": "plugged"}, until="DEVICE_DELETED")
         self._qmp("blockdev-del", {"node-name": "plugged"})
+
+    def plug_nic(self, mac: str, network: str) -> None:
+        """Hot-plug a NIC on an isolated network of its own, as Nova attaches a port."""
+        self._qmp("netdev_add", {"type": "user", "id": "second", "restrict": True, "net": network})
+        self._qmp("device_add", {"driver": "virtio-net-pci", "id": "plugged", "netdev": "second", "mac": mac})
+
+    def unplug_nic(self) -> None:
+        """Hot-unplug that NIC, and wait until the guest has released it."""
+        self._qmp("device_del", {"id": "plugged"}, until="DEVICE_DELETED")
+        self._qmp("netdev_del", {"id": "second"})
 
     def _qmp(self, command: str, arguments: dict[str, Any], until: str = "") -> None:
         """Run a QMP command. Waits for its response, and for the plugged device's event `until` if given."""
@@ -151,15 +189,43 @@ class Machine:
 
 
 @contextlib.contextmanager
-def machine(disk: Path, *more: str, net: str = "") -> Generator[Machine]:
-    """Boot that disk, and kill QEMU on exit. `more`: options for QEMU's user network, which `net` replaces."""
-    port = free_port()
-    user_net = ",".join(["user", "restrict=on", f"hostfwd=tcp:127.0.0.1:{port}-:80", *more])
-    guest = Machine(disk, net or user_net, port)
+def machine(
+    disk: Path, *more: str, net: str = "", relay: Server | None = None, extra: Sequence[str] = (), bus: str = "blk"
+) -> Generator[Machine]:
+    """Boot that disk from virtio-`bus`, and kill QEMU on exit.
+
+    `more`: options for QEMU's user network, which `net` replaces. `relay`: a server to put between the guest and
+    that network. `extra`: arguments for QEMU.
+    """
+    port, ssh_port = free_port(), free_port()
+    forwards = (f"hostfwd=tcp:127.0.0.1:{port}-:80", f"hostfwd=tcp:127.0.0.1:{ssh_port}-:22")
+    user_net = ",".join(["user", "restrict=on", *forwards, *more])
+    if relay:
+        net = f"socket,udp=127.0.0.1:{relay.port},localaddr=127.0.0.1:{free_port(socket.SOCK_DGRAM)}"
+        relay.uplink = ("127.0.0.1", free_port(socket.SOCK_DGRAM))
+        behind = (
+            f"{user_net},id=user",
+            f"socket,udp=127.0.0.1:{relay.port},localaddr=127.0.0.1:{relay.uplink[1]},id=relay",
+            "hubport,hubid=0,netdev=user,id=to-user",
+            "hubport,hubid=0,netdev=relay,id=to-relay",
+        )
+        extra = (*extra, *(word for netdev in behind for word in ("-netdev", netdev)))
+    guest = Machine(disk, net or user_net, port, ssh_port, extra, bus)
     try:
         yield guest
     finally:
         guest.power_loss()
+
+
+def metadata_service(folder: Path, files: dict[str, str]) -> tuple[str, str]:
+    """Options for `machine`: QEMU answers the guest's metadata requests itself, from `folder`.
+
+    A path's last part names the file. A POST writes it.
+    """
+    folder.mkdir()
+    for name, text in {**files, "service.py": _METADATA_SERVICE}.items():
+        (folder / name).write_text(text)
+    return "net=169.254.169.0/24", f"guestfwd=tcp:169.254.169.254:80-cmd:{sys.executable} -IS {folder}/service.py"
 
 
 def copy_disk(image: Path, to: Path, size: int | None = None) -> Path:

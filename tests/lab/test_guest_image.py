@@ -9,16 +9,17 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
 import pytest
 from dhcp_server import CLIENT, SERVER, Server
-from guest_machine import TIMEOUT_S, copy_disk, free_port, machine
+from guest_login import Login, config_drive, key_pair, meta_data
+from guest_machine import TIMEOUT_S, copy_disk, free_port, machine, metadata_service
 from running_lab import REPOSITORY
 
 from fournines.clients.demo.guest import image, status
@@ -32,19 +33,13 @@ pytestmark = [
 GIB = 1 << 30
 UUID = "d8e02d56-2648-49a3-bf97-6be8f1204f38"
 METADATA = {"uuid": UUID, "meta": {"uuid": "0", "hostname": "wrong"}, "hostname": "g1.novalocal", "name": "g1"}
-ANSWER = """\
-import sys
-while sys.stdin.readline().strip():
-    pass
-body = sys.argv[1]
-print(f"HTTP/1.0 200 OK\\r\\nContent-Length: {len(body)}\\r\\n\\r\\n{body}", end="")
-"""
 
 
 @pytest.fixture(scope="module")
 def guest_image(lab_state: None) -> Path:
-    if not shutil.which("qemu-system-x86_64"):
-        subprocess.run([REPOSITORY / "scripts/system-packages", "qemu-system-x86"], check=True, timeout=600)
+    for program, package in (("qemu-system-x86_64", "qemu-system-x86"), ("genisoimage", "genisoimage")):
+        if not shutil.which(program):
+            subprocess.run([REPOSITORY / "scripts/system-packages", package], check=True, timeout=600)
     return image.ensure(silent)
 
 
@@ -145,12 +140,7 @@ def test_hot_plugged_disks_are_listed(guest_image: Path, tmp_path: Path) -> None
 
 def test_metadata_sets_the_hostname_and_a_failed_write_is_not_acknowledged(guest_image: Path, tmp_path: Path) -> None:
     disk = copy_disk(guest_image, tmp_path / "disk.raw", GIB)
-    (tmp_path / "answer.py").write_text(ANSWER)
-    (tmp_path / "answer").write_text(
-        f"#!/bin/sh\nexec {sys.executable} {tmp_path}/answer.py '{json.dumps(METADATA)}'\n"
-    )
-    (tmp_path / "answer").chmod(0o755)
-    more = ("net=169.254.169.0/24", f"guestfwd=tcp:169.254.169.254:80-cmd:{tmp_path}/answer")
+    more = metadata_service(tmp_path / "metadata", {"meta_data.json": json.dumps(METADATA)})
     with machine(disk, *more) as guest:
         named = guest.wait_status("metadata", lambda seen: seen.uuid is not None)
         assert (named.hostname, named.uuid) == ("g1.novalocal", UUID)
@@ -193,5 +183,161 @@ def test_dhcp_is_retried_sets_mtu_and_routes_and_renews(guest_image: Path, tmp_p
             # A renewal does not interrupt service, so the guest became ready only once.
             assert len([line for line in guest.console if "nines guest: ready" in line]) == 1
             assert not [line for line in guest.console if "not found" in line or "RTNETLINK" in line or "ip:" in line]
+    finally:
+        server.close()
+
+
+def test_only_the_key_pair_logs_in_and_tempests_commands_work(guest_image: Path, tmp_path: Path) -> None:
+    key, other = key_pair(tmp_path / "key", "ecdsa"), key_pair(tmp_path / "other", "ed25519")
+    name = "tempest-" + "x" * 55
+    told = meta_data(UUID, f"{name}.novalocal", key, {"public_keys": other.with_suffix(".pub").read_text()})
+    service = metadata_service(tmp_path / "metadata", {"meta_data.json": told, "public-ipv4": "192.0.2.7"})
+    with machine(copy_disk(guest_image, tmp_path / "disk.raw"), *service) as guest:
+        guest.wait_status("counting", lambda seen: bool(seen.counter))
+        login = Login(guest, key)
+        with ThreadPoolExecutor(3) as pool:
+            assert list(pool.map(Login.wait, [login] * 3)) == [image.SSH_USER] * 3
+        assert "Permission denied (publickey)" in Login(guest, other).attempt("true").stderr
+        assert "Permission denied (publickey)" in Login(guest, key, "root").attempt("true").stderr
+        assert login.run("hostname; grep -c ^processor /proc/cpuinfo; id -u; sudo id -u").split() == [
+            name,
+            "1",
+            "1000",
+            "0",
+        ]
+        assert guest.status().hostname == f"{name}.novalocal"
+        assert login.attempt("tty", "-tt").stdout.startswith("/dev/pts/")
+        assert login.attempt("sudo sh -c 'exit 7'").returncode == 7
+        assert "1 packets received" in login.run("ping -c1 -w5 -s56 169.254.169.2")
+
+        url = "http://169.254.169.254/latest/meta-data"
+        assert login.run(f"curl -V >/dev/null; curl {url}/public-ipv4") == "192.0.2.7"
+        assert login.run(f"curl -sS -m 60 -H 'Accept: */*' -o got {url}/public-ipv4; cat got") == "192.0.2.7"
+        login.run(f"curl -X POST -d 'a b' {url}/password")
+        assert (tmp_path / "metadata/password").read_text() == "a b"
+        wrong = (f"curl {url}/absent", f"curl -X PUT {url}", f"curl -I {url}", "curl -d", "sudo -u x id", "sudo")
+        assert login.run("".join(f"{command} || echo $?; " for command in wrong)).split() == list("122211")
+
+        login.run('sudo sh -c "echo hello >/dev/console"')
+        guest.wait_line("hello")
+        assert not [line for line in guest.console if "not found" in line or "cannot" in line]
+
+
+def test_volumes_and_ports_are_hot_plugged_used_and_removed(guest_image: Path, tmp_path: Path) -> None:
+    key, volume = key_pair(tmp_path / "key", "ed25519"), tmp_path / "volume.raw"
+    volume.touch()
+    os.truncate(volume, GIB)
+    service = metadata_service(tmp_path / "metadata", {"meta_data.json": meta_data(UUID, "g1", key)})
+    with machine(copy_disk(guest_image, tmp_path / "disk.raw"), *service) as guest:
+        login = Login(guest, key)
+        login.wait()
+        for kind in ("vfat", "ext4"):
+            guest.plug(volume, UUID)
+            login.until("lsblk -lb --nodeps", rf"vdb +\S+ +0 +{GIB} +0 disk")
+            login.run(f"sudo mkfs -t {kind} /dev/vdb; sudo mkdir -p /mnt/vdb; sudo mount /dev/vdb /mnt/vdb")
+            login.run(f'sudo sh -c "echo {kind} > /mnt/vdb/timestamp; sync"; sudo umount /mnt/vdb')
+            guest.unplug()
+            assert login.run("lsblk --nodeps --noheadings --output NAME | grep vd") == "vda\n"
+            guest.plug(volume, UUID)
+            login.until("cat /sys/block/vdb/serial", UUID[:20])
+            read = "sudo mount /dev/vdb /mnt; cat /mnt/timestamp; sudo umount /mnt; blkid -s TYPE -o value /dev/vdb"
+            assert login.run(read).split() == [kind, kind]
+            guest.unplug()
+        mac = "fa:16:3e:00:00:01"
+        for _ in range(2):
+            guest.plug_nic(mac, "10.6.0.0/24")
+            login.until(f"ip -o link | awk '/{mac}/ {{print $2}}'", "eth1:")
+            login.run("sudo ip addr add 10.6.0.9/24 dev eth1; sudo ip link set eth1 up")
+            login.until("sudo ping -I eth1 -c1 -w1 -s56 10.6.0.2", "1 packets received")
+            guest.unplug_nic()
+            assert mac not in login.run("ip address")
+
+
+def test_files_survive_a_reboot_and_a_snapshot_but_keys_stay_with_their_server(
+    guest_image: Path, tmp_path: Path
+) -> None:
+    key, other = key_pair(tmp_path / "key", "rsa"), key_pair(tmp_path / "other", "ed25519")
+    disk = copy_disk(guest_image, tmp_path / "disk.raw")
+    service = metadata_service(tmp_path / "metadata", {"meta_data.json": meta_data(UUID, "g1", key)})
+    host_key = "sudo dropbearkey -y -f /run/ssh/host_key | grep Fingerprint"
+    with machine(disk, *service) as guest:
+        login = Login(guest, key)
+        login.wait()
+        stamp = login.run('sudo sh -c "date > /tmp/timestamp; sync"; sudo cat /tmp/timestamp')
+        first = login.run(host_key)
+        snapshot = copy_disk(disk, tmp_path / "snapshot.raw")
+        # Not synced, and a process keeps the partition busy.
+        login.run("echo kept > test_file; setsid sleep 600 >/dev/null 2>&1 &")
+        guest.power_button()
+    with machine(disk, *service) as guest:
+        login = Login(guest, key)
+        login.wait()
+        assert login.run(f"cat /tmp/timestamp test_file; {host_key}") == f"{stamp}kept\n{first}"
+        login.attempt("sudo reboot")
+        assert guest.wait_exit() == 0
+    service = metadata_service(tmp_path / "second", {"meta_data.json": meta_data("0" + UUID[1:], "g2", other)})
+    with machine(snapshot, *service) as guest:
+        login = Login(guest, other)
+        login.wait()
+        assert login.run("sudo cat /tmp/timestamp") == stamp
+        assert login.run(host_key) != first
+        assert "Permission denied" in Login(guest, key).attempt("true").stderr
+
+
+@pytest.mark.parametrize(
+    ("bus", "hardware"),
+    [
+        ("blk", ("-device", "ide-cd,drive=config,bus=ide.0")),
+        ("blk", ("-machine", "q35", "-device", "ide-cd,drive=config,bus=ide.0")),
+        ("scsi", ("-device", "scsi-cd,drive=config")),
+    ],
+    ids=["ide", "sata", "scsi"],
+)
+def test_a_config_drive_gives_key_and_name_without_a_metadata_service(
+    guest_image: Path, tmp_path: Path, bus: str, hardware: tuple[str, ...]
+) -> None:
+    key = key_pair(tmp_path / "key", "ed25519")
+    told = meta_data(UUID, "g1.novalocal", key)
+    extra = (*config_drive(tmp_path / "drive", told), *hardware)
+    with machine(copy_disk(guest_image, tmp_path / "disk.raw"), extra=extra, bus=bus) as guest:
+        login = Login(guest, key)
+        login.wait()
+        seen = guest.wait_status("counting", lambda seen: bool(seen.counter))
+        assert (seen.hostname, seen.uuid) == ("g1.novalocal", UUID)
+        device = login.run("blkid -L config-2 -o device").strip()
+        read = f"sudo mount {device} /mnt; sudo cat /mnt/openstack/latest/meta_data.json; sudo umount /mnt"
+        assert login.run(read) == told
+        assert ("\nsda " in login.run("lsblk -S")) == (bus == "scsi")
+
+
+def test_a_login_is_refused_until_metadata_answers(guest_image: Path, tmp_path: Path) -> None:
+    key = key_pair(tmp_path / "key", "ed25519")
+    with machine(copy_disk(guest_image, tmp_path / "disk.raw"), *metadata_service(tmp_path / "metadata", {})) as guest:
+        guest.wait_status("counting", lambda seen: bool(seen.counter))
+        login = Login(guest, key)
+        assert login.attempt("true").returncode == 255
+        assert "metadata" in guest.wait_line("no login yet")
+        (tmp_path / "metadata/meta_data.json").write_text(meta_data(UUID, "g1", key))
+        assert login.wait() == image.SSH_USER
+
+
+def test_names_resolve_and_a_signal_renews_the_name_servers(guest_image: Path, tmp_path: Path) -> None:
+    key, gateway = key_pair(tmp_path / "key", "ed25519"), IPv4Address("10.5.0.1")
+    options = {1: bytes([255, 255, 255, 0]), 6: SERVER.packed, 15: b"lab.test", 51: (3600).to_bytes(4, "big")}
+    server = Server(options, ignore_first=0, names={"peer.lab.test": gateway})
+    extra = (*config_drive(tmp_path / "drive", meta_data(UUID, "g1", key)), "-device", "ide-cd,drive=config")
+    network = ("net=10.5.0.0/24", f"host={gateway}", f"dhcpstart={CLIENT}")
+    try:
+        with machine(copy_disk(guest_image, tmp_path / "disk.raw"), *network, relay=server, extra=extra) as guest:
+            login = Login(guest, key)
+            login.wait()
+            assert login.run("cat /etc/resolv.conf") == f"search lab.test\nnameserver {SERVER}\n"
+            assert f"Address: {gateway}" in login.run("nslookup peer.lab.test")
+            assert f"bytes from {gateway}" in login.run("ping -c1 -w5 peer")
+            server.options = {**options, 6: bytes([10, 5, 0, 8, 10, 5, 0, 9]), 119: b"\1a\4test\0\1b\4test\0"}
+            login.run("sudo /bin/kill -USR1 $(cat /var/run/udhcpc.eth0.pid)")
+            guest.wait_line("renewed 1 times")
+            wanted = "search a.test b.test\nnameserver 10.5.0.8\nnameserver 10.5.0.9\n"
+            assert login.run("cat /etc/resolv.conf") == wanted
     finally:
         server.close()
