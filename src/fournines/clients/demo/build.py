@@ -105,9 +105,7 @@ class _Builder:
             visibility="private",
             allow_duplicates=True,
             nines_recipe=digest,
-            hw_rng_model="virtio",
-            # The default USB controller wakes qemu 1,000 times a second, and this guest has no driver to suspend it.
-            hw_input_bus="virtio",
+            **guest_image.PROPERTIES,
         ).id
 
     def _tenant_network(self) -> tuple[str, str]:
