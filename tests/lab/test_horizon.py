@@ -1,16 +1,17 @@
-"""Horizon in Debian's Chromium, with the cloud's CA added to its trust store."""
+"""Horizon in a browser."""
 
 from __future__ import annotations
 
+import hashlib
 import os
-import subprocess
-import time
 from collections.abc import Generator
-from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
+from uuid import uuid4
 
 import pytest
-from playwright.sync_api import Error, Page, Response, expect, sync_playwright
+from horizon_support import as_admin, browser, loads, log_in
+from playwright.sync_api import Response, expect
 from running_lab import RunningLab
 
 pytestmark = [
@@ -18,40 +19,6 @@ pytestmark = [
     pytest.mark.timeout(1800),
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
-
-FLAGS = (
-    "--no-sandbox",
-    "--disable-gpu",
-    "--disable-quic",
-    "--no-first-run",
-    "--disable-background-networking",
-    "--disable-component-update",
-    "--disable-sync",
-)
-"""Chromium runs as root in a container, and must contact only the cloud."""
-
-
-@contextmanager
-def browser(home: Path, ca: Path) -> Generator[Page]:
-    """A page in a fresh browser profile."""
-    trust = home / ".pki/nssdb"
-    trust.mkdir(parents=True)
-    for args in (("-N", "--empty-password"), ("-A", "-n", "cloud", "-t", "C,,", "-i", str(ca))):
-        subprocess.run(["certutil", "-d", f"sql:{trust}", *args], check=True, timeout=60)
-    with sync_playwright() as playwright:
-        context = playwright.chromium.launch_persistent_context(
-            home / "profile",
-            executable_path="/usr/bin/chromium",
-            args=FLAGS,
-            env={**os.environ, "HOME": str(home)},
-            viewport={"width": 1280, "height": 900},
-        )
-        # Long enough for two shared cores.
-        context.set_default_timeout(90_000)
-        try:
-            yield context.pages[0]
-        finally:
-            context.close()
 
 
 def request_counts(lab: RunningLab) -> dict[str, int]:
@@ -64,12 +31,96 @@ def request_counts(lab: RunningLab) -> dict[str, int]:
     }
 
 
-def log_in(page: Page, url: str, password: str) -> None:
-    page.goto(url)
-    page.fill("#id_username", "admin")
-    page.fill("#id_password", password)
-    page.click("#loginBtn")
-    page.wait_for_url(lambda address: "/auth/login" not in address)
+@pytest.fixture
+def customer(sdk: Any) -> Generator[str]:
+    """A domain with a project and a member. One text is the name of all three, and the password."""
+    name, identity = f"customer-{uuid4().hex[:8]}", sdk.identity
+    domain = identity.create_domain(name=name)
+    try:
+        project = identity.create_project(name=name, domain_id=domain.id)
+        user = identity.create_user(name=name, password=name, domain_id=domain.id)
+        identity.assign_project_role_to_user(project, user, identity.find_role("member"))
+        yield name
+    finally:
+        identity.update_domain(domain, is_enabled=False)
+        identity.delete_domain(domain)
+
+
+def test_a_user_of_another_domain_logs_in(lab: RunningLab, customer: str, tmp_path: Path):
+    url = f"https://{lab.cloud.vip}"
+    with browser(tmp_path, lab.state.vault().ca_file) as page:
+        page.goto(f"{url}/auth/login/")
+        expect(page.locator("#id_domain")).to_have_value("Default")
+        log_in(page, f"{url}/auth/login/?next=/project/api_access/", customer, user=customer, domain=customer)
+        expect(page.locator(".context-domain")).to_contain_text(customer)
+        expect(page.locator("#sidebar a[href^='/admin/']")).to_have_count(0)
+
+
+def test_an_empty_domain_means_the_default(lab: RunningLab, tmp_path: Path):
+    vault, url = lab.state.vault(), f"https://{lab.cloud.vip}"
+    with browser(tmp_path, vault.ca_file) as page:
+        log_in(page, f"{url}/auth/login/?next=/identity/users/", vault.password("admin"), domain="")
+        expect(page.locator(".context-domain")).to_contain_text("Default")
+        expect(page.locator("#users__action_create")).to_be_visible()
+
+
+def test_backups_are_listed(lab: RunningLab, tmp_path: Path):
+    with as_admin(lab, tmp_path, "/project/backups/") as page:
+        expect(page.locator("table#volume_backups")).to_be_visible()
+        expect(page.locator(".alert-danger")).to_have_count(0)
+
+
+def test_an_image_goes_from_the_browser_straight_to_glance(lab: RunningLab, sdk: Any, tmp_path: Path):
+    name, data = f"upload-{uuid4().hex[:8]}", os.urandom(8 << 20)
+    (tmp_path / "disk.raw").write_bytes(data)
+    try:
+        with as_admin(lab, tmp_path, "/project/images") as page:
+            page.get_by_role("button", name="Create Image").click()
+            page.fill("#imageForm-name", name)
+            with page.expect_file_chooser() as chooser:
+                page.locator(".modal [ngf-select]").click()
+            chooser.value.set_files(tmp_path / "disk.raw")
+            page.select_option("#imageForm-format", label="Raw")
+            with page.expect_response(lambda each: each.request.method == "PUT" and each.url.endswith("/file")) as put:
+                page.locator(".modal-footer button.finish").click()
+            assert put.value.url.startswith(lab.cloud.public_url("glance"))
+            assert put.value.status == 204
+            expect(page.locator(".alert-success")).to_contain_text(name)
+        image = sdk.image.find_image(name)
+        assert (image.status, image.hash_value) == ("active", hashlib.sha512(data).hexdigest())
+    finally:
+        if image := sdk.image.find_image(name):
+            sdk.image.delete_image(image)
+
+
+def test_the_object_store_takes_a_small_file_and_explains_its_limit(lab: RunningLab, sdk: Any, tmp_path: Path):
+    name, store = f"upload-{uuid4().hex[:8]}", sdk.object_store
+    (tmp_path / "small").write_bytes(b"content")
+    with (tmp_path / "large").open("wb") as sparse:
+        sparse.truncate(1 << 30)
+    try:
+        with as_admin(lab, tmp_path, "/project/containers/") as page:
+            # The form needs the gateway's storage policies, which the page fetches.
+            page.wait_for_load_state("networkidle")
+            page.locator("button[ng-click='cc.createContainer()']").click()
+            page.fill(".modal input[name=name]", name)
+            page.get_by_role("button", name="Submit").click()
+            page.locator(".hz-container-title", has_text=name).click()
+            page.locator("button:has(.fa-upload)").click()
+            upload = page.get_by_role("button", name="Upload File")
+
+            page.set_input_files("#id_object_file", tmp_path / "large")
+            expect(page.locator("#object-too-large")).to_contain_text("1 GiB")
+            expect(upload).to_be_disabled()
+
+            page.set_input_files("#id_object_file", tmp_path / "small")
+            expect(page.locator("#object-too-large")).to_have_count(0)
+            upload.click()
+            expect(page.locator("td", has_text="small")).to_be_visible()
+        assert store.download_object("small", container=name) == b"content"
+    finally:
+        store.delete_object("small", container=name)
+        store.delete_container(name)
 
 
 def test_the_overview_renders_and_the_session_survives_a_controller_failure(lab: RunningLab, tmp_path: Path):
@@ -107,21 +158,3 @@ def test_the_overview_renders_and_the_session_survives_a_controller_failure(lab:
         assert loads(page, f"{url}/project/", timeout=240), "the session did not survive the failover"
         assert lab.power(victims[0]).power() == "off"
         expect(page.get_by_text("Limit Summary")).to_be_visible()
-
-
-def loads(page: Page, url: str, timeout: float) -> bool:
-    """Retry until the page loads. False if it is the login form, or after `timeout` seconds.
-
-    Chromium aborts a load when this machine's network links change, which any other lab can cause.
-    """
-    end = time.monotonic() + timeout
-    while time.monotonic() < end:
-        try:
-            response = page.goto(url, timeout=60_000)
-        except Error:
-            time.sleep(1)
-            continue
-        if response is not None and response.ok:
-            return "/auth/login" not in page.url
-        time.sleep(1)
-    return False
