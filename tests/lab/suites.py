@@ -29,7 +29,7 @@ SUITES = {
     ),
     "options": (
         "Heat, active/backup volumes, a lab driven by SSH",
-        ("heat", "active_backup", "ssh_provider"),
+        ("heat", "horizon_panels", "active_backup", "ssh_provider"),
     ),
     "drills": (
         "drills of controllers, their audits, up after kill -9",

@@ -24,6 +24,7 @@ from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
+from fournines.services.openstack.horizon.uploads import glance_cors
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -144,6 +145,7 @@ class Glance(OpenStack):
                 **barbican.client_sections(cloud, vault, self.name),
                 "os_glance_staging_store": {"filesystem_store_datadir": "/var/lib/glance/staging"},
                 "os_glance_tasks_store": {"filesystem_store_datadir": "/var/lib/glance/tasks"},
+                **glance_cors(cloud),
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
                 "oslo_messaging_notifications": {"driver": "noop"},
             }
