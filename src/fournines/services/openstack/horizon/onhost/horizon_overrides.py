@@ -8,11 +8,11 @@ from typing import Any
 def restrict(horizon: Any, hidden: Collection[str]) -> None:
     """`hidden`: the plugins, by module, whose service is not in the cloud."""
     for dashboard in horizon.get_dashboards():
-        if _plugin(dashboard) == "masakaridashboard":
-            dashboard.allowed = _policy_first(dashboard)
         for component in (dashboard, *dashboard.get_panels()):
             if _plugin(component) in hidden:
                 component.allowed = _never
+            elif _plugin(component) == "masakaridashboard":
+                component.allowed = _policy_first(dashboard.policy_rules, component.allowed)
 
 
 def _plugin(component: object) -> str:
@@ -23,10 +23,10 @@ def _never(context: Any) -> bool:
     return False
 
 
-def _policy_first(dashboard: Any) -> Callable[[Any], bool]:
-    """Masakari's own check takes a new token and calls Masakari, for every page of every user."""
-    allowed, check = dashboard.allowed, import_module("openstack_dashboard.policy").check
-    return lambda context: check(dashboard.policy_rules, context["request"]) and allowed(context)
+def _policy_first(rules: object, allowed: Callable[[Any], bool]) -> Callable[[Any], bool]:
+    """Masakari's dashboard logs in to Keystone before it checks its policy, on every page. Its panels check none."""
+    check = import_module("openstack_dashboard.policy").check
+    return lambda context: check(rules, context["request"]) and allowed(context)
 
 
 if __name__.startswith("openstack_dashboard."):
