@@ -30,7 +30,7 @@ ALLOWED_AND_NOT = {
     "compute": ("/flavors", "/servers"),
     "network": ("/v2.0/networks", "/v2.0/ports"),
     "block-storage": ("/types", "/volumes"),
-    "placement": ("/traits", "/resource_classes"),
+    "placement": ("/resource_providers", "/resource_classes"),
     "key-manager": ("/v1/secrets", "/v1/containers"),
     "orchestration": ("/stacks", "/software_configs"),
 }
@@ -116,12 +116,11 @@ def assert_access_rules_are_enforced(lab: RunningLab) -> None:
             application_credential_secret=credential.secret,
         )
         session = Session(auth=login, verify=str(lab.state.vault().ca_file), timeout=60)
-        headers = {"OpenStack-API-Version": "placement 1.6"}
         statuses = {
-            kind: [session.get(url, raise_exc=False, headers=headers).status_code for url in both]
+            kind: [session.get(url, raise_exc=False).status_code for url in both]
             for kind, both in urls.items()
         }
-        assert statuses == {kind: [200, 401] for kind in urls}
+        assert statuses == {kind: [200, 401] for kind in urls}, statuses
     finally:
         sdk.identity.delete_application_credential(sdk.current_user_id, credential)
         sdk.close()

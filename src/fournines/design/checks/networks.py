@@ -74,7 +74,7 @@ EXTERNAL_GATEWAY = Code(
 EXTERNAL_PARTIAL = Code(
     "NET-EXTERNAL-PARTIAL",
     "warning",
-    "only some compute hosts have the external network",
+    "some compute hosts lack the external network",
     "A guest with a port directly on the external network runs only on a compute host that has an address there. "
     "Nova's scheduler does not know that: creating, migrating or evacuating such a guest fails when it picks another "
     "host. Guests behind routers are not affected.",

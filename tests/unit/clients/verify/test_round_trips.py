@@ -161,7 +161,9 @@ def fails(cloud: Cloud, state: State, *words: str) -> None:
 def test_every_api_has_a_round_trip() -> None:
     """Required for default services. Any other one is reported as not verified."""
     public = {name for name, each in services().items() if any(endpoint.public for endpoint in each.endpoints)}
-    assert {name for name in public if services()[name].by_default} <= set(catalogue()) <= public
+    apis = {name for name, trip in catalogue().items() if not trip.creates_guest}
+    assert {name for name in public if services()[name].by_default} <= apis <= public
+    assert catalogue().keys() - apis == {"nova-compute"}
 
 
 def test_a_successful_round_trip_leaves_nothing_behind(state: State, keystone: Keystone) -> None:

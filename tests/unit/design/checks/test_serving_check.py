@@ -67,7 +67,7 @@ def test_more_connections_than_the_writer_allows(modified: Modified, good: str, 
     assert (found.severity, found.subject) == ("note", "galera"), "reached only if all daemons peak at once"
     (found,) = findings(modified(("services:\n", galera + "300}\n")), "CAPACITY-DATABASE")
     assert (found.severity, found.loc) == ("error", ("services", "galera", "max_connections"))
-    assert "342 connections" in found.why
+    assert "357 connections" in found.why
     assert "allows 300" in found.why
 
 

@@ -38,7 +38,6 @@ class NovaSsh(Service):
     # Every host has OpenSSH already. Listing it would exclude it from unattended security updates.
     packages = ("nova-compute-kvm",)
     log_units = (_UNIT,)
-    helpers = (_UNIT,)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         peers, master = cloud.services[self.name].hosts, vault.key("nova ssh")
