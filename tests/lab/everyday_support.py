@@ -117,8 +117,7 @@ def assert_access_rules_are_enforced(lab: RunningLab) -> None:
         )
         session = Session(auth=login, verify=str(lab.state.vault().ca_file), timeout=60)
         statuses = {
-            kind: [session.get(url, raise_exc=False).status_code for url in both]
-            for kind, both in urls.items()
+            kind: [session.get(url, raise_exc=False).status_code for url in both] for kind, both in urls.items()
         }
         assert statuses == {kind: [200, 401] for kind in urls}, statuses
     finally:

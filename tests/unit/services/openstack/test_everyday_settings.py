@@ -25,8 +25,14 @@ def test_every_api_has_its_official_service_type_for_access_rules(cloud, vault):
         if "keystone_authtoken" in each
     }
     assert found == {
-        **{"barbican": "key-manager", "cinder": "block-storage", "glance": "image", "heat": "orchestration"},
-        **{"masakari": "instance-ha", "neutron": "network", "nova": "compute", "placement": "placement"},
+        "barbican": "key-manager",
+        "cinder": "block-storage",
+        "glance": "image",
+        "heat": "orchestration",
+        "masakari": "instance-ha",
+        "neutron": "network",
+        "nova": "compute",
+        "placement": "placement",
     }
     listed = {kind for each in cloud.endpoints.values() for kind in (each.kind, *dict(each.also))}
     assert {*found.values(), "volumev3"} <= listed

@@ -24,6 +24,27 @@ OPENSTACK_SSL_CACERT = '/usr/local/share/ca-certificates/fournines-metal.crt'
 AVAILABLE_REGIONS = [('https://10.20.0.10:5000/v3', 'RegionOne')]
 DEFAULT_SERVICE_REGIONS = {'*': 'RegionOne'}
 TIME_ZONE = 'UTC'
+OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT = True
+OPENSTACK_CINDER_FEATURES = {'enable_backup': True}
+OPENSTACK_NEUTRON_NETWORK = {'enable_router': True,
+ 'enable_ha_router': True,
+ 'supported_provider_types': ['flat', 'vlan', 'vxlan'],
+ 'physical_networks': ['external'],
+ 'supported_vnic_types': ['normal']}
+CONSOLE_TYPE = 'VNC'
+OPENSTACK_IMAGE_BACKEND = {'image_formats': [('aki', 'AKI - Amazon Kernel Image'),
+                   ('ami', 'AMI - Amazon Machine Image'),
+                   ('ari', 'ARI - Amazon Ramdisk Image'),
+                   ('iso', 'ISO - Optical Disk Image'),
+                   ('qcow2', 'QCOW2 - QEMU Emulator'),
+                   ('raw', 'Raw'),
+                   ('vdi', 'VDI - Virtual Disk Image'),
+                   ('vhd', 'VHD - Virtual Hard Disk'),
+                   ('vhdx', 'VHDX - Large Virtual Hard Disk'),
+                   ('vmdk', 'VMDK - Virtual Machine Disk')]}
+HORIZON_IMAGES_UPLOAD_MODE = 'direct'
+OPENSTACK_HEAT_STACK = {'enable_user_pass': False}
+FOURNINES_HIDDEN_PLUGINS = []
 SECURITY_GROUP_RULES = {'all_tcp': {'name': 'All TCP', 'ip_protocol': 'tcp', 'from_port': '1', 'to_port': '65535'},
  'all_udp': {'name': 'All UDP', 'ip_protocol': 'udp', 'from_port': '1', 'to_port': '65535'},
  'all_icmp': {'name': 'All ICMP', 'ip_protocol': 'icmp', 'from_port': '-1', 'to_port': '-1'},
@@ -39,6 +60,12 @@ LOGGING = {'version': 1,
  'formatters': {'plain': {'format': '%(levelname)s %(name)s %(message)s'}},
  'handlers': {'console': {'class': 'logging.StreamHandler', 'formatter': 'plain'}},
  'root': {'handlers': ['console'], 'level': 'INFO'}}
+
+MIDDLEWARE = (*MIDDLEWARE, "openstack_dashboard.local.horizon_login.default_domain")
+HORIZON_CONFIG["customization_module"] = "openstack_dashboard.local.horizon_overrides"
+TEMPLATES[0]["DIRS"].insert(0, "/etc/horizon/templates")
+POLICY_FILES.update({'orchestration': '/usr/lib/python3/dist-packages/heat_dashboard/conf/heat_policy.yaml', 'instance-ha': '/usr/lib/python3/dist-packages/masakaridashboard/conf/masakari_policy.yaml'})
+DEFAULT_POLICY_FILES.update({'orchestration': '/usr/lib/python3/dist-packages/heat_dashboard/conf/default_policies/heat.yaml'})
 
 import sys
 
