@@ -161,6 +161,8 @@ def test_port_forwarding(customer, guest):
         )
         assert ssh(address.floating_ip_address, customer.key, "hostname", port=2222).startswith("web")
     finally:
+        for rule in network.floating_ip_port_forwardings(address):
+            network.delete_floating_ip_port_forwarding(address, rule)
         network.delete_ip(address)
         network.update_ip(own, port_id=port.id)
 

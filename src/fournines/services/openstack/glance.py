@@ -46,8 +46,8 @@ _CONVERT_TO_RAW: Sections = {
     "image_import_opts": {"image_import_plugins": "[image_conversion]"},
     "image_conversion": {"output_format": "raw"},
 }
-_PURGE_TRASH = "rbd --id glance trash purge --no-progress images || test $? = 16"
-"""An image that is deleted while it has clones goes to RBD's trash. Exit status 16 (EBUSY): some still have clones."""
+_PURGE_TRASH = "rbd --id glance trash purge --no-progress images || test $? = 39"
+"""An image that is deleted while it has clones goes to RBD's trash. Exit status 39: some still have clones."""
 
 
 class GlanceOptions(Options):
