@@ -112,6 +112,22 @@ def _mark_projects(prefix: str, ledger: str, keep: Callable[[], bool]) -> None:
     provider.__init__, provider.clear_creds = marking_init, clear_creds
 
 
+def _unplug_disabled_routers_at_once() -> None:
+    """Before Tempest removes a router's interface, it waits for the port to be ACTIVE, unless the cloud has DVR. Most
+    of its routers have `admin_state_up=false`, and an L3 agent never binds the ports of those."""
+    base: Any = importlib.import_module("tempest.api.network.base").BaseNetworkTest
+    waiting = base.remove_router_interface
+
+    def remove(self: Any, router_id: str, port_id: str, subnet_id: str | None = None) -> None:
+        if self.routers_client.show_router(router_id)["router"]["admin_state_up"]:
+            waiting(self, router_id, port_id, subnet_id)
+        else:
+            which = {"subnet_id": subnet_id} if subnet_id else {"port_id": port_id}
+            self.routers_client.remove_router_interface(router_id, **which)
+
+    base.remove_router_interface = remove
+
+
 def _read(jobs: queue.SimpleQueue[str]) -> None:
     """Standard input closes when nines dies, even of SIGKILL. This process leads a group, with the tests' pings."""
     for line in sys.stdin:
@@ -135,6 +151,7 @@ def _run() -> None:
         # Reading an option loads the configuration, so a bad one fails here rather than in every class.
         _ = importlib.import_module("tempest.config").CONF.resource_name_prefix
         _mark_projects(prefix, os.environ["NINES_TEMPEST_PROJECTS"], lambda: job["keep"] or result.failed)
+        _unplug_disabled_routers_at_once()
     send(event="ready")
     while True:
         job = json.loads(jobs.get())
