@@ -33,15 +33,6 @@ PORT = 5000
 _CONF = "/etc/keystone/keystone.conf"
 _UWSGI = "/etc/keystone/fournines-uwsgi.ini"
 _APPLICATION = "/usr/local/lib/fournines/keystone_public.py"
-# Keystone loads its policy during the first request that needs it. A concurrent request finds no rules and gets 403,
-# so this script loads the policy at start.
-_APPLICATION_SOURCE = """\
-from keystone.common.rbac_enforcer.enforcer import RBACEnforcer
-from keystone.server.wsgi import initialize_public_application
-
-application = initialize_public_application()
-RBACEnforcer()._enforcer.load_rules()
-"""
 _UNKNOWN_USER = {"user": {"name": "nobody", "domain": {"name": "Default"}, "password": ""}}
 _FAILING_LOGIN = {"auth": {"identity": {"methods": ["password"], "password": _UNKNOWN_USER}}}
 """The warm-up request: a login that takes the usual code path and ends with 401."""
@@ -153,7 +144,7 @@ class Keystone(Service):
         )
         yield File(path=_TIMER, content=_timer())
         yield Directory(path="/usr/local/lib/fournines")
-        yield File(path=_APPLICATION, content=_APPLICATION_SOURCE)
+        yield File(path=_APPLICATION, content=on_host("keystone_public.py"))
         yield File(
             path=_UWSGI,
             content=uwsgi_ini(

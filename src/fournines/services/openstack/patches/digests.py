@@ -68,6 +68,20 @@ PATCHES = (
         ),
     ),
     Patch(
+        "keystone_token",
+        ("keystone",),
+        (
+            Code(
+                "python3-keystone",
+                "keystone/server/flask/request_processing/middleware/auth_context.py",
+                {
+                    "AuthContextMiddleware.fetch_token": "f93e73c14264",
+                    "AuthContextMiddleware.fill_context": "b13a77c2f334",
+                },
+            ),
+        ),
+    ),
+    Patch(
         "nova_compute",
         ("nova-compute",),
         (

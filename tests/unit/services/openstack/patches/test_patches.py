@@ -87,7 +87,17 @@ def symbols(*names):
 @pytest.mark.parametrize(
     ("host", "names"),
     [
-        ("ctl1", ("keep_queues", "keystone_public", "heat_cfn", "neutron_l3_agent", "neutron_openvswitch_agent")),
+        (
+            "ctl1",
+            (
+                "keep_queues",
+                "keystone_public",
+                "keystone_token",
+                "heat_cfn",
+                "neutron_l3_agent",
+                "neutron_openvswitch_agent",
+            ),
+        ),
         ("cmp01", ("keep_queues", "nova_compute", "nova_node", "neutron_openvswitch_agent")),
         ("sto1", ("ceph_mgr_bcrypt",)),
     ],
