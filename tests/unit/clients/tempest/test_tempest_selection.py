@@ -10,7 +10,7 @@ LONGER = "tempest.api.identity.v3.test_tokens.Tokens.test_create_smoke"
 SLOW = "tempest.api.compute.servers.test_servers.Servers.test_rebuild"
 SCENARIO = "tempest.scenario.test_server_basic_ops.Basic.test_ops"
 SERIAL = "tempest.serial_tests.api.compute.admin.test_aggregates.Aggregates.test_add"
-EXCLUDED = "tempest.api.object_storage.test_container_staticweb.StaticWebTest.test_web_index"
+EXCLUDED = "tempest.api.object_storage.test_account_services.AccountTest.test_list_no_account_metadata"
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ def test_selection(listing, wanted, ids, excluded):
     assert (found.ids, list(found.excluded)) == (ids, excluded)
 
 
-@pytest.mark.parametrize("wanted", ["(", "", "nothing", "test_web_index", "a{99999999999}"])
+@pytest.mark.parametrize("wanted", ["(", "", "nothing", "test_list_no_account_metadata", "a{99999999999}"])
 def test_a_selection_that_runs_nothing_is_refused(listing, wanted):
     with pytest.raises(SelectionError) as caught:
         select(wanted, listing)

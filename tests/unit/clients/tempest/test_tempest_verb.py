@@ -21,7 +21,7 @@ from fournines.state import State
 TOKEN = "tempest.api.identity.v3.test_tokens.Tokens.test_create"
 SERVER = f"tempest.api.compute.servers.test_{'long_' * 9}.Servers{'Long' * 8}.test_{'long_' * 18}"
 SCENARIO = "tempest.scenario.test_server_basic_ops.Basic.test_ops"
-EXCLUDED = "tempest.api.object_storage.test_container_staticweb.StaticWebTest.test_web_index"
+EXCLUDED = "tempest.api.object_storage.test_account_services.AccountTest.test_list_no_account_metadata"
 LAB, METAL = str(CLOUDS / "lab.yaml"), str(CLOUDS / "metal-example.yaml")
 
 
