@@ -12,7 +12,8 @@ from fournines.clients.verify.run import Verified
 from fournines.deploy.apply import Outcome
 from fournines.errors import HostError, WaitError
 from fournines.events import Event, Observer
-from fournines.hosts import Fleet, lab
+from fournines.hosts import Fleet
+from fournines.hosts.fleet import prepare_hosts
 from fournines.model.cloud import Cloud
 from fournines.model.resources import Package
 from fournines.model.steps import Stage
@@ -102,8 +103,7 @@ def build(
         observer(Event("note", "apply", warning))
     try:
         stages = deploy.stages(replace(cloud, away=frozenset(without)), vault)
-        if cloud.provider == "lab":
-            lab.extend(cloud, _packages_by_host(stages), state, observer, without)
+        prepare_hosts(cloud, _packages_by_host(stages), state, observer, without)
         stages = skip_hosts.stages_without(stages, without)
         outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without))
     except HostError as error:

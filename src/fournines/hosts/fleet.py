@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from fournines.errors import HostError
-from fournines.hosts import Fleet
+from fournines.events import Observer
+from fournines.hosts import Fleet, lab
 from fournines.hosts.lab.machine import Machine
 from fournines.hosts.nspawn import Nspawn
 from fournines.hosts.redfish import Redfish
@@ -23,6 +25,14 @@ def fleet(cloud: Cloud, state: State) -> Fleet:
     if cloud.provider == "lab":
         return {host.name: Nspawn(Machine.of(state, host.name)) for host in cloud.hosts}
     return {host.name: _ssh(host, state) for host in cloud.hosts}
+
+
+def prepare_hosts(
+    cloud: Cloud, packages: Mapping[str, Collection[str]], state: State, observer: Observer, skip: Collection[str]
+) -> None:
+    """Give running hosts what a deployment expects of the site: interfaces and a package source. Real hosts have it."""
+    if cloud.provider == "lab":
+        lab.extend(cloud, packages, state, observer, skip)
 
 
 def _ssh(host: Host, state: State) -> SshHost:
