@@ -52,6 +52,7 @@ LISTS = {
     "/v3/volumes/detail": "volumes",
     "/resource_providers": "resource_providers",
     "/v1/p1/stacks": "stacks",
+    "/v1/secrets": "secrets",
     "/v2.1/servers/detail": "servers",
     "/v2.1/os-migrations": "migrations",
     "/v2.0/ports": "ports",
@@ -70,6 +71,7 @@ MAKES = {
     "/v2.0/address-scopes": ("network-write", "address_scope", 201),
     "/v3/types": ("volume-write", "volume_type", 200),
     "/resource_providers": ("placement-write", "", 201),
+    "/v1/containers": ("secret-write", "", 201),
 }
 """Path -> (probe, key of the object, status)."""
 _MEMBER = """
@@ -419,8 +421,10 @@ class FakeCloud:
             known = self.keys.setdefault(hashlib.sha256(blob["access"].encode()).hexdigest(), blob)
             return web.json_response({key: made}, status=status if known is blob else 409)
         self.tables.add(probe, made["id"], made.get("name", ""), made.get("type", ""))
+        where = f"https://{request.host}{request.path}/{made['id']}"
+        if probe == "secret-write":
+            return web.json_response({"container_ref": where}, status=status)
         if probe == "placement-write":
-            where = f"https://{request.host}{request.path}/{made['id']}"
             return web.Response(status=status, headers={"Location": where})
         return web.json_response({key: made} if key else made, status=status)
 
