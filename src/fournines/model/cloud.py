@@ -8,12 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from ipaddress import IPv4Address, IPv4Network
+from ipaddress import IPv4Address
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, cast
 
+from fournines.model.disks import Disk
+from fournines.model.networks import FALLBACK, Network, PhysicalNetwork, ProviderNetwork, Public, PublicVip
 from fournines.model.ports import Port
 from fournines.model.profile import Profile, profile_of
+from fournines.model.site import Bmc, PackageSource
 from fournines.model.timers import Timers
 
 Role = Literal["control", "network", "compute", "storage"]
@@ -147,48 +150,6 @@ class Endpoint:
 
 
 @dataclass(frozen=True, slots=True)
-class Network:
-    name: str
-    cidr: IPv4Network
-    vip: IPv4Address | None
-    gateway: IPv4Address | None
-    mtu: int
-    trunk: bool = False
-    """Hosts have bonded links to at least two switches."""
-    floating: tuple[IPv4Address, IPv4Address] | None = None
-    """First and last address of the pool for routers and floating IPs; None: addresses that no host uses."""
-
-
-@dataclass(frozen=True, slots=True)
-class Public:
-    """The cloud's public name and certificate."""
-
-    name: str
-    """A DNS name that resolves to the VIP."""
-    certificate: str | None
-    """Path of the operator's certificate and key for that name; None: the cloud's own CA issues one."""
-
-
-@dataclass(frozen=True, slots=True)
-class Bmc:
-    """The Redfish endpoint that can cut a host's power."""
-
-    address: str
-    port: int
-    system: str
-    """Path of the system resource, such as `/redfish/v1/Systems/c1`."""
-    username: str
-    password_file: str | None
-    """Path of the operator's password file; None in a lab, which uses the vault's secret `bmc`."""
-    feeds: tuple[str, ...] | None = None
-    """The BMC's own power feeds; None: the same as the host's."""
-    switches: tuple[str, ...] | None = None
-    """Switches on the path to the BMC; None: the same as the host's."""
-    verify: bool = True
-    """Whether to verify the BMC's TLS certificate."""
-
-
-@dataclass(frozen=True, slots=True)
 class Ssh:
     """How the SSH provider reaches a host."""
 
@@ -197,30 +158,6 @@ class Ssh:
     user: str
     key: str | None
     """Path of the private key; None leaves the choice to ssh."""
-
-
-@dataclass(frozen=True, slots=True)
-class Disk:
-    """One disk of a storage host."""
-
-    name: str
-    """Unique on the host; identifies the OSD for the life of the disk."""
-    path: str
-    """Block device on the host; in a lab, a file."""
-    serial: str | None
-    """The drive's serial number; in a lab, HOST-NAME."""
-    db: str | None
-    """A faster device on the host, for metadata and journal."""
-    bytes: int | None = None
-    """In a lab: size of the file at `path`."""
-    db_bytes: int | None = None
-    """In a lab: size of the file at `db`."""
-    wipe: bool = False
-    """The operator has allowed, by serial number, that existing data on the disk is destroyed."""
-    wipe_db: bool = False
-    """Likewise for `db`, but allowed by host and path, because the drive may hold other OSDs' journals too."""
-    size: int | None = None
-    """Size in bytes, if the cloud file gives one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -243,6 +180,8 @@ class Host:
     """From the cloud file, else gathered from the host; None if neither is available."""
     container: bool = False
     """The host shares a kernel, so it cannot set kernel-wide sysctls, raise limits or create cgroups for guests."""
+    domain: str | None = None
+    """Its DNS domain. `name` never includes it."""
 
     @property
     def management(self) -> str:
@@ -284,6 +223,14 @@ class Placement:
     """False for a design that can be checked and predicted but not deployed."""
     tie_breaker: Host | None = None
     """An arbiter: it votes with the members but serves no requests."""
+    missing: tuple[str, ...] = ()
+    """Options that an external service needs to be deployed, and that the cloud file lacks."""
+    host_options: Mapping[str, Mapping[str, object]] = field(default_factory=dict[str, "Mapping[str, object]"])
+    """Host -> the options that it sets for itself."""
+
+    def options_on(self, host: Host) -> Mapping[str, object]:
+        """The options of the member on that host."""
+        return {**self.options, **self.host_options.get(host.name, {})}
 
     @property
     def daemons(self) -> tuple[Daemon, ...]:
@@ -329,6 +276,25 @@ class Cloud:
     """NTP servers; if empty, each host keeps its NTP configuration."""
     away: frozenset[str] = frozenset()
     """Names of dead hosts that this run skips. They remain part of the cloud, but no step waits for them."""
+    public_vips: tuple[PublicVip, ...] = ()
+    """IPv4 first. Without an IPv4 one, the internal VIP also serves the public endpoints."""
+    physical_networks: Mapping[str, PhysicalNetwork] = field(default_factory=dict[str, PhysicalNetwork])
+    provider_networks: Mapping[str, ProviderNetwork] = field(default_factory=dict[str, ProviderNetwork])
+    package_source: PackageSource = field(default_factory=PackageSource)
+
+    def network(self, purpose: str) -> Network:
+        """The network that carries this traffic: `tunnel`, `storage` and `replication` have defaults."""
+        return self.networks[purpose] if purpose in self.networks else self.network(FALLBACK[purpose])
+
+    @property
+    def floating_network(self) -> ProviderNetwork | None:
+        """The first external network, on which `nines` puts the routers that it creates."""
+        return next((each for each in self.provider_networks.values() if each.external), None)
+
+    @property
+    def public_address(self) -> str:
+        """The IPv4 address of the public endpoints."""
+        return next((str(each.address) for each in self.public_vips if each.address.version == 4), self.vip)
 
     @property
     def vip(self) -> str:
@@ -372,10 +338,12 @@ class Cloud:
         return replace(self, hosts=tuple(hosts.values()), services=services)
 
     def secret_files(self) -> list[Path]:
-        """The operator's files that hold secrets: BMC passwords, and the public certificate with its key."""
+        """The operator's files that hold secrets: BMC passwords, the public certificate, and services' options."""
         named = [host.bmc.password_file for host in self.hosts if host.bmc]
         named.append(self.public.certificate if self.public else None)
-        return [Path(name).expanduser() for name in named if name]
+        for placement in self.services.values():
+            named += _secret_files((placement.options, placement.host_options))
+        return [Path(name).expanduser() for name in dict.fromkeys(named) if name]
 
     def having(self, role: Role) -> tuple[Host, ...]:
         """Hosts with that role, in the spec's order."""
@@ -392,8 +360,19 @@ class Cloud:
 
     def public_url(self, endpoint: str) -> str:
         """An endpoint's URL for external clients. Raises KeyError."""
-        return self._url(self.public.name if self.public else self.vip, endpoint)
+        return self._url(self.public.name if self.public else self.public_address, endpoint)
 
     def _url(self, name: str, endpoint: str) -> str:
         found = self.endpoints[endpoint]
         return f"https://{name}:{found.vip_port}{found.path}"
+
+
+def _secret_files(options: object) -> Iterable[str]:
+    """The values of `file`, `password_file` and `key_file`, at any depth."""
+    if isinstance(options, Mapping):
+        for key, value in cast("Mapping[str, object]", options).items():
+            secret = key in ("file", "password_file", "key_file") and isinstance(value, str)
+            yield from [str(value)] if secret else _secret_files(value)
+    elif isinstance(options, list | tuple):
+        for value in cast("Iterable[object]", options):
+            yield from _secret_files(value)

@@ -105,6 +105,10 @@ class Service(ABC):
     """Another service whose quorum applies to this one, as Corosync's does to Pacemaker."""
     designs: ClassVar[tuple[Strategy, ...]] = ()
     """Further strategies that can be checked and predicted, but not deployed."""
+    external_options: ClassVar[tuple[str, ...]] = ()
+    """The options without which `strategy: external` can be predicted, but not deployed."""
+    beside: ClassVar[str | None] = None
+    """Another service whose option `role` also moves this one to the hosts of that role."""
     needs: ClassVar[tuple[Needs, ...]] = ()
     """Dependencies. They order the deployment, and feed the design checks and the prediction."""
     failover: ClassVar[Failover | None] = None

@@ -10,7 +10,7 @@ import fournines
 from fournines.model.profile import LAB, METAL
 
 SOURCE = Path(fournines.__file__).parent
-MAY_COMPARE = ("model/spec/", "model/resolve.py", "model/profile.py", "hosts/fleet.py")
+MAY_COMPARE = ("model/spec/", "model/resolve", "model/profile.py", "hosts/fleet.py")
 MAY_COMPARE += ("cli/bring_up.py", "cli/clouds.py", "cli/verbs/up.py")
 """Validation of the cloud file, and the choice of the host driver."""
 

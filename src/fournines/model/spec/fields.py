@@ -13,7 +13,7 @@ from pydantic import AfterValidator, Field, WithJsonSchema
 
 from fournines.model.spec.ranges import RANGE
 
-NetworkName = Literal["management", "tunnel", "storage", "external"]
+NetworkName = Literal["management", "tunnel", "storage", "replication", "external", "public"]
 RoleName = Literal["control", "network", "compute", "storage"]
 StrategyName = Literal["active-active", "active-backup", "quorum", "external"]
 
@@ -61,6 +61,13 @@ def public_name(name: str) -> str:
     good = all(re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", label) for label in labels)
     if not good or len(labels) < 2 or len(name) > 253 or labels[-1].isdigit():
         raise ValueError("must be a fully qualified DNS name in lower case, such as cloud.example.net")
+    return name
+
+
+def _dns_domain(name: str) -> str:
+    labels = name.split(".")
+    if len(name) > 189 or not all(re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", label) for label in labels):
+        raise ValueError("must be a DNS domain in lower case, such as dc1.example.net")
     return name
 
 
@@ -148,6 +155,7 @@ Roles = Annotated[
     Field(json_schema_extra={"minItems": 1}),
 ]
 Path = Annotated[str, AfterValidator(_path)]
+DnsDomain = Annotated[str, AfterValidator(_dns_domain)]
 Machine = Annotated[str, AfterValidator(_machine)]
 User = Annotated[str, AfterValidator(_user)]
 DiskName = Annotated[str, AfterValidator(_disk_name), Field(json_schema_extra={"pattern": f"^{_DISK_NAME}$"})]

@@ -13,6 +13,7 @@ from fournines.model.spec.compose import compose
 from fournines.model.spec.document import Mapping, plain
 from fournines.model.spec.edits import Edit, applies_before_expansion, apply, parse
 from fournines.model.spec.explain import explain
+from fournines.model.spec.host_names import split_domains
 from fournines.model.spec.model import Spec, json_schema
 from fournines.model.spec.problems import Problem, Problems, spec_error
 from fournines.model.spec.ranges import expand
@@ -41,10 +42,11 @@ def _load(path: Path, further: FurtherChecks | None, changes: Sequence[Edit]) ->
     before_expansion = [edit for edit in changes if applies_before_expansion(root, edit)]
     try:
         root, range_problems = expand(apply(root, before_expansion))
+        root, name_problems = split_domains(root)
         root = apply(root, [edit for edit in changes if edit not in before_expansion])
     except Problems as fatal:
         raise Problems([*problems, *fatal.problems]) from None
-    problems += range_problems
+    problems += range_problems + name_problems
     spec, invalid = None, list[Problem]()
     try:
         spec = Spec.model_validate(plain(root))

@@ -13,10 +13,13 @@ from typing import Annotated, Any, Literal, cast
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Discriminator, Field
 
 from fournines.model.spec.base import Model
+from fournines.model.spec.bmc import Bmc
+from fournines.model.spec.disks import MIN_DISK_GIGABYTES as MIN_DISK_GIGABYTES
+from fournines.model.spec.disks import Disk
 from fournines.model.spec.fields import (
-    Cidr,
     CloudName,
     DiskName,
+    DnsDomain,
     DomainName,
     DomainNames,
     FindingCode,
@@ -28,20 +31,15 @@ from fournines.model.spec.fields import (
     Port,
     Reason,
     Roles,
-    SerialNumber,
     StrategyName,
     User,
-    address_range,
     none_as_empty,
     percentage,
-    public_name,
-    unique,
-    url_path,
 )
+from fournines.model.spec.networks import Network, Public
+from fournines.model.spec.provider_networks import Device, PhysicalName, PhysicalNetwork, ProviderNetwork
 from fournines.model.spec.rates import Rates
-
-MIN_DISK_GIGABYTES = 4
-"""GiB. On a smaller disk an OSD's own logs leave no room for data; at 1 GiB the OSD stalls."""
+from fournines.model.spec.site import Site
 
 
 class LabProvider(Model):
@@ -87,81 +85,6 @@ class Rack(Model):
     """Availability zone of the rack's compute hosts."""
 
 
-class Network(Model):
-    """One layer-2 network with one IPv4 subnet."""
-
-    cidr: Cidr
-    """The subnet, from /8 to /29, such as 10.71.0.0/24. Subnets must not overlap."""
-    vip: IPv4Address | None = None
-    """Virtual IP address of the APIs. Required on the management network and not allowed on the others."""
-    gateway: IPv4Address | None = None
-    """The subnet's router, if any. In a lab: this machine's address on the network, by default the first address."""
-    floating: Annotated[tuple[IPv4Address, IPv4Address], AfterValidator(address_range)] | None = None
-    """External network only: [first, last] address of the pool for routers and floating IPs. By default the longest
-    range that no host of the cloud uses. Set it if other machines share the network."""
-    mtu: Annotated[int, Field(ge=576, le=9216)] = 1500
-    """MTU of the network, in bytes."""
-    trunk: bool = False
-    """Declares that hosts have bonded links to at least two switches on this network, so that one switch may fail."""
-
-
-class Public(Model):
-    """The name and certificate that external clients see. The hosts themselves need no DNS."""
-
-    name: Annotated[str, AfterValidator(public_name)]
-    """DNS name that resolves to the VIP, such as cloud.example.net."""
-    certificate: Path | None = None
-    """PEM file on this machine with the certificate for `name`, its chain and its private key, from a CA that clients
-    trust. By default the cloud's own CA issues a certificate."""
-
-
-class Site(Model):
-    """Site infrastructure that the hosts use."""
-
-    ntp: Annotated[tuple[Machine, ...], AfterValidator(unique)] = ()
-    """NTP servers, by name or address, for chrony or systemd-timesyncd on each host. If empty, each host keeps its own
-    configuration. Ignored on containers."""
-
-
-class Bmc(Model):
-    """The host's Redfish BMC, used for fencing (STONITH) and power control. A host without one cannot be fenced."""
-
-    address: Machine
-    """IP address or DNS name of the BMC."""
-    port: Port = 443
-    """HTTPS port of the Redfish API."""
-    system: Annotated[str, AfterValidator(url_path)]
-    """Path of the host's ComputerSystem resource, such as /redfish/v1/Systems/1."""
-    username: User
-    """Redfish account that may reset the system: role Operator or Administrator."""
-    password_file: Path
-    """File on this machine that contains only the account's password."""
-    verify: bool = True
-    """Verify the BMC's TLS certificate, which must be valid for `address` and trusted by this machine and the hosts.
-    With `false`, fencing works with a self-signed factory certificate, but a man in the middle can read the
-    password."""
-    feeds: DomainNames | None = None
-    """The BMC's own power feeds. By default the host's."""
-    switches: DomainNames | None = None
-    """Switches on the path to the BMC. By default the host's."""
-
-
-class Disk(Model):
-    """A whole disk for one Ceph OSD. A disk that holds data is rejected unless `--wipe` allows erasing it."""
-
-    device: Path | None = None
-    """Real hosts only, and required there: the block device. Prefer a stable path, such as one in /dev/disk/by-id."""
-    serial: SerialNumber | None = None
-    """Real hosts only: the drive's serial number. A different drive at `device` is rejected."""
-    db: Path | None = None
-    """Real hosts only: a faster device or partition for the OSD's metadata and journal (block.db)."""
-    gigabytes: Annotated[int, Field(ge=MIN_DISK_GIGABYTES, le=1_000_000)] | None = None
-    """Disk size. On real hosts: GB, for the capacity checks of `nines check`. In a lab: GiB of the sparse file, 8 by
-    default and at most 64."""
-    db_gigabytes: Annotated[int, Field(ge=0, le=16)] = 0
-    """Lab only: size in GiB of a separate block.db file; 0 for none."""
-
-
 class HostSsh(Model):
     """Overrides of the provider's SSH settings for one host."""
 
@@ -183,6 +106,10 @@ class Host(Model):
     """One or more of control, network, compute and storage. The roles decide which services run on the host."""
     networks: dict[NetworkName, HostAddress]
     """The host's IPv4 address on each of its networks. `management` is required."""
+    devices: dict[PhysicalName, Device] = {}
+    """The host's interface on each physical network, where it differs from the network's `device`."""
+    domain: DnsDomain | None = None
+    """The host's DNS domain; by default `site.domain`. It may also follow the name: cmp1.dc1.example.net."""
     rack: DomainName | None = None
     """The host's rack, from the top-level `racks`."""
     feeds: DomainNames | None = None
@@ -251,8 +178,13 @@ class Spec(Model):
     racks: dict[DomainName, Annotated[Rack, BeforeValidator(none_as_empty)]] = {}
     """Racks by name. A name may contain a range, such as r[1-3]."""
     networks: dict[NetworkName, Network]
-    """Networks by name: management (required; APIs and cluster traffic), tunnel (tenant networks), storage (Ceph) and
-    external (routers and floating IPs)."""
+    """Networks by name: management (required; APIs and cluster traffic), tunnel (tenant networks) and storage (Ceph),
+    both by default on management; replication (between Ceph's OSDs), by default on storage; external (routers and
+    floating IPs); public (the public VIP)."""
+    physical_networks: dict[PhysicalName, Annotated[PhysicalNetwork, BeforeValidator(none_as_empty)]] = {}
+    """Interfaces without an address that carry provider networks or projects' VLANs, by name."""
+    provider_networks: dict[DomainName, ProviderNetwork] = {}
+    """Further external networks, and networks that guests attach to directly, by their name in Neutron."""
     public: Public | None = None
     """Public DNS name and certificate of the APIs. By default clients use the VIP's address."""
     site: Site = Site()

@@ -254,7 +254,6 @@ EDITS: list[tuple[str, str, list[Expected]]] = [
         "vip: 10.71.0.10, gateway: 10.71.0.0",
         [at("8:62", "FILE-BAD-ADDRESS", "networks.management.gateway", "10.71.0.0", "10.71.0.0/24", "host address")],
     ),
-    ("24}\nhosts", "24, vip: 10.71.1.9}\nhosts", [at("9:32", "FILE-MISPLACED-KEY", "networks.tunnel.vip")]),
     # names
     ("c[1-3]:", "C[1-3]:", [at("11:3", "FILE-BAD-VALUE", "hosts.C1", "'C1'", "DNS label", more=2)]),
     ("w1:", "localhost:", [at("15:3", "FILE-BAD-VALUE", "hosts.localhost", "'localhost'", "DNS label")]),

@@ -1,0 +1,102 @@
+"""Places the services of the catalogue on the hosts, in deployment order."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from graphlib import CycleError, TopologicalSorter
+
+from pydantic import ValidationError
+
+from fournines.errors import SpecError
+from fournines.model.cloud import Host, Placement
+from fournines.model.offers import (
+    Offer,
+    Offers,
+    choose_strategy,
+    missing_role_message,
+    missing_roles,
+    read_options,
+)
+from fournines.model.profile import profile_of
+from fournines.model.spec import ServiceChoice, Spec
+
+
+def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[str, Placement]:
+    """Raises SpecError for unknown or unplaceable services and dependency cycles."""
+    for name in spec.services:
+        if name not in offers:
+            message = f"services: unknown service {name}; choose from {', '.join(offers)}"
+            raise SpecError(message, code="FILE-UNKNOWN-NAME")
+    roles = {str(role) for host in hosts for role in host.roles}
+    chosen = {name: choice.strategy for name, choice in spec.services.items()}
+    for role, names in missing_roles(offers, roles, chosen).items():
+        raise SpecError(missing_role_message(role, names), code="FILE-MISSING-ROLE")
+    placed = {
+        name: placement
+        for name, offer in sorted(offers.items())
+        if (offer.by_default or name in spec.services)
+        and (profile_of(spec.provider.kind).resource_patches or not offer.resource_patch)
+        and (placement := _place(offer, spec, hosts))
+    }
+    placed = {
+        name: replace(
+            placement, needs=tuple(need for need in placement.needs if need.target in placed or not need.optional)
+        )
+        for name, placement in placed.items()
+    }
+    for name, placement in placed.items():
+        for need in placement.needs:
+            if need.target not in placed and not need.soft:
+                message = f"{name} needs {need.target}, which this cloud does not have"
+                raise SpecError(message, code="FILE-SERVICE-DEPENDENCY")
+    order = {
+        name: [need.target for need in placement.needs if need.orders and need.target in placed]
+        for name, placement in placed.items()
+    }
+    try:
+        return {name: placed[name] for name in TopologicalSorter(order).static_order()}
+    except CycleError as error:
+        cycle: list[str] = error.args[1]
+        raise SpecError(f"service dependency cycle: {' <- '.join(cycle)}", code="FILE-SERVICE-DEPENDENCY") from None
+
+
+def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...]) -> Placement | None:
+    """Place the service on the hosts with its roles; None if there are none."""
+    choice = spec.services.get(offer.name, ServiceChoice())
+    strategy = choose_strategy(offer, choice.strategy)
+    try:
+        options = read_options(offer, choice.options).model_dump()
+    except ValidationError as error:
+        lines = (f"services.{'.'.join(map(str, (offer.name, *each['loc'])))}: {each['msg']}" for each in error.errors())
+        raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None
+    if strategy.supervisor == "elsewhere":
+        missing = tuple(key for key in getattr(offer, "external_options", ()) if not options[key])
+        built = strategy in offer.strategies and not missing
+        return Placement(offer.name, strategy, (), (), (), options, built=built, missing=missing)
+    role = spec.services.get(getattr(offer, "beside", None) or offer.name, ServiceChoice()).options.get("role")
+    members = tuple(host for host in hosts if role in host.roles) if role else offer.placed(hosts)
+    if not members:
+        return None
+    members = _spread_over_racks(members, offer.at_most, odd=strategy.alive == "majority")
+    failover = strategy.failover or offer.failover
+    named = options.get("tie_breaker")
+    tie_breaker = next((host for host in hosts if host.name == named), None)
+    built = strategy in offer.strategies and named is None
+    return Placement(offer.name, strategy, members, offer.needs, offer.endpoints, options, failover, built, tie_breaker)
+
+
+def _spread_over_racks(hosts: tuple[Host, ...], limit: int | None, *, odd: bool) -> tuple[Host, ...]:
+    """At most `limit` hosts, spread over as many racks as possible, in their original order. `odd` rounds down to
+    an odd number: an even quorum tolerates no more failures."""
+    if limit is None:
+        return hosts
+    number = min(limit, len(hosts))
+    if odd and number % 2 == 0:
+        number -= 1
+    taken: dict[str | None, int] = {}
+    turns: list[tuple[int, int]] = []
+    for position, host in enumerate(hosts):
+        turns.append((taken.get(host.rack, 0), position))
+        taken[host.rack] = taken.get(host.rack, 0) + 1
+    chosen = sorted(position for _, position in sorted(turns)[:number])
+    return tuple(hosts[position] for position in chosen)

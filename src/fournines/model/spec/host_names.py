@@ -1,0 +1,31 @@
+"""Splits a host's full name: `cmp1.dc1.example.net` is the host cmp1 with `domain: dc1.example.net`."""
+
+from __future__ import annotations
+
+from fournines.model.spec.document import Entry, Mapping, Scalar, at
+from fournines.model.spec.problems import Problem, show
+
+
+def split_domains(root: Mapping) -> tuple[Mapping, list[Problem]]:
+    """The document with every host under its short name. Its ranges are expanded already."""
+    hosts = at(root, "hosts")
+    if not isinstance(hosts, Mapping):
+        return root, []
+    found: dict[str, Entry] = {}
+    problems: list[Problem] = []
+    for name, (mark, host) in hosts.entries.items():
+        short, _, domain = name.partition(".")
+        if not domain or not short[:1].isalpha() or not isinstance(host, Mapping):
+            short = name
+        elif "domain" in host.entries:
+            message = f"hosts.{short}.domain: the name {show(name)} has a domain already; remove one of the two"
+            problems.append(Problem(host.entries["domain"].key, message, code="FILE-MISPLACED-KEY"))
+        else:
+            host = Mapping({**host.entries, "domain": Entry(mark, Scalar(domain, mark))}, host.mark)
+        if short in found:
+            message = f"hosts.{short[:60]} is also at line {found[short].key.line}: names must differ before the dot"
+            problems.append(Problem(mark, message, code="FILE-DUPLICATE-KEY"))
+        else:
+            found[short] = Entry(mark, host)
+    section = Entry(root.entries["hosts"].key, Mapping(found, hosts.mark))
+    return Mapping({**root.entries, "hosts": section}, root.mark), problems
