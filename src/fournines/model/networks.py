@@ -11,6 +11,12 @@ FALLBACK = {"tunnel": "management", "storage": "management", "replication": "sto
 """An undeclared network -> the one that carries its traffic."""
 
 
+def lab_router(cidr: IPv4Network) -> IPv4Address:
+    """A lab's router to the racks' subnets, in the main subnet. The gateway there is this machine, which must not
+    forward."""
+    return cidr[-2] if cidr.num_addresses > 1 else cidr[0]
+
+
 @dataclass(frozen=True, slots=True)
 class Subnet:
     cidr: IPv4Network

@@ -5,6 +5,8 @@
     image      the root file system with every package
     layers     configuration and identity layers over the image
     packages   downloads the packages that an existing lab's image lacks
+    wiring     the plan of the lab's networks
+    tagger     joins a VLAN to its trunk
     network    bridges and veths in the lab's own namespaces
     links      cuts and restores a host's links
     machine    boots one host and cuts its power
@@ -31,12 +33,12 @@ from pathlib import Path
 from fournines.errors import NinesError, PreflightError
 from fournines.events import Event, Observer
 from fournines.hosts import Power, PowerState
-from fournines.hosts.lab import bmc, image, layers, network, preflight, weights
+from fournines.hosts.lab import bmc, image, layers, network, preflight, weights, wiring
 from fournines.hosts.lab import packages as added_packages
 from fournines.hosts.lab.cgroups import LAB_RT_US, Group
 from fournines.hosts.lab.machine import Definition, DiskFile, Machine
 from fournines.hosts.lab.names import Names
-from fournines.hosts.lab.network import Nic
+from fournines.hosts.lab.wiring import Nic
 from fournines.model.cloud import Cloud, Host
 from fournines.state import State
 
@@ -80,7 +82,7 @@ def up(
             lower = (str(layers.configuration(root, masked, root.parent / "layers")), str(root))
     definitions = _definitions(cloud, names, lower)
     _refuse_changed(state, definitions)
-    _timed(observer, "networks", lambda: network.ensure_fabric(names, cloud.networks.values()))
+    _timed(observer, "networks", lambda: network.ensure_fabric(names, *wiring.networks_of(cloud)))
     raise_inotify(len(cloud.hosts), observer)
     key = ssh_key(state)
     state.vault().ca()
@@ -100,38 +102,56 @@ def up(
 def extend(
     cloud: Cloud, packages: Mapping[str, Collection[str]], state: State, observer: Observer, skip: Collection[str] = ()
 ) -> None:
-    """Prepare the running hosts for a deployment: add their new interfaces, and a source for the packages they lack.
+    """Prepare the running hosts for a deployment: add new networks and interfaces, and a source for missing packages.
 
-    `packages`: host -> its Debian packages. `skip`: hosts to leave alone. Only reads files if nothing is lacking.
+    `packages`: host -> its Debian packages. `skip`: hosts to leave alone.
     """
     names = Names.of(state)
-    for host in cloud.hosts:
-        machine = Machine.of(state, host.name)
-        old = machine.definition()
-        new = old.lacking(network.nics(names, cloud.networks, host.name, host.addresses)) if old else ()
-        if new and host.name not in skip and machine.power() == "on":
-            networks = [cloud.networks[nic.network] for nic in new]
-            if conflicts := network.conflicts(names, networks):
-                raise PreflightError("; ".join(conflicts), network.CONFLICT_REMEDY, code="LAB-UNSUPPORTED")
-            network.ensure_fabric(names, networks)
-            _add_nics(machine, new, observer)
+    machines = [(host, Machine.of(state, host.name)) for host in cloud.hosts if host.name not in skip]
+    on = [
+        (host, machine, old) for host, machine in machines if (old := machine.definition()) and machine.power() == "on"
+    ]
+    if on:
+        moved = [host.name for host, _, old in on if _moved(old, _nics(cloud, names, host), _gateway(cloud, host))]
+        _refuse(state, [f"{name} is running with different addresses" for name in moved])
+        if conflicts := network.conflicts(names, *wiring.networks_of(cloud)):
+            raise PreflightError("; ".join(conflicts), network.CONFLICT_REMEDY, code="LAB-UNSUPPORTED")
+        network.ensure_fabric(names, *wiring.networks_of(cloud))
+    for host, machine, _ in on:
+        _update_nics(machine, _nics(cloud, names, host), observer)
     added_packages.supply(state, packages, observer, skip)
 
 
-def _add_nics(machine: Machine, new: Sequence[Nic], observer: Observer) -> None:
-    machine.add_nics(new)
-    for nic in new:
-        observer(Event("change", "hosts", f"create interface {nic.name} with {nic.address}", machine.name))
+def _moved(old: Definition, nics: Sequence[Nic], gateway: str | None) -> bool:
+    """Whether the host's gateway, or the name or address of one of its interfaces, has changed."""
+    places = {nic.network: (nic.name, nic.address, nic.rack) for nic in old.nics}
+    return old.gateway != gateway or any(
+        places[nic.network] != (nic.name, nic.address, nic.rack) for nic in nics if nic.network in places
+    )
+
+
+def _update_nics(machine: Machine, nics: Sequence[Nic], observer: Observer) -> None:
+    for nic in machine.update_nics(nics):
+        text = f"create interface {nic.name} with {nic.address or 'no address'}"
+        observer(Event("change", "hosts", text, machine.name))
+
+
+def _nics(cloud: Cloud, names: Names, host: Host) -> tuple[Nic, ...]:
+    return wiring.nics(names, cloud.networks, host.name, host.addresses, cloud.physical_networks.values())
+
+
+def _gateway(cloud: Cloud, host: Host) -> str | None:
+    gateway = cloud.networks["management"].subnet_of(host.addresses["management"]).gateway
+    return str(gateway) if gateway else None
 
 
 def _definitions(cloud: Cloud, names: Names, lower: tuple[str, ...]) -> Mapping[str, Definition]:
-    gateway = cloud.networks["management"].gateway
     controllers = cloud.having("control")
     return {
         host.name: Definition(
             lower,
-            network.nics(names, cloud.networks, host.name, host.addresses),
-            str(gateway) if gateway else None,
+            _nics(cloud, names, host),
+            _gateway(cloud, host),
             tuple(_disks(host)),
             tuple(device for device in _DEVICES if host.roles & {"network", "compute"} and Path(device).exists()),
             LAB_RT_US // len(controllers) if host in controllers else 0,
@@ -189,8 +209,7 @@ def _boot(cloud: Cloud, state: State, host: Host, definition: Definition, public
     if machine.mains_cut:
         observer(Event("note", "hosts", "restored mains power that a drill had left cut", host.name))
         machine.restore_mains()
-    if old := machine.definition():
-        _add_nics(machine, old.lacking(definition.nics), observer)
+    _update_nics(machine, definition.nics, observer)
     # The writable layer of a mounted overlay must not be changed from outside.
     if machine.power() == "off":
         addresses = {one.name: one.management for one in cloud.hosts}

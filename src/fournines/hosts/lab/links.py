@@ -14,7 +14,7 @@ from fournines.errors import NinesError
 from fournines.hosts.lab import network
 from fournines.hosts.lab.cgroups import Group
 from fournines.hosts.lab.names import Names
-from fournines.hosts.lab.network import Nic
+from fournines.hosts.lab.wiring import Nic
 
 # Takes the host's power lock: a host that is being powered off must stay silent.
 _TIMER = 'sleep "$1"; exec flock "$2" sh -c \'ip -netns "$1" -force -batch "$2"; rm -f "$2"\' nines "$3" "$4"'

@@ -27,7 +27,7 @@ import os
 import subprocess
 import time
 from collections.abc import Collection, Generator, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, astuple, dataclass, replace
 from pathlib import Path
 from typing import Literal
 
@@ -36,7 +36,7 @@ from fournines.hosts import FENCE_SETTLE_S
 from fournines.hosts.lab import links, network, weights
 from fournines.hosts.lab.cgroups import BOOT, EXEC, JOIN, Group
 from fournines.hosts.lab.names import Names
-from fournines.hosts.lab.network import Nic
+from fournines.hosts.lab.wiring import PHYSICAL, Nic
 from fournines.state import State
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -173,7 +173,7 @@ class Machine:
             data = json.loads((self.folder / "machine.json").read_text())
         except FileNotFoundError:
             return None
-        nics = tuple(Nic(**nic) for nic in data["nics"])
+        nics = tuple(Nic(**{**nic, "routes": tuple(nic.get("routes", ()))}) for nic in data["nics"])
         disks = tuple(DiskFile(**disk) for disk in data["disks"])
         # Older machine.json files lack these keys.
         real_time = data.get("real_time_us", 2_500)
@@ -253,19 +253,27 @@ class Machine:
 
     # Links
 
-    def add_nics(self, nics: Sequence[Nic]) -> None:
-        """Add the interfaces that the host lacks, at once if it runs, and for every later boot. Idempotent."""
-        definition = self.definition()
-        if definition is None or not (new := definition.lacking(nics)):
-            return
+    def update_nics(self, nics: Sequence[Nic]) -> tuple[Nic, ...]:
+        """Add the interfaces that the host lacks and update the routes of the others, at once if it runs, and for every
+        later boot. Returns the added ones. Idempotent."""
+        if (definition := self.definition()) is None:
+            return ()
+        new = definition.lacking(nics)
+        kept = [(old, next((nic for nic in nics if nic == old), old)) for old in definition.nics]
+        changed = [(old, nic) for old, nic in kept if astuple(old) != astuple(nic)]
+        if not new and not changed:
+            return ()
         with self._power_lock():
             try:
                 if self.power() == "on":
                     network.attach(self.names, self.name, new)
+                    for old, nic in changed:
+                        network.configure(self.names, self.name, nic, old.routes)
             except NinesError as error:
-                raise self._failed("adding an interface", error) from error
+                raise self._failed("changing an interface", error) from error
             # Last, so that the next run repeats what a killed one began.
-            self.define(replace(definition, nics=(*definition.nics, *new)))
+            self.define(replace(definition, nics=(*(nic for _, nic in kept), *new)))
+        return new
 
     def cut_links(self, healed_after: float, networks: Collection[str] = ()) -> None:
         """Cut the links to these networks, by default to all, for at most `healed_after` seconds, even if the caller
@@ -276,7 +284,7 @@ class Machine:
                 raise HostError(self.name, "cannot cut links: the host is off", code="LAB-HOST-OFF")
             try:
                 lock = self.folder / "power.lock"
-                cut = [nic for nic in definition.nics if not networks or nic.network in networks]
+                cut = [nic for nic in definition.nics if not networks or nic.network.removeprefix(PHYSICAL) in networks]
                 links.cut(self.names, self.name, cut, lock, self.folder / "links-cut", healed_after)
             except NinesError as error:
                 raise self._failed("cutting links", error) from error

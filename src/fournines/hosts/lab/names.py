@@ -5,6 +5,7 @@ folder (`nines-1a2b3c.LAB`), so that labs with the same name in two folders neve
 
     nines.LAB                  network namespace with one bridge per network; cgroup of the whole lab
     nines.LAB.HOST             network namespace and machine name of a host
+    nines.LAB.router_NETWORK   network namespace that routes between the subnets of one network
     nines.LAB/host.HOST        cgroup of a host
     nines.LAB/sparing          cgroup of low-priority commands in any host
     n_LAB_NETWORK              this machine's interface on a network (at most 15 characters, else a digest)
@@ -73,6 +74,10 @@ class Names:
     def netns(self, host: str) -> str:
         return f"{self.scope}.{host}"
 
+    def router(self, network: str) -> str:
+        """No host name has an underscore."""
+        return self.netns(f"router_{network}")
+
     def machine(self, host: str) -> str:
         name = self.netns(host)
         return name if len(name) <= 64 else f"{self.prefix}.{_digest(name, 16)}"
@@ -84,6 +89,9 @@ class Names:
     def links_group(self, host: str) -> str:
         """Cgroup of the timer that restores a host's links."""
         return f"{self.scope}/links.{host}"
+
+    def tagger_group(self, bridge: str) -> str:
+        return f"{self.scope}/vlan.{bridge}"
 
     @property
     def bmc_group(self) -> str:

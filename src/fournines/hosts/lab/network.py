@@ -4,9 +4,9 @@
     n_LAB_management ---- [management] ---- c1_management ---- management  10.71.0.11/24
                           [tunnel]     ---- c1_tunnel     ---- tunnel
 
-This machine has an interface, with the gateway's address, on the management and external networks; clients, probes and
-ssh reach the hosts through it. The other networks exist only inside the fabric, so labs may share their subnets. There
-is no forwarding or NAT: a lab reaches nothing beyond this machine.
+This machine has an interface, with the gateway's addresses, on the networks that clients use: management, external,
+public and provider networks. The others exist only inside the fabric, so labs may share their subnets. A network with
+racks has a router namespace of its own. This machine never forwards: a lab reaches nothing beyond it.
 """
 
 from __future__ import annotations
@@ -16,15 +16,21 @@ import ctypes
 import json
 import os
 import subprocess
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from ipaddress import IPv4Interface, IPv4Network
+import sys
+import time
+from collections.abc import Iterable, Sequence
+from ipaddress import ip_interface, ip_network
 from pathlib import Path
 from typing import Any
 
 from fournines.errors import NinesError
-from fournines.hosts.lab.names import Names, nic
-from fournines.model.cloud import Network
+from fournines.hosts.lab import tagger
+from fournines.hosts.lab.cgroups import Group
+from fournines.hosts.lab.names import Names
+from fournines.hosts.lab.wiring import Gateway, Vlan, plan
+from fournines.hosts.lab.wiring import Nic as Nic
+from fournines.hosts.lab.wiring import nics as nics
+from fournines.model.networks import Network, PhysicalNetwork, ProviderNetwork
 
 CONFLICT_REMEDY = "change the network's cidr, or remove the conflicting network"
 
@@ -33,39 +39,8 @@ _MNT_DETACH = 2
 _USE_LOSS_BASED_TCP = 'now=/proc/sys/net/ipv4/tcp_congestion_control; grep -qx cubic "$now" || echo reno > "$now"'
 """Selects loss-based congestion control. A namespace inherits this machine's algorithm and may only switch to Reno.
 Debian's default is CUBIC; under BBR a connection with packet loss stalls for seconds (`deploy/base.py`)."""
-_LOCAL_NETWORKS = ("management", "external")
-_OVS_NETWORKS = ("tunnel", "external")
-"""Networks that hosts attach to their own Open vSwitch."""
 _BRIDGE = "mcast_snooping 0 stp_state 0 forward_delay 0"
-
-
-@dataclass(frozen=True, slots=True)
-class Nic:
-    """One interface of a host."""
-
-    network: str
-    name: str
-    port: str
-    """The fabric's end."""
-    mac: str
-    address: str
-    """With its prefix length: `10.71.0.11/24`."""
-    mtu: int
-
-
-def nics(names: Names, networks: Mapping[str, Network], host: str, addresses: Mapping[str, Any]) -> tuple[Nic, ...]:
-    """The interfaces of a host, in the order of its addresses."""
-    return tuple(
-        Nic(
-            network=network,
-            name=nic(network),
-            port=names.port(host, network),
-            mac=names.mac(host, network),
-            address=f"{address}/{networks[network].cidr.prefixlen}",
-            mtu=networks[network].mtu,
-        )
-        for network, address in addresses.items()
-    )
+_TAGGER_START_S = 60
 
 
 # ip(8)
@@ -83,21 +58,21 @@ def _ip(*argv: str, stdin: str | None = None) -> str:
     return done.stdout
 
 
-def _batch(netns: str, lines: Iterable[str]) -> None:
+def _in(netns: str | None) -> tuple[str, ...]:
+    return ("-netns", netns) if netns else ()
+
+
+def _batch(netns: str | None, lines: Iterable[str]) -> None:
     """Run these lines of ip(8) in a namespace, all of them even when some fail; then raise for the failed ones."""
     text = "\n".join(lines)
     if text:
-        _ip("-netns", netns, "-force", "-batch", "-", stdin=text + "\n")
+        _ip(*_in(netns), "-force", "-batch", "-", stdin=text + "\n")
 
 
 def _links(netns: str | None = None) -> dict[str, dict[str, Any]]:
     """Interfaces by name, from ip(8)'s JSON output, with `addr_info`."""
-    found = json.loads(_ip(*(("-netns", netns) if netns else ()), "-json", "-details", "addr", "show") or "[]")
+    found = json.loads(_ip(*_in(netns), "-json", "-details", "addr", "show") or "[]")
     return {link["ifname"]: link for link in found if link}
-
-
-def _has_local_port(network: Network) -> bool:
-    return network.gateway is not None and network.name in _LOCAL_NETWORKS
 
 
 # Namespaces
@@ -134,64 +109,146 @@ def _netns_names(names: Names) -> list[str]:
 # The fabric
 
 
-def conflicts(names: Names, networks: Iterable[Network]) -> list[str]:
-    """One message for each of these networks that would shadow an existing route of this machine."""
+def conflicts(
+    names: Names,
+    networks: Iterable[Network],
+    physical: Iterable[PhysicalNetwork] = (),
+    providers: Iterable[ProviderNetwork] = (),
+) -> list[str]:
+    """One message for each subnet that would shadow an existing route of this machine."""
+    wanted = [
+        (gateway.label, ip_network(text.split()[0], strict=False))
+        for gateway in plan(names, networks, physical, providers).gateways
+        for text in (*gateway.addresses, *gateway.routes)
+        if gateway.netns is None
+    ]
     found: list[str] = []
-    wanted = [network for network in networks if _has_local_port(network)]
-    routes = json.loads(_ip("-json", "route", "show", "table", "all", "type", "unicast") or "[]")
-    for route in routes:
-        device, text = route.get("dev", ""), route["dst"]
-        if text == "default" or ":" in text or names.owns_link(device):
-            continue
+    for route in json.loads(_ip("-json", "route", "show", "table", "all", "type", "unicast") or "[]"):
+        device = route.get("dev", "")
         try:
-            destination = IPv4Network(text, strict=False)
+            destination = ip_network(route["dst"], strict=False)
         except ValueError:
             continue
-        if destination.prefixlen == 0:
-            continue
-        found += [
-            f"network {network.name} ({network.cidr}) overlaps this machine's route to {destination} ({device})"
-            for network in wanted
-            if network.cidr.overlaps(destination)
-        ]
+        if destination.prefixlen and not destination.is_link_local and not names.owns_link(device):
+            found += [
+                f"network {name} ({cidr}) overlaps this machine's route to {destination} ({device})"
+                for name, cidr in wanted
+                if cidr.version == destination.version and cidr.overlaps(destination)
+            ]
     return sorted(set(found))
 
 
-def ensure_fabric(names: Names, networks: Iterable[Network]) -> None:
-    """Create the missing parts of the fabric and of this machine's interfaces. Attached hosts stay attached."""
-    networks = tuple(networks)
+def ensure_fabric(
+    names: Names,
+    networks: Iterable[Network],
+    physical: Iterable[PhysicalNetwork] = (),
+    providers: Iterable[ProviderNetwork] = (),
+) -> None:
+    """Give the lab these networks, and remove the gateways and VLANs of all others. Attached hosts stay attached."""
+    wiring = plan(names, networks, physical, providers)
     _ensure_netns(names.fabric)
-    here, fabric = _links(), _links(names.fabric)
-    lines: list[str] = []
-    for network in networks:
-        bridge = nic(network.name)
+    fabric = _links(names.fabric)
+    taps = {tap for vlan in wiring.vlans for tap in (vlan.tagged, vlan.untagged)}
+    lines = [
+        f"link del dev {name}"
+        for name, link in fabric.items()
+        if link.get("linkinfo", {}).get("info_kind") == "tun" and name not in taps
+    ]
+    lines += [f"tuntap add dev {tap} mode tap" for tap in taps if tap not in fabric]
+    for bridge, mtu in wiring.bridges.items():
         if bridge not in fabric:
-            lines.append(f"link add {bridge} type bridge {_BRIDGE}")
-        lines.append(f"link set {bridge} mtu {network.mtu} addrgenmode none up")
-        if _has_local_port(network):
-            link, port = names.link(network.name), names.port("", network.name)
-            if link not in here:
-                if port in fabric:
-                    lines.append(f"link del {port}")
-                # Created in the fabric with its peer here, in one step, so that no half is ever left behind.
-                lines.append(f"link add {port} mtu {network.mtu} type veth peer name {link} netns {os.getpid()}")
-            lines.append(f"link set {port} mtu {network.mtu} addrgenmode none master {bridge} up")
+            lines.append(f"link add name {bridge} type bridge {_BRIDGE}")
+        lines.append(f"link set dev {bridge} mtu {mtu} addrgenmode none up")
+    for vlan in wiring.vlans:
+        for tap, bridge in ((vlan.untagged, vlan.bridge), (vlan.tagged, vlan.trunk)):
+            lines.append(f"link set dev {tap} mtu {wiring.bridges[bridge]} addrgenmode none master {bridge} up")
     _batch(names.fabric, lines)
-    for network in networks:
-        if _has_local_port(network):
-            link = names.link(network.name)
-            address = IPv4Interface(f"{network.gateway}/{network.cidr.prefixlen}")
-            _ip("link", "set", link, "mtu", str(network.mtu), "addrgenmode", "none", "up")
-            _ip("address", "replace", str(address), "dev", link)
+    routers = {gateway.netns for gateway in wiring.gateways if gateway.netns}
+    for netns in routers:
+        _ensure_netns(netns)
+        _ip("netns", "exec", netns, "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward")
+    for netns in _netns_names(names):
+        if netns.startswith(names.router("")) and netns not in routers:
+            _remove_with_links(netns)
+    for netns in (None, *routers):
+        _ensure_gateways(names, netns, [gateway for gateway in wiring.gateways if gateway.netns == netns])
+    for vlan in wiring.vlans:
+        _ensure_tagger(names, vlan)
+
+
+def _ensure_gateways(names: Names, netns: str | None, gateways: Sequence[Gateway]) -> None:
+    """Give a router, or this machine, exactly these interfaces to the fabric, with their addresses and routes."""
+    links = {name: link for name, link in _links(netns).items() if (name != "lo" if netns else names.owns_link(name))}
+    _batch(netns, [f"link del dev {name}" for name in links.keys() - {one.name for one in gateways}])
+    ports = _links(names.fabric)
+    for one in gateways:
+        lines: list[str] = []
+        if one.name not in links:
+            lines += [f"link del dev {one.port}"] if one.port in ports else []
+            # Created in the fabric with its peer in place, in one step, so that no half is ever left behind.
+            lines.append(f"link add name {one.port} type veth peer name {one.name} netns {netns or os.getpid()}")
+        lines.append(f"link set dev {one.port} mtu {one.mtu} addrgenmode none master {one.bridge} up")
+        _batch(names.fabric, lines)
+        wanted = [ip_interface(address) for address in one.addresses]
+        if any(address.version == 6 for address in wanted):
+            _enable_ipv6(one.name)
+            # Neighbour discovery probes from a link-local address.
+            wanted.append(ip_interface("fe80::1/64"))
+        had = [f"{each['local']}/{each['prefixlen']}" for each in links.get(one.name, {}).get("addr_info", ())]
+        routes = json.loads(_ip(*_in(netns), "-json", "route", "show", "dev", one.name, "proto", "static") or "[]")
+        stale = {f"{route['dst']} via {route['gateway']}" for route in routes} - {*one.routes}
+        lines = [f"link set dev {one.name} mtu {one.mtu} addrgenmode none up"]
+        lines += [f"route del {route}" for route in stale]
+        lines += [f"address del {each} dev {one.name}" for each in had if ip_interface(each) not in wanted]
+        lines += [f"address replace {each} dev {one.name}{' nodad' if each.version == 6 else ''}" for each in wanted]
+        lines += [f"route replace {route} dev {one.name} proto static" for route in one.routes]
+        _batch(netns, lines)
+
+
+def _enable_ipv6(link: str) -> None:
+    """On one of this machine's links. A guest's router advertisement must not change this machine's routes."""
+    try:
+        for key in ("accept_ra", "disable_ipv6"):
+            Path("/proc/sys/net/ipv6/conf", link, key).write_text("0")
+    except OSError as error:
+        message, remedy = f"cannot enable IPv6 on {link}: {error}", "use a kernel with IPv6, or remove cidr6"
+        raise NinesError(message, remedy, code="LAB-NETWORK-FAILED") from error
+
+
+def _ensure_tagger(names: Names, vlan: Vlan) -> None:
+    def runs() -> bool:
+        """A tap has carrier while a program holds it open."""
+        return "LOWER_UP" in _links(names.fabric)[vlan.tagged]["flags"]
+
+    if runs():
+        return
+    group = Group(names.tagger_group(vlan.bridge))
+    group.remove()
+    program = [sys.executable, "-IS", tagger.__file__, str(vlan.id), vlan.untagged, vlan.tagged]
+    failed = f"cannot start the tagger of VLAN {vlan.id}"
+    try:
+        group.start(["nsenter", f"--net={_NETNS / names.fabric}", *program])
+    except (OSError, subprocess.SubprocessError) as error:
+        raise NinesError(f"{failed}: {error}", code="LAB-NETWORK-FAILED") from error
+    end = time.monotonic() + _TAGGER_START_S
+    while not runs():
+        if time.monotonic() > end:
+            raise NinesError(f"{failed}: timed out after {_TAGGER_START_S} s", code="LAB-NETWORK-FAILED")
+        time.sleep(0.05)
+
+
+def _remove_with_links(netns: str) -> None:
+    """The kernel would remove the links too, but only some time later."""
+    if _is_netns(netns):
+        with contextlib.suppress(NinesError):
+            _batch(netns, [f"link del dev {link}" for link in _links(netns) if link != "lo"])
+    _remove_netns(netns)
 
 
 def remove(names: Names) -> None:
     """Remove every link and namespace of the lab. Idempotent; the hosts must be off."""
     for name in _netns_names(names):
-        if _is_netns(name):
-            with contextlib.suppress(NinesError):
-                _batch(name, [f"link del {link}" for link in _links(name) if link != "lo"])
-        _remove_netns(name)
+        _remove_with_links(name)
     for link in _links():
         if names.owns_link(link):
             with contextlib.suppress(NinesError):
@@ -226,18 +283,33 @@ def attach(names: Names, host: str, interfaces: Sequence[Nic]) -> None:
     fabric: list[str] = []
     for one in interfaces:
         inside += [
-            f"link add {one.name} address {one.mac} mtu {one.mtu} type veth"
+            f"link add name {one.name} address {one.mac} mtu {one.mtu} type veth"
             f" peer name {one.port} mtu {one.mtu} netns {names.fabric}",
-            f"link set {one.name} addrgenmode none up",
-            f"address add {one.address} brd + dev {one.name}",
+            f"link set dev {one.name} addrgenmode none up",
+            *([f"address add {one.address} brd + dev {one.name}"] if one.address else []),
         ]
-        fabric.append(f"link set {one.port} addrgenmode none master {nic(one.network)} up")
+        fabric.append(f"link set {one.port} addrgenmode none master {one.bridge} up")
     _batch(names.netns(host), inside)
     _batch(names.fabric, fabric)
     for one in interfaces:
-        if one.network in _OVS_NETWORKS:
-            # A veth offloads checksums to its peer, and a userspace switch would forward them uncomputed.
-            _ip("netns", "exec", names.fabric, "ethtool", "--offload", one.port, "tx", "off")
+        configure(names, host, one)
+
+
+def configure(names: Names, host: str, one: Nic, old_routes: Iterable[str] = ()) -> None:
+    """Apply the settings of an interface that may change while the host runs. Idempotent."""
+    netns = names.netns(host)
+    with contextlib.suppress(NinesError):
+        _batch(netns, [f"route del {route}" for route in old_routes if route not in one.routes])
+    # Without `dev`: the address may have moved to a bridge of Open vSwitch.
+    _batch(netns, [f"route replace {route}" for route in one.routes])
+    if one.ipv6:
+        # A new namespace may inherit this machine's default.
+        _ip("netns", "exec", netns, "sh", "-c", f"echo 0 > /proc/sys/net/ipv6/conf/{one.name}/disable_ipv6")
+        digits = one.mac.replace(":", "")
+        _batch(netns, [f"address replace fe80::{digits[:4]}:{digits[4:8]}:{digits[8:]}/64 dev {one.name} nodad"])
+    if one.switched:
+        # A veth offloads checksums to its peer, and a userspace switch would forward them uncomputed.
+        _ip("netns", "exec", names.fabric, "ethtool", "--offload", one.port, "tx", "off")
 
 
 def silence(names: Names, interfaces: Sequence[Nic]) -> None:

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from fournines.errors import NinesError, PreflightError
-from fournines.hosts.lab import image, network
+from fournines.hosts.lab import image, network, wiring
 from fournines.hosts.lab.cgroups import Group, hierarchies
 from fournines.hosts.lab.machine import Machine
 from fournines.hosts.lab.names import Names
@@ -118,10 +118,12 @@ def check(cloud: Cloud, state: State, wanted: image.Recipe, smaller: Smaller = l
         )
     missing += _kernel_features(state.lab / ".preflight")
     missing += _cgroups(state)
+    if any(each.vlan for each in cloud.provider_networks.values()) and not Path("/dev/net/tun").exists():
+        missing.append(Problem("VLANs need /dev/net/tun, which is missing", "modprobe tun"))
     if shutil.which("ip"):
         missing += [
             Problem(text, network.CONFLICT_REMEDY)
-            for text in network.conflicts(Names.of(state), cloud.networks.values())
+            for text in network.conflicts(Names.of(state), *wiring.networks_of(cloud))
         ]
     return missing
 
