@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
@@ -100,3 +101,70 @@ def test_one_network_that_controllers_share(modified: Modified, findings: Findin
     (found,) = findings(text.replace(", trunk: true", ""), "NET-ONE-KNET-LINK")
     assert (found.severity, found.loc) == ("warning", ("hosts", "ctl1", "networks"))
     assert all(value in found.why for value in ("ctl1, ctl2 and ctl3", "management"))
+
+
+def with_trunk(modified: Modified, physical: str, provider: str = "gateway: 198.51.100.1") -> str:
+    blue = f"{{physical: trunk, vlan: 20, cidr: 198.51.100.0/24, {provider}}}"
+    sections = f"physical_networks:\n  trunk: {{device: bond1, {physical}}}\nprovider_networks:\n  blue: {blue}\n"
+    return modified(("\nhosts:\n", f"\n{sections}hosts:\n"))
+
+
+@pytest.mark.parametrize(
+    ("physical", "provider", "expected"),
+    [
+        ("trunk: true", "gateway: 198.51.100.1, shared: true", []),
+        ("trunk: true, roles: [network]", "gateway: 198.51.100.1", []),
+        ("trunk: false", "gateway: 198.51.100.1", [("NET-UNBONDED", "physical_networks.trunk")]),
+        ("trunk: true, mtu: 1400", "gateway: 198.51.100.1", [("NET-MTU", "physical_networks.trunk.mtu")]),
+        ("trunk: true", "shared: true", [("NET-EXTERNAL-GATEWAY", "provider_networks.blue")]),
+        ("trunk: true", "shared: true, external: false", []),
+        (
+            "trunk: true",
+            "gateway: 198.51.100.1, pool: [198.51.100.10, 198.51.100.19]",
+            [("NET-EXTERNAL-SMALL", "provider_networks.blue.pool")],
+        ),
+    ],
+)
+def test_provider_networks(modified: Modified, findings: Findings, physical: str, provider: str, expected) -> None:
+    found = findings(with_trunk(modified, physical, provider))
+    assert [(each.code, ".".join(each.loc)) for each in found if each.code.startswith("NET-")] == expected
+
+
+def test_a_physical_trunk_on_one_switch(modified: Modified, findings: Findings) -> None:
+    text = with_trunk(modified, "trunk: true").replace("  net[1-3]:\n", "  net[1-3]:\n    switches: [s1]\n")
+    assert ("physical_networks", "trunk", "trunk") in [each.loc for each in findings(text, "NET-ONE-LINK")]
+
+
+def test_a_physical_network_that_only_some_compute_hosts_have(modified: Modified, findings: Findings) -> None:
+    text = with_trunk(modified, "trunk: true, roles: [network]").replace(
+        "    roles: [network]", "    roles: [network, compute]"
+    )
+    text = text.replace('external: "203.0.113.[21-23]"', 'external: "203.0.113.[21-23]", storage: "10.20.2.[21-23]"')
+    found = {each.loc: each.why for each in findings(text, "NET-EXTERNAL-PARTIAL")}
+    assert "cmp[1-6]" in found["physical_networks", "trunk", "roles"]
+
+
+def test_one_network_for_everything_is_no_error(good: str, findings: Findings) -> None:
+    text = re.sub(r'  tunnel: \{.*\n|, tunnel: "[^"]*"', "", without_storage(good))
+    assert {each.code: each.severity for each in findings(text) if each.code.startswith("NET-")} == {
+        "NET-MTU": "warning",
+        "NET-STORAGE-SHARED": "warning",
+        "NET-TUNNEL-SHARED": "note",
+        "NET-ONE-KNET-LINK": "note",
+    }
+
+
+def test_a_replication_network_takes_recovery_off_management(good: str, findings: Findings) -> None:
+    text = re.sub(r', storage: "10.20.2.\[[14].*?"', "", good).replace("storage: ", "replication: ")
+    assert [each.severity for each in findings(text, "NET-STORAGE-SHARED")] == ["note"]
+
+
+def test_a_routed_rack(modified: Modified, findings: Findings) -> None:
+    racks = ", ".join(f"r{n}: {{cidr: 10.2{n}.2.0/24, gateway: 10.2{n}.2.1}}" for n in (1, 2, 3))
+    text = modified(
+        ("10.20.2.0/24,", f"10.20.2.0/24, gateway: 10.20.2.1, racks: {{{racks}}},"),
+        ("10.20.2.[11-13]", "10.[21-23].2.11"),
+        *((f"10.20.2.[{role}{2 * n - 1}", f"10.2{n}.2.[{role}{2 * n - 1}") for role in (3, 4) for n in (1, 2, 3)),
+    )
+    (found,) = findings(text, "NET-ROUTED")
+    assert (found.severity, found.loc) == ("note", ("networks", "storage", "racks"))
