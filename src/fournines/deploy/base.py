@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from fournines.deploy import firewall
 from fournines.deploy.onhost.reach import REACHED
 from fournines.model.cloud import Cloud, Host
+from fournines.model.networks import Subnet
 from fournines.model.resources import Directory, File, Identity, Package, Resource, Sysctl
 from fournines.model.steps import Command, HostPart, Obstacle, Stage, Step
 from fournines.programs import on_host
@@ -82,7 +83,14 @@ def _operator_host_resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
         return
     addresses = {str(address): cloud.networks[network].mtu for network, address in host.addresses.items()}
     external = (str(host.addresses[EXTERNAL]), EXTERNAL_BRIDGE) if has_external_bridge(host) else None
-    yield Identity(name=host.name, addresses=tuple(addresses.items()), bridged=external)
+    physical = cloud.physical_networks.values()
+    yield Identity(
+        name=host.name,
+        addresses=tuple(addresses.items()),
+        bridged=external,
+        devices=tuple((device, each.mtu, each.name) for each in physical if (device := each.devices.get(host.name))),
+        routes=tuple(_routes(cloud, host)),
+    )
     if not host.container:
         # By default a host stays down after a kernel panic, and nothing fences storage hosts.
         yield Sysctl(key="kernel.panic", value="30")
@@ -99,10 +107,30 @@ def _operator_host_resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
     )
 
 
+def _peers(cloud: Cloud, host: Host, network: str) -> dict[Subnet, list[Host]]:
+    """The other hosts on the network, by subnet."""
+    found: dict[Subnet, list[Host]] = {}
+    for other in cloud.hosts:
+        if other != host and network in other.addresses and other.name not in cloud.away:
+            found.setdefault(cloud.networks[network].subnet_of(other.addresses[network]), []).append(other)
+    return found
+
+
+def _routes(cloud: Cloud, host: Host) -> Iterable[tuple[str, str, str, str]]:
+    """The routes that the host needs to the other racks, as `Identity` takes them."""
+    for name, address in host.addresses.items():
+        own = cloud.networks[name].subnet_of(address)
+        for subnet, peers in _peers(cloud, host, name).items() if cloud.networks[name].racks else ():
+            if subnet != own:
+                yield str(address), str(peers[0].addresses[name]), str(subnet.cidr), str(own.gateway)
+
+
 def hosts_file(cloud: Cloud) -> str:
     """/etc/hosts, with the management address of every host. nines owns the whole file."""
     lines = ["# Written by fournines.", "127.0.0.1 localhost", "::1 localhost ip6-localhost ip6-loopback"]
-    lines += [f"{host.management} {host.name}" for host in cloud.hosts]
+    for host in cloud.hosts:
+        # The short name stays the canonical one. libvirt reports that, and nova-compute does not start if it changes.
+        lines.append(f"{host.management} {host.name}" + (f" {host.name}.{host.domain}" if host.domain else ""))
     lines += [f"{cloud.vip} {cloud.public.name}"] if cloud.public else []
     return "\n".join(lines) + "\n"
 
@@ -156,19 +184,21 @@ def _connectivity_steps(cloud: Cloud) -> Iterable[Step]:
         cluster = (port.number for port in ports if (port.protocol, port.reach) == ("tcp", "cluster"))
         opened[host.name] = min(cluster, default=None)
     for host in cloud.hosts:
-        wanted = {
-            name: {
-                "mtu": cloud.networks[name].mtu,
-                "peers": {
-                    other.name: (str(other.addresses[name]), opened[other.name] if name == "management" else None)
-                    for other in cloud.hosts
-                    if other != host and name in other.addresses and other.name not in cloud.away
-                },
-            }
-            for name in host.addresses
+        wanted: dict[str, object] = {}
+        for name, address in host.addresses.items():
+            network = cloud.networks[name]
+            own = network.subnet_of(address)
             # Hosts need not reach each other on the external network.
-            if name != "external"
-        }
+            for subnet, others in _peers(cloud, host, name).items() if name != "external" else ():
+                peers = {
+                    other.name: (str(other.addresses[name]), opened[other.name] if name == "management" else None)
+                    for other in others
+                }
+                if subnet == own:
+                    wanted[name] = {"mtu": network.mtu, "peers": peers}
+                else:
+                    routed = {"router": str(own.gateway), "back": f"{own.cidr} via {subnet.gateway}"}
+                    wanted[f"{name} {subnet.cidr}"] = {"mtu": network.mtu, "peers": peers, "routed": routed}
         yield Step(
             name="reach the other hosts",
             host=host.name,

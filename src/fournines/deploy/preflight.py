@@ -1,8 +1,8 @@
 """Finds every problem that blocks an apply, and reports them together before anything is written.
 
-These are: unreachable hosts, hosts built from another state folder, a wrong host name, interface or clock, a full disk,
-mixed package versions, a disk with foreign data, a BMC that cannot fence, and the obstacles that services declare. All
-but the BMC checks use the state that a plan gathers anyway.
+These are: unreachable hosts, hosts built from another state folder, a wrong host name, interface, route or clock, a
+full disk, mixed package versions, a disk with foreign data, a BMC that cannot fence, and the obstacles that services
+declare. All but the BMC checks use the state that a plan gathers anyway.
 """
 
 from __future__ import annotations

@@ -90,3 +90,55 @@ def test_a_host_without_iproute2(inside: LocalHost, monkeypatch: pytest.MonkeyPa
     assert kernel_links()["127.0.0.1"] == {"ifname": "lo", "mtu": mtu}
     assert inside.look(Identity(name="ctl1", addresses=(("127.0.0.1", mtu),))) == []
     assert len(inside.look(Identity(name="ctl1", addresses=(("127.0.0.1", mtu + 1), ("127.9.9.9", 1500))))) == 2
+
+
+def test_a_full_host_name_is_refused(inside: LocalHost) -> None:
+    prepare(inside, "ctl1.dc1.example.net")
+    (change,) = inside.look(Identity(name="ctl1", addresses=()))
+    assert change["code"] == "PREFLIGHT-HOSTNAME"
+    assert change["diff"].endswith("hostnamectl hostname ctl1")
+
+
+def test_a_missing_route_is_named(inside: LocalHost) -> None:
+    """This machine's kernel sends to 127.0.9.9 from 127.0.0.1."""
+    prepare(inside, "ctl1", eno1=("127.0.0.1", 1500), eno2=("10.20.1.11", 1500))
+    routes = tuple((own, "127.0.9.9", "127.0.9.0/24", "10.20.1.1") for own in ("127.0.0.1", "10.20.1.11"))
+    wanted = Identity(name="ctl1", addresses=(), routes=routes)
+    (change,) = inside.look(wanted)
+    assert change["code"] == "PREFLIGHT-ADDRESS"
+    assert change["diff"].endswith("ip route add 127.0.9.0/24 via 10.20.1.1 dev eno2")
+    inside.put("/var/lib/fournines/stamps.json", "{}")
+    assert inside.look(wanted) == [], "a deployed host's dead interface blocks nothing"
+
+
+@pytest.mark.parametrize(
+    ("device", "mtu", "codes"),
+    [
+        ("bond1", 1500, []),
+        ("bond1", 9000, ["PREFLIGHT-MTU"]),
+        ("bond9", 1500, ["PREFLIGHT-ADDRESS"]),
+        ("eno1", 1500, ["PREFLIGHT-SHARED-NIC"]),
+        ("eno2", 1500, ["PREFLIGHT-SHARED-NIC"]),
+    ],
+)
+def test_the_device_of_a_physical_network(inside: LocalHost, device: str, mtu: int, codes: list[str]) -> None:
+    prepare(inside, "ctl1", eno1=("10.20.0.11", 1500), bond1=("fe80::1", 1500))
+    for name in ("eno1", "eno2", "bond1"):
+        inside.put(f"/sys/class/net/{name}/mtu", "1500\n")
+    for name, master in (("eno2", "bond1"), ("bond1", "ovs-system")):
+        inside.put(f"/sys/class/net/{name}/master/uevent", f"INTERFACE={master}\nIFINDEX=9\n")
+    changes = inside.look(Identity(name="ctl1", addresses=(), devices=((device, mtu, "trunk"),)))
+    assert [change["code"] for change in changes] == codes
+
+
+def test_the_base_stage_of_a_routed_site(tmp_path: Path) -> None:
+    cloud = load(Path(__file__).parents[2] / "lab/clouds/site.yaml", catalogue())
+    cloud = replace(cloud.with_hosts([replace(cloud.host("g1"), domain="example.net")]), provider="ssh")
+    stage = base.stage(cloud, Vault(tmp_path / "vault"))
+    (identity,) = [each for each in stage.parts[0].resources if isinstance(each, Identity)]
+    assert identity.devices == (("eth1", 1500, "trunk"),)
+    assert identity.routes == (("10.75.0.11", "10.75.1.41", "10.75.1.0/24", "10.75.0.1"),)
+    tested = json.loads(next(step for step in stage.steps if step.name == "reach the other hosts").run.stdin)
+    assert list(tested["management"]["peers"]) == ["a2", "a3"]
+    assert tested["management 10.75.1.0/24"]["routed"] == {"router": "10.75.0.1", "back": "10.75.0.0/24 via 10.75.1.1"}
+    assert "\n10.75.1.41 g1 g1.example.net\n" in base.hosts_file(cloud)

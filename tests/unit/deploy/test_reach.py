@@ -79,3 +79,10 @@ def test_a_foreign_firewall(
     (line,) = problems(monkeypatch, capsys)
     assert line.startswith("storage: d: another firewall")
     assert "2379" in line
+
+
+def test_an_unreachable_subnet_names_the_router_and_the_route_back(network: Network) -> None:
+    network.largest["10.0.0.2"] = 0
+    network.filtered = {("10.0.0.2", 22)}
+    problem = reach.path_problem("10.0.0.2", 9000, {"router": "10.1.0.1", "back": "10.1.0.0/24 via 10.0.0.1"})
+    assert all(value in problem for value in ("10.1.0.1", "10.1.0.0/24 via 10.0.0.1"))

@@ -1,4 +1,4 @@
-"""Verifies a host's name, addresses and MTUs against the cloud file.
+"""Verifies a host's name, addresses, routes, devices and MTUs against the cloud file.
 
 `look` reports a problem as the action `refuse`, with the remedy on the diff's second line. On a deployed host a missing
 address means a dead interface: health checks report that, and it must not block the rest of the cloud.
@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import fcntl
 import json
+import re
 import socket
 import struct
 
@@ -24,6 +25,9 @@ def diff_identity(machine: Machine, wanted: Data) -> Differences:
     new, links = not deployed(machine), _links()
     if new and name != own:
         remedy = f"if this is the right host, run on it: hostnamectl hostname {own}"
+        if name.partition(".")[0] == own:
+            # The watchdog and the VIP's agent look the host up by it, under the short name.
+            remedy = f"the kernel needs the short name; /etc/hosts gets the full one. Run: hostnamectl hostname {own}"
         problems.append((f"host name is {name}, not {own}", remedy, "PREFLIGHT-HOSTNAME"))
     for address, mtu in wanted["addresses"]:
         link = links.get(address, {})
@@ -36,7 +40,54 @@ def diff_identity(machine: Machine, wanted: Data) -> Differences:
             problems.append((problem, remedy, "PREFLIGHT-MTU"))
     if wanted["bridged"]:
         problems += _shared(wanted, links)
+    problems += _routes(wanted, links, new)
+    for device, mtu, network in wanted["devices"]:
+        problems += _device(machine, own, device, mtu, network, links)
     return [("refuse", f"{problem}\n{remedy}", code) for problem, remedy, code in problems]
+
+
+def _routes(wanted: Data, links: dict[str, Data], new: bool) -> list[tuple[str, str, str]]:
+    """Report each subnet of another rack to which the host would not send from its address on that network."""
+    problems: list[tuple[str, str, str]] = []
+    for address, peer, subnet, gateway in wanted["routes"]:
+        link = links.get(address)
+        # A dead interface loses its routes.
+        if not link or not (new or "LOWER_UP" in link.get("flags", ())) or (source := _source(peer)) == address:
+            continue
+        problem = f"traffic to {subnet} leaves from {source}, not {address}" if source else f"no route to {subnet}"
+        route = f"ip route add {subnet} via {gateway} dev {link['ifname']}"
+        problems.append((problem, f"add this route to the host's network configuration: {route}", "PREFLIGHT-ADDRESS"))
+    return problems
+
+
+def _source(peer: str) -> str | None:
+    """The source address of the route to a peer; None without a route. Connecting a UDP socket sends nothing."""
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
+        return None if probe.connect_ex((peer, 9)) else probe.getsockname()[0]
+
+
+def _device(
+    machine: Machine, host: str, device: str, mtu: int, network: str, links: dict[str, Data]
+) -> list[tuple[str, str, str]]:
+    """Report why an interface cannot become the port of a physical network's bridge."""
+    named = f"correct physical_networks.{network}.device or hosts.{host}.devices.{network}"
+    found = machine.read(f"/sys/class/net/{device}/mtu")
+    if found is None:
+        problem = f"there is no interface {device} for the physical network {network}"
+        return [(problem, f"create it on {host}, or {named}", "PREFLIGHT-ADDRESS")]
+    if addresses := [address for address, link in links.items() if link["ifname"] == device and "." in address]:
+        problem = (
+            f"{device} has the address {', '.join(addresses)}, which would stop working in the bridge of {network}"
+        )
+        return [(problem, f"move the address to a VLAN interface, or {named}", "PREFLIGHT-SHARED-NIC")]
+    uevent = (machine.read(f"/sys/class/net/{device}/master/uevent") or b"").decode()
+    if (master := re.search(r"^INTERFACE=(.+)$", uevent, re.MULTILINE)) and master[1] != "ovs-system":
+        problem = f"{device} is a port of {master[1]}, so it cannot join the bridge of {network}"
+        return [(problem, f"name the bond itself, or a free interface: {named}", "PREFLIGHT-SHARED-NIC")]
+    if int(found) < mtu:
+        problem = f"{device} has MTU {int(found)}, but the physical network {network} needs {mtu}"
+        return [(problem, f"raise the MTU of {device} on {host}, or lower the network's mtu", "PREFLIGHT-MTU")]
+    return []
 
 
 def _shared(wanted: Data, links: dict[str, Data]) -> list[tuple[str, str, str]]:

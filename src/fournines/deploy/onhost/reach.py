@@ -2,6 +2,7 @@
 
     reach.py < {NETWORK: {"mtu": bytes, "peers": {HOST: [ADDRESS, PORT]}}}
 
+Each routed subnet is a NETWORK of its own, with "routed": {"router": this host's gateway, "back": the peers' route}.
 PORT is a port that the cloud's firewall opens to this host, with or without a listener; null if there is none. The test
 fails if most peers of a network are unreachable; a single bad peer fails its own test. It runs until it has passed
 once: daemons notice later breakage.
@@ -35,12 +36,17 @@ def port_reachable(address: str, port: int) -> bool:
     return True
 
 
-def path_problem(address: str, mtu: int) -> str:
+def path_problem(address: str, mtu: int, routed: "dict[str, str] | None" = None) -> str:
     if pings(address, mtu):
         return ""
     if pings(address, _SMALL):
-        return f"packets of {mtu} bytes are lost, small ones are not: check the MTU of the switches"
-    return "" if port_reachable(address, 22) else "unreachable"
+        path = f"the switches and of the router {routed['router']}" if routed else "the switches"
+        return f"packets of {mtu} bytes are lost, small ones are not: check the MTU of {path}"
+    if port_reachable(address, 22):
+        return ""
+    if routed:
+        return f"unreachable: check that {routed['router']} routes there, and that host's route {routed['back']}"
+    return "unreachable"
 
 
 def firewall_problem(address: str, port: "int | None") -> str:
@@ -53,8 +59,8 @@ def main() -> int:
     problems: list[str] = []
     with ThreadPoolExecutor(32) as pool:
         for name, network in json.load(sys.stdin).items():
-            peers, mtu = network["peers"], network["mtu"]
-            missed = {host: pool.submit(path_problem, address, mtu) for host, (address, _) in peers.items()}
+            peers, mtu, routed = network["peers"], network["mtu"], network.get("routed")
+            missed = {host: pool.submit(path_problem, address, mtu, routed) for host, (address, _) in peers.items()}
             wrong = {host: why.result() for host, why in missed.items() if why.result()}
             if 2 * len(wrong) <= len(peers):
                 closed = {
