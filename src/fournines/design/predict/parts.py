@@ -30,6 +30,8 @@ class Part:
     """For a group: the kind of its members."""
     host: str = ""
     """The host that the part is or runs on."""
+    hosts: frozenset[str] = frozenset()
+    """For a group of hosts: their names. A host with several roles may be in several groups."""
 
     def unavailability(self, rates: Mapping[str, Rate]) -> float:
         """The fraction of time in which the part is down."""

@@ -20,6 +20,11 @@ def remarks(cloud: Cloud) -> list[str]:
             f"{undeclared} of {len(cloud.hosts)} hosts have no declared rack, feeds or switches (nines explain "
             "DOMAIN-UNKNOWN). Their shared failures are not counted, so the figures are optimistic."
         )
+    if public := [each.network for each in cloud.public_vips if each.network != "management"]:
+        found.append(
+            f"Customers reach the APIs through the {public[0]} network. Its gateway and the routers beyond it are not "
+            "counted."
+        )
     if others := [each.name for each in offered(cloud) if each not in self_hosted(cloud)]:
         found.append(f"No prediction for externally operated services: {', '.join(others)}.")
     return found

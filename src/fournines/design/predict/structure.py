@@ -25,7 +25,9 @@ from fournines.design.faulttree.nodes import TooManyNodesError
 from fournines.design.faulttree.singles import SinglesCache, singles
 from fournines.design.faulttree.tree import FaultTree, Gate
 from fournines.design.faulttree.tree import Kind as GateKind
+from fournines.design.predict.groups import host_groups
 from fournines.design.predict.parts import Part
+from fournines.design.predict.public_path import with_public_path
 from fournines.design.predict.visible import Visible
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Spread
@@ -97,12 +99,13 @@ class Structures:
     services: Mapping[str, Service] = field(default_factory=catalogue)
 
     def __post_init__(self) -> None:
+        self.cloud = with_public_path(self.cloud)
         self._gates: dict[str, Gate] = {}
         self._parts: dict[str, Part] = {}
         self._known: SinglesCache = {}
         self._sizes: dict[str, int] = {}
         self._sites = {host.name: _site(host) for host in self.cloud.hosts}
-        self._roles = {host.name: _role(host) for host in self.cloud.hosts}
+        self._groups = host_groups(self.cloud)
         self._members: dict[str, Sequence[Sequence[str]]] = {}
         self._on: dict[str, frozenset[str]] = {
             name: frozenset(host.name for host in placement.hosts) for name, placement in self.cloud.services.items()
@@ -114,9 +117,6 @@ class Structures:
             if need.alive == "local" and not need.soft
         }
         """Services that others need on their own host."""
-        for host in self.cloud.hosts:
-            group = _role(host)
-            self._sizes[group] = self._sizes.get(group, 0) + 1
         self._sizes["feeds"] = len({name for host in self.cloud.hosts for name in host.feeds})
         self._sizes["switches"] = len({name for host in self.cloud.hosts for name in host.switches})
 
@@ -263,17 +263,18 @@ class Structures:
         return self._gate(f"{host.name} down", "or", [self._host_part(host), self._site(host)])
 
     def _host_part(self, host: Host) -> str:
-        group = self._roles[host.name] if self._sizes[self._roles[host.name]] > 1 else ""
+        group = next((name for name, hosts in self._groups.items() if host.name in hosts), "")
         return self._part(Part(f"host {host.name}", "host", group, ("hosts", host.name), host=host.name))
 
     def _site(self, host: Host) -> str:
-        """The gate for the host's shared parts: its rack, all its feeds, all its switches, its role's common cause."""
+        """The gate for the host's shared parts: its rack, all its feeds, all its switches, its roles' common causes."""
         name = f"below {self._sites[host.name]}"
         if name not in self._gates:
-            inputs: list[str] = []
-            role = self._roles[host.name]
-            if self._sizes[role] > 1:
-                inputs.append(self._part(Part(f"all {role} at once", "group", role, ("hosts",), of="host")))
+            inputs = [
+                self._part(Part(f"all {group} at once", "group", group, ("hosts",), of="host", hosts=hosts))
+                for group, hosts in self._groups.items()
+                if host.name in hosts
+            ]
             if host.rack:
                 inputs.append(self._part(Part(f"rack {host.rack}", "rack", "", ("racks", host.rack))))
             inputs += self._all_of("feed", host.feeds) + self._all_of("switch", host.switches)
@@ -385,10 +386,6 @@ class Structures:
 
 def _site(host: Host) -> str:
     """A key that is equal for hosts with the same shared parts. The most widely shared come first, for sorting."""
-    shared = (" ".join(sorted(host.feeds)), host.rack or "", " ".join(sorted(host.switches)), _role(host))
+    roles = f"{' and '.join(sorted(host.roles))} hosts"
+    shared = (" ".join(sorted(host.feeds)), host.rack or "", " ".join(sorted(host.switches)), roles)
     return ", ".join(each for each in shared if each)
-
-
-def _role(host: Host) -> str:
-    """The host's common-cause group: all hosts with the same roles."""
-    return f"{' and '.join(sorted(host.roles))} hosts"

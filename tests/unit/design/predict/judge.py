@@ -76,7 +76,8 @@ class Judge:
         return self._hosts[host.name]
 
     def _host(self, host: Host) -> bool:
-        if not self.down.isdisjoint((f"host {host.name}", f"rack {host.rack}", f"all {role_group(host)} at once")):
+        groups = (f"all {each} at once" for each in role_groups(self.cloud, host))
+        if not self.down.isdisjoint((f"host {host.name}", f"rack {host.rack}", *groups)):
             return False
         return self._one_left("feed", host.feeds) and self._one_left("switch", host.switches)
 
@@ -106,8 +107,13 @@ def domain(cloud: Cloud, host: Host) -> str | None:
     return host.rack if cloud.services["ceph"].options["failure_domain"] == "rack" else host.name
 
 
-def role_group(host: Host) -> str:
-    return " and ".join(sorted(host.roles)) + " hosts"
+def role_groups(cloud: Cloud, host: Host) -> Iterator[str]:
+    """Each role that the host shares with others, named with the roles that they all have, unless one is wider."""
+    for role in sorted(host.roles):
+        peers = cloud.having(role)
+        common = frozenset.intersection(*(peer.roles for peer in peers))
+        if len(peers) > 1 and all(len(cloud.having(other)) == len(peers) for other in common):
+            yield " and ".join(sorted(common)) + " hosts"
 
 
 def feeds_or_switches(host: Host, kind: str) -> tuple[str, ...]:
@@ -139,8 +145,8 @@ def _components(cloud: Cloud) -> Iterator[str]:
 
 def common_causes(cloud: Cloud) -> Iterator[str]:
     """The common-cause events."""
-    roles = [role_group(host) for host in cloud.hosts]
-    yield from (f"all {each} at once" for each in dict.fromkeys(roles) if roles.count(each) > 1)
+    groups = [each for host in cloud.hosts for each in role_groups(cloud, host)]
+    yield from (f"all {each} at once" for each in dict.fromkeys(groups))
     for kind in ("feed", "switch"):
         if len({name for host in cloud.hosts for name in feeds_or_switches(host, kind)}) > 1:
             yield at_once(kind)
