@@ -158,14 +158,7 @@ def test_a_rolling_change_loses_no_request(site, tmp_path):
 
 def test_maintenance_live_migrates_the_guest(site):
     host, before = guest(site)
-    # On saturated cores a health check may time out. `maintain` then refuses, and changes nothing.
-    for _ in range(3):
-        done = site.nines("maintain", host, "--json", timeout=1800, exits=(0, 1))
-        if done.returncode == 0 or error_codes(done.stderr) != {"MAINTAIN-CLOUD-UNHEALTHY"}:
-            break
-        site.wait_healthy()
-    assert done.returncode == 0, done.stderr
-    assert json.loads(done.stdout)["duties"] == ["compute"]
+    assert site.json("maintain", host, timeout=1800)["duties"] == ["compute"]
     now, after = guest(site)
     assert now != host
     assert after.boot_id == before.boot_id

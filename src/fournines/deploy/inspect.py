@@ -1,9 +1,10 @@
 """The cloud's current state, in one agent run per host: reachability, and each service's health, facts and
-certificates.
+certificates. Checks that time out get a second run, since a busy host must not look like a broken one.
 """
 
 from __future__ import annotations
 
+import contextlib
 import json
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -26,6 +27,12 @@ BOUND = 30.0
 """Seconds after which a host counts as unreachable."""
 _CHECKS_S = 15.0
 """Seconds for a host's checks. Shorter, so that a hung service does not make its host look unreachable."""
+_RETRY_FACTOR = 3
+"""A check that timed out runs once more, with its timeout multiplied by this."""
+_RETRY_S = 30.0
+"""Seconds for that second run."""
+LONGEST = 2 * BOUND - _CHECKS_S + _RETRY_S
+"""Seconds for a host's two runs."""
 _STARVED_S = 4.0
 """A check that fails after this many seconds may have been starved of CPU, through no fault of its service."""
 _MAX_NAMES = 5
@@ -42,6 +49,8 @@ class ServiceView:
     """Facts as the service documents them; None if it has none or they could not be read."""
     problem: str
     """Why facts could not be read; else empty."""
+    facts_timed_out: bool = False
+    """The facts are missing or incomplete because of a timeout, which does not show that the member is down."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,14 +80,15 @@ class HostView:
 
 
 def inspect(
-    cloud: Cloud, fleet: Fleet, hosts: Collection[str] | None = None, observer: Observer = silent
+    cloud: Cloud, fleet: Fleet, hosts: Collection[str] | None = None, observer: Observer = silent, *, retry: bool = True
 ) -> Mapping[str, HostView]:
     """Views of the given hosts (default: all), by name. A host that is down raises nothing: its view has the reason.
 
-    `observer` gets events only if the inspection is slow.
+    `observer` gets events only if the inspection is slow. `retry`: run checks that timed out once more, for longer. A
+    caller that polls or measures time turns that off.
     """
     selected = [host for host in cloud.hosts if hosts is None or host.name in hosts]
-    tasks = {host.name: partial(_view, cloud, host, fleet, thorough=True) for host in selected}
+    tasks = {host.name: partial(_view, cloud, host, fleet, thorough=True, retry=retry) for host in selected}
     return _run_with_progress(tasks, AT_ONCE, observer)
 
 
@@ -121,7 +131,7 @@ def _health_view(cloud: Cloud, host: Host, fleet: Fleet) -> HostView:
     return _view(cloud, host, fleet, thorough=False)
 
 
-def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool) -> HostView:
+def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = False) -> HostView:
     checks: dict[str, Check] = {"host": _host_check(cloud, host)} if thorough else {}
     here: list[str] = []
     for name, placement in cloud.services.items():
@@ -144,25 +154,48 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool) -> HostView:
                 continue
             served = Tls(awaits=f"the certificate {one.name}", address=one.addresses[0], port=one.port, own=one.path)
             checks[f"certificate {one.name}"] = served
-    request: dict[str, Any] = {
-        "op": "look",
-        "resources": [],
-        "checks": {key: check.as_data() for key, check in checks.items()},
-        "limit": _CHECKS_S,
-    }
-    parsed = [name for name in checks if not name.startswith("health ")]
-    sent = time.time()
+    data = {key: check.as_data() for key, check in checks.items()}
     try:
-        response = call(get_host(fleet, host.name), request, timeout=BOUND, prompt=True, parsed=parsed)
+        seen, off = _evaluate(fleet, host, data, _CHECKS_S)
     except HostError as error:
         return HostView(reachable=False, why=error.message.removeprefix(f"{host.name}: "), services={})
-    off = clock_off(sent, time.time(), *response["clock"])
-    seen = {key: CheckResult(**value) for key, value in response["checks"].items()}
+    if retry and (late := [key for key, result in seen.items() if _timed_out(result)]):
+        # Only these, so that they no longer compete with the other checks. A hung daemon times out again.
+        longer = {key: {**data[key], "timeout": data[key]["timeout"] * _RETRY_FACTOR} for key in late}
+        with contextlib.suppress(HostError):
+            seen |= _evaluate(fleet, host, longer, _RETRY_S)[0]
     views = {name: _service_view(seen.get(f"health {name}"), seen.get(f"facts {name}")) for name in here}
     served = {key.removeprefix("certificate "): one for key, one in seen.items() if key.startswith("certificate ")}
     return HostView(
         True, "", views, served, host_problems=_host_problems(seen["host"]) if thorough else (), clock_off=off
     )
+
+
+def _evaluate(
+    fleet: Fleet, host: Host, checks: Mapping[str, Mapping[str, Any]], limit: float
+) -> tuple[dict[str, CheckResult], float]:
+    """One agent run: the results by name, and the offset of the host's clock. Raises HostError."""
+    request: dict[str, Any] = {"op": "look", "resources": [], "checks": checks, "limit": limit}
+    parsed = [name for name in checks if not name.startswith("health ")]
+    sent = time.time()
+    response = call(get_host(fleet, host.name), request, timeout=limit + BOUND - _CHECKS_S, prompt=True, parsed=parsed)
+    off = clock_off(sent, time.time(), *response["clock"])
+    return {key: CheckResult(**value) for key, value in response["checks"].items()}, off
+
+
+def _timed_out(result: CheckResult) -> bool:
+    """Whether the check hit the agent's timeout or one of its own. Facts report theirs under `error` or `errors`."""
+    found = _json_object(result.seen) or {}
+    text = f"{found.get('error')} {found.get('errors')}" if result.ok else result.seen
+    return "timed out" in text.lower()
+
+
+def _json_object(text: str) -> Mapping[str, Any] | None:
+    try:
+        parsed = json.loads(text)
+    except ValueError:
+        return None
+    return cast(Mapping[str, Any], parsed) if isinstance(parsed, dict) else None
 
 
 def _host_check(cloud: Cloud, host: Host) -> Command:
@@ -181,11 +214,7 @@ def _host_problems(result: CheckResult) -> tuple[str, ...]:
 def _service_view(health: CheckResult | None, facts: CheckResult | None) -> ServiceView:
     if facts is None:
         return ServiceView(health, None, "")
-    try:
-        parsed = json.loads(facts.seen)
-    except ValueError:
-        parsed = None
-    if isinstance(parsed, dict):
-        # Facts count even with a non-zero exit status: they describe the problem.
-        return ServiceView(health, cast(Mapping[str, Any], parsed), "")
-    return ServiceView(health, None, f"no facts: {facts.seen.strip()[:300] or 'no output'}")
+    # Facts count even with a non-zero exit status: they describe the problem.
+    parsed = _json_object(facts.seen)
+    problem = f"no facts: {facts.seen.strip()[:300] or 'no output'}" if parsed is None else ""
+    return ServiceView(health, parsed, problem, _timed_out(facts))

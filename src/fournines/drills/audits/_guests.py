@@ -27,7 +27,8 @@ def poll_guests(evidence: Evidence, judge: Judge) -> tuple[Outcome, str]:
     views = [evidence.views]
 
     def look() -> tuple[Outcome, str]:
-        seen = views.pop() if views else inspect(evidence.cloud, evidence.fleet, members(evidence.cloud, AGENT))
+        hosts = members(evidence.cloud, AGENT)
+        seen = views.pop() if views else inspect(evidence.cloud, evidence.fleet, hosts, retry=False)
         return judge(inventory.take(evidence.api), *guests(seen, evidence.cloud))
 
     return poll_until_ok(look, evidence.cloud.timers.guest_failover(), pace=lambda: now(evidence.cloud))

@@ -234,7 +234,7 @@ class Site:
         began = time.monotonic()
         views, problems = await_healthy(
             self.cloud,
-            lambda: inspect(self.cloud, self.fleet, observer=self.observer),
+            lambda: inspect(self.cloud, self.fleet, observer=self.observer, retry=False),
             self._emit,
             limit=Windows().healthy,
             pace=lambda: now(self.cloud),

@@ -6,9 +6,9 @@ from collections.abc import Collection, Mapping
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
-from fournines.ops.facts import facts, health_problems, unhealthy
+from fournines.ops.facts import health_problems, members, unhealthy
 from fournines.ops.maintain import Views
-from fournines.services import catalogue
+from fournines.ops.quorum import quorum
 
 
 def refusal(cloud: Cloud, views: Views, present: Mapping[str, Collection[str]], host: str) -> NinesError | None:
@@ -53,16 +53,10 @@ def refusal(cloud: Cloud, views: Views, present: Mapping[str, Collection[str]], 
 def majorities(cloud: Cloud, views: Views, host: str) -> list[str]:
     """The services that would lose quorum without this host, one line each."""
     lost: list[str] = []
-    for name, placement in cloud.services.items():
-        members = [each.name for each in placement.hosts]
-        if host not in members:
-            continue
-        quorum = catalogue()[name].quorum({each: facts(views, each, name) or {} for each in members})
-        if quorum is None:
-            continue
-        serving, detail = quorum
-        if 2 * (serving - _serves(views, host, name)) <= len(members):
-            lost.append(f"{name} ({detail}) needs more than half of {len(members)} besides {host}")
+    for name in cloud.services:
+        found = quorum(cloud, views, name) if host in members(cloud, name) else None
+        if found and 2 * (found.serving - _serves(views, host, name)) <= found.of:
+            lost.append(f"{name} ({found.detail}) needs more than half of {found.of} besides {host}")
     return lost
 
 
