@@ -12,9 +12,12 @@ from fournines.state import State, Vault, write_private
 
 def render(cloud: Cloud, vault: Vault) -> str:
     """The file's text. It holds the administrator's password."""
-    # With a public name, the public endpoint may present a certificate from another CA.
-    interface = "internal" if cloud.public else "public"
-    return _render(cloud, cloud.name, "admin", vault.password("admin"), interface, vault.ca_file)
+    return _render(cloud, cloud.name, "admin", vault.password("admin"), admin_interface(cloud), vault.ca_file)
+
+
+def admin_interface(cloud: Cloud) -> str:
+    """The operator's endpoints. Separate public ones may present another CA's certificate, or be out of reach."""
+    return "internal" if cloud.public or cloud.public_vips else "public"
 
 
 def render_customer(cloud: Cloud, name: str, password: str, authority: Path | None) -> str:

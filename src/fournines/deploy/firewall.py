@@ -10,8 +10,9 @@ from a dead host) must reach the kernel, whose reset makes the client reconnect 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from ipaddress import IPv4Network, collapse_addresses
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host
@@ -19,6 +20,8 @@ from fournines.model.ports import Port, Reach
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Step
 from fournines.services import catalogue
+from fournines.services.haproxy import public_vip
+from fournines.services.haproxy.service import internal_clients
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
 
 PACKAGES = ("nftables",)
@@ -27,6 +30,8 @@ _RULES = "/etc/fournines/firewall.nft"
 _UNIT = f"/etc/systemd/system/{UNIT}"
 _NFTABLES_DROP_INS = "/etc/systemd/system/nftables.service.d"
 _TABLE = "inet fournines"
+_EXPOSED = (EXTERNAL, "public")
+"""The networks that guests and the Internet reach."""
 _CONNTRACK_SYSCTL = "/proc/sys/net/netfilter/nf_conntrack_max"
 _CONNTRACK_MAX = 1 << 20
 """Size of the conntrack table, which guests share; 300 MB when full. A few busy guests can fill the default 262,144
@@ -91,18 +96,51 @@ def _ssh(cloud: Cloud, host: Host) -> tuple[Port, ...]:
 
 
 def _block_external_ssh(host: Host, ports: Iterable[Port]) -> list[str]:
-    """Drop SSH on the external network, which guests and the Internet reach.
+    """Drop SSH on the external and public networks.
 
     Only if the operator connects to another of the host's addresses: an unknown one may be translated to any of them.
     """
-    if host.ssh is None or EXTERNAL not in host.addresses:
-        return []
-    if host.ssh.address not in {str(address) for name, address in host.addresses.items() if name != EXTERNAL}:
-        return []
+    used = [name for name, address in host.addresses.items() if host.ssh and host.ssh.address == str(address)]
     numbers = _set({(port.number, port.number) for port in ports if port.reach == "everybody"})
-    bridged = has_external_bridge(host)
-    external = f'iifname "{EXTERNAL_BRIDGE}"' if bridged else f"ip daddr {host.addresses[EXTERNAL]}"
-    return [f"    {external} tcp dport {{ {numbers} }} counter drop"]
+    rules: list[str] = []
+    for name in _EXPOSED:
+        if used and name in host.addresses and name not in used:
+            bridged = name == EXTERNAL and has_external_bridge(host)
+            match = f'iifname "{EXTERNAL_BRIDGE}"' if bridged else f"ip daddr {host.addresses[name]}"
+            rules.append(f"    {match} tcp dport {{ {numbers} }} counter drop")
+    return rules
+
+
+def _public_vips(cloud: Cloud, host: Host, ports: Sequence[Port]) -> list[str]:
+    """Only the public endpoints, whatever else listens on all addresses."""
+    rules: list[str] = []
+    for vip in cloud.public_vips if host in _hosts(cloud, "haproxy") else ():
+        match = f"{'ip6' if vip.address.version == 6 else 'ip'} daddr {vip.address} "
+        rules += [*_accepted(ports, "public", match), f"    {match}counter drop"]
+    return rules
+
+
+def _internal_sources(cloud: Cloud) -> str:
+    """The match for clients of the public endpoints' ports on the internal VIP."""
+    if not public_vip.is_separate(cloud):
+        return ""
+    if (listed := internal_clients(cloud)) is not None:
+        return f"ip saddr {_subnets([*_cidrs(cloud, 'management'), *listed])} "
+    # The operator's machine may be routed from anywhere. Only neighbours on these networks can bypass the routers.
+    names = {*_EXPOSED, cloud.public_vips[0].network} - {"management"}
+    customers = [cidr for name in names for cidr in _cidrs(cloud, name)]
+    customers += [each.cidr for each in cloud.provider_networks.values()]
+    return f"ip saddr != {_subnets(customers)} " if customers else ""
+
+
+def _cidrs(cloud: Cloud, network: str) -> list[IPv4Network]:
+    return [subnet.cidr for subnet in cloud.networks[network].subnets] if network in cloud.networks else []
+
+
+def _subnets(cidrs: Iterable[IPv4Network]) -> str:
+    # nft rejects overlapping elements.
+    merged = [str(cidr) for cidr in collapse_addresses(cidrs)]
+    return merged[0] if len(merged) == 1 else f"{{ {', '.join(merged)} }}"
 
 
 def refuse_port_conflicts(cloud: Cloud) -> None:
@@ -171,7 +209,7 @@ def _digest(rules: Iterable[str]) -> str:
 
 
 def _rules(cloud: Cloud, host: Host) -> list[str]:
-    own, network = host.management, cloud.networks["management"].cidr
+    own, network = host.management, _subnets(_cidrs(cloud, "management"))
     ports = [each.port for each in listeners(cloud, host)]
     return [
         *_addresses("control", (other.management for other in cloud.hosts if "control" in other.roles)),
@@ -182,12 +220,13 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
         "    iif lo accept",
         "    ct state established,related accept",
         "    meta l4proto { icmp, ipv6-icmp } accept",
+        *_public_vips(cloud, host, ports),
         *_block_external_ssh(host, _ssh(cloud, host)),
         *_accepted(ports, "everybody", ""),
         "    # Accept the management address only on its own interface, whatever the source address.",
         f"    ip daddr {own} fib daddr . iif type != local counter drop",
         *_accepted(ports, "routed", f"ip daddr {own} "),
-        *_accepted(ports, "public", f"ip daddr {cloud.vip} "),
+        *_accepted(ports, "public", f"{_internal_sources(cloud)}ip daddr {cloud.vip} "),
         *_accepted(ports, "internal", f"ip saddr @cluster ip daddr {cloud.vip} "),
         *_accepted(ports, "control", f"ip saddr @control ip daddr {own} "),
         *_accepted(ports, "cluster", f"ip saddr @cluster ip daddr {own} "),

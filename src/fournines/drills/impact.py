@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from fournines.design.predict.public_path import crosses_switch
 from fournines.drills.bounds import Part
 from fournines.drills.faults import Fault
 from fournines.model.budgets import ROLES
@@ -103,6 +104,8 @@ def _switch(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) ->
     """The host's routers and DHCP fail over as if the host were down. Its guests wait for the switch to restart."""
     running, _ = guests(views, cloud)
     cut = frozenset[Part]({"switch"} if any(running.get(name) for name in hosts) else ())
+    if crosses_switch(cloud):
+        cut |= _balancer(fault, hosts, views, cloud)
     return cut | parts_on(hosts, views, cloud) & frozenset[Part]({"router", "dhcp"})
 
 

@@ -77,10 +77,14 @@ def summarize_problems(found: Sequence[HealthProblem]) -> str:
     return "; ".join([*unreachable, *(f"{service} on {', '.join(names)}" for service, names in hosts.items())])
 
 
-def vip_holders(views: Views, cloud: Cloud) -> tuple[list[str], list[str]]:
-    """(hosts that hold the VIP, hosts whose state is unknown)."""
-    reported = {host.name: facts(views, host.name, PACEMAKER) for host in cloud.services[PACEMAKER].hosts}
-    holders = [name for name, fact in reported.items() if fact and fact.get("vip") is True]
+def vip_holders(views: Views, cloud: Cloud, address: str | None = None) -> tuple[list[str], list[str]]:
+    """(hosts that hold the VIP with that address, hosts whose state is unknown). Default: the internal VIP."""
+
+    def holds(fact: Mapping[str, Any]) -> bool:
+        return fact.get("vip") is True if address in (None, cloud.vip) else address in fact.get("public_vips", ())
+
+    reported = {name: facts(views, name, PACEMAKER) for name in members(cloud, PACEMAKER)}
+    holders = [name for name, fact in reported.items() if fact and holds(fact)]
     return holders, [name for name, fact in reported.items() if fact is None or not isinstance(fact.get("vip"), bool)]
 
 

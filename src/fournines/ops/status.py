@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from threading import Timer
 from typing import Any
 
 from fournines.deploy.gather import one_line
-from fournines.deploy.inspect import BOUND, HostView, ServiceView, inspect
+from fournines.deploy.inspect import LONGEST, HostView, ServiceView, inspect
 from fournines.deploy.preflight import clock_skew_errors
 from fournines.errors import NinesError
 from fournines.hosts import Fleet, Power
 from fournines.model.cloud import Cloud, Host
 from fournines.ops import certs
+from fournines.ops.facts import PACEMAKER, vip_holders
 from fournines.ops.maintain import in_maintenance
+from fournines.ops.quorum import quorum as quorum_of
 from fournines.parallel import parallel
 from fournines.services import Remark, catalogue
 from fournines.state import State
@@ -26,7 +28,7 @@ _NOTICE_AFTER_S = 6.0
 
 def look(cloud: Cloud, state: State, fleet: Fleet) -> dict[str, Any]:
     """Inspect the cloud and return its status. BMCs are queried concurrently: in a dead rack both time out."""
-    notice = Timer(_NOTICE_AFTER_S, print, [f"waiting for hosts, at most {BOUND:g} s"], {"file": sys.stderr})
+    notice = Timer(_NOTICE_AFTER_S, print, [f"waiting for hosts, at most {LONGEST:g} s"], {"file": sys.stderr})
     notice.daemon = True
     notice.start()
     try:
@@ -44,7 +46,8 @@ def of(cloud: Cloud, state: State, powers: Mapping[str, str], views: Views) -> d
     `problems` and `remarks` are texts; `ok` means that there are no problems. `lines` has the same texts with their
     codes, problems first. `powers` maps each host that has a BMC to on, off or unknown.
     """
-    holders = [name for name in views if _facts(views, name, "pacemaker").get("vip") is True]
+    addresses = (cloud.vip, *(str(each.address) for each in cloud.public_vips))
+    vips = [{"address": address, "holders": vip_holders(views, cloud, address)[0]} for address in addresses]
     hosts = {host.name: _host(host, views[host.name], powers.get(host.name)) for host in cloud.hosts}
     quorum = _quorum(cloud, views)
     remarks = list(_remarks(cloud, views))
@@ -52,7 +55,7 @@ def of(cloud: Cloud, state: State, powers: Mapping[str, str], views: Views) -> d
     clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
     # Cloud-wide problems come first.
     problems = [
-        *_vip_problems(cloud, holders),
+        *_vip_problems(cloud, views, vips),
         *_quorum_problems(quorum),
         *_host_problems(hosts),
         *_service_problems(hosts),
@@ -66,7 +69,8 @@ def of(cloud: Cloud, state: State, powers: Mapping[str, str], views: Views) -> d
         "cloud": cloud.name,
         "ok": not problems,
         "problems": [each.text for each in problems],
-        "vip": {"address": cloud.vip, "holders": holders},
+        "vip": vips[0],
+        "public_vips": vips[1:],
         "quorum": quorum,
         "remarks": [each.text for each in notes],
         "lines": [{"code": each.code, "text": each.text, "problem": each.trouble} for each in (*problems, *notes)],
@@ -111,13 +115,18 @@ def _service(view: ServiceView) -> dict[str, Any]:
     }
 
 
-def _vip_problems(cloud: Cloud, holders: Sequence[str]) -> Iterable[Remark]:
-    if "pacemaker" not in cloud.services:
+def _vip_problems(cloud: Cloud, views: Views, vips: Iterable[Mapping[str, Any]]) -> Iterable[Remark]:
+    if PACEMAKER not in cloud.services:
         return
-    if not holders:
-        yield Remark(f"the VIP {cloud.vip} is on no host", trouble=True, code="VIP-NOT-ACTIVE")
-    elif len(holders) > 1:
-        yield Remark(f"the VIP {cloud.vip} is on {' and '.join(holders)}", trouble=True, code="VIP-DUPLICATE")
+    # A member whose facts timed out may be the holder. Its health check runs the same command, and reports the timeout.
+    unknown = any(view.services[PACEMAKER].facts_timed_out for view in views.values() if PACEMAKER in view.services)
+    for vip in vips:
+        address, holders = vip["address"], vip["holders"]
+        subject = f"the VIP {address}" if address == cloud.vip else f"the public VIP {address}"
+        if not holders and not unknown:
+            yield Remark(f"{subject} is on no host", trouble=True, code="VIP-NOT-ACTIVE")
+        elif len(holders) > 1:
+            yield Remark(f"{subject} is on {' and '.join(holders)}", trouble=True, code="VIP-DUPLICATE")
 
 
 def _quorum_problems(quorum: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
@@ -151,14 +160,11 @@ def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark
 
 def _quorum(cloud: Cloud, views: Views) -> dict[str, dict[str, Any]]:
     """The quorum of each service that has one, as reported by its members."""
-    found: dict[str, dict[str, Any]] = {}
-    for name, placement in cloud.services.items():
-        members = [host.name for host in placement.hosts]
-        quorum = catalogue()[name].quorum({member: _facts(views, member, name) for member in members})
-        if members and quorum:
-            serving, detail = quorum
-            found[name] = {"ok": 2 * serving > len(members), "members": serving, "of": len(members), "detail": detail}
-    return found
+    return {
+        name: {"ok": not found.lost, "members": found.serving, "of": found.of, "detail": found.detail}
+        for name in cloud.services
+        if (found := quorum_of(cloud, views, name))
+    }
 
 
 def _remarks(cloud: Cloud, views: Views) -> Iterable[Remark]:

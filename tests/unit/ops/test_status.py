@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from public_vips import ON_PUBLIC, VIP, VIP6, lab_with
 from rich.console import Console
 
 from fournines.cli.clouds import load
@@ -407,3 +408,24 @@ def test_a_failed_verification_is_a_problem_also_for_an_unhealthy_service(
     assert "certificates: 8, 1 failing" in drawn(found)
     listed = [line.split() for line in certs.text(found["certificates"], ()).splitlines()]
     assert ["rabbitmq-c3", "refused", "c3"] in listed, "the vault's days do not apply to the served one"
+
+
+def with_member(name: str, service: str, view: ServiceView) -> HostView:
+    return HostView(True, "", {**healthy(name).services, service: view})
+
+
+def test_facts_that_time_out_are_no_lost_quorum_or_vip(cloud: Cloud, state: State) -> None:
+    late = replace(member(), facts_timed_out=True)
+    assert_problems(of(cloud, state, {name: with_member(name, "etcd", late) for name in CONTROL}))
+    hung = replace(member(ok=False, seen="timed out after 30 s"), facts_timed_out=True)
+    assert_problems(of(cloud, state, {"c2": with_member("c2", "pacemaker", hung)}), ("SERVICE-UNHEALTHY", "c2"))
+
+
+def test_each_public_vip_needs_one_holder(state: State, tmp_path: Path) -> None:
+    holds = member(PACEMAKER | {"public_vips": [VIP]})
+    found = of(
+        lab_with(tmp_path, *ON_PUBLIC), state, {name: with_member(name, "pacemaker", holds) for name in ("c1", "c3")}
+    )
+    assert found["public_vips"] == [{"address": VIP, "holders": ["c1", "c3"]}, {"address": VIP6, "holders": []}]
+    assert_problems(found, ("VIP-DUPLICATE", VIP), ("VIP-NOT-ACTIVE", VIP6))
+    assert f"{VIP} on c1, c3" in drawn(found)

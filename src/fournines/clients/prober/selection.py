@@ -52,7 +52,11 @@ def api_of(cloud: Cloud, vault: Vault) -> Api:
 
 def admin_of(cloud: Cloud, vault: Vault) -> Api:
     """Like `api_of` without the S3 key, so it adds no secret to the vault of a built cloud."""
-    endpoints = {name: f"https://{cloud.vip}:{each.vip_port}" for name, each in cloud.endpoints.items()}
+    # By address, for which the public VIP presents a certificate of the cloud's own CA.
+    endpoints = {
+        name: f"https://{cloud.public_address if each.public else cloud.vip}:{each.vip_port}"
+        for name, each in cloud.endpoints.items()
+    }
     return Api(
         endpoints=endpoints,
         ca_file=str(vault.ca_file),

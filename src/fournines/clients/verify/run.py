@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.clients.verify import Client, Trip, TripError, catalogue
+from fournines.clients.verify._public import on_public_vips
 from fournines.clients.verify.client import clients, failures
 from fournines.errors import WaitError
 from fournines.events import Event, Observer, silent
@@ -132,7 +133,7 @@ class _Run:
             this_try = time.monotonic()
             try:
                 trip.clean(at)
-                detail = trip.go(at)
+                detail = trip.go(at) + on_public_vips(at, trip.name)
             except self._failures as error:
                 # The deadline cuts requests short, so an earlier error is more informative.
                 if trip.name not in self.errors or time.monotonic() < self._until:

@@ -1,8 +1,9 @@
-"""Exactly one host holds the VIP."""
+"""Exactly one host holds each VIP."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 
 from fournines.deploy.transport import get_host
 from fournines.drills.audits import Audit, Evidence, Outcome
@@ -17,29 +18,34 @@ class OneVipHolder(Audit):
     recheck = True
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        holders, without_facts = vip_holders(evidence.views, evidence.cloud)
-        # A host with a hung Pacemaker reports no facts, and is the most likely one to still hold the address.
-        from_kernel = dict(
-            zip(without_facts, parallel(lambda name: _holds_vip(evidence, name), without_facts), strict=True)
-        )
-        holders = sorted([*holders, *(name for name, holds in from_kernel.items() if holds)])
-        unreachable = [name for name, holds in from_kernel.items() if holds is None]
-        if len(holders) > 1:
-            return "fail", f"{' and '.join(holders)} hold {evidence.cloud.vip} at the same time"
-        if unreachable:
-            found = f"{holders[0]} holds the VIP" if holders else "no other host holds the VIP"
-            return "unknown", f"could not check {', '.join(unreachable)}; {found}"
-        if not holders:
-            return "fail", f"no host holds {evidence.cloud.vip}"
-        return "ok", f"{holders[0]} holds {evidence.cloud.vip}"
+        cloud = evidence.cloud
+        # A host with a hung Pacemaker reports no facts, and is the most likely one to still hold an address.
+        _, silent = vip_holders(evidence.views, cloud)
+        from_kernel = dict(zip(silent, parallel(lambda name: _addresses(evidence, name), silent), strict=True))
+        vips = (cloud.vip, *(str(each.address) for each in cloud.public_vips))
+        found = [_judge(evidence, vip, from_kernel) for vip in vips]
+        worst, _ = min(found, key=lambda each: ("fail", "unknown", "ok").index(each[0]))
+        return worst, "; ".join(dict.fromkeys(text for outcome, text in found if outcome == worst))
 
 
-def _holds_vip(evidence: Evidence, name: str) -> bool | None:
-    """Whether the host's kernel has the VIP on a link. None: the host does not respond."""
+def _judge(evidence: Evidence, vip: str, from_kernel: Mapping[str, set[str] | None]) -> tuple[Outcome, str]:
+    reported, _ = vip_holders(evidence.views, evidence.cloud, vip)
+    holders = sorted([*reported, *(name for name, own in from_kernel.items() if own and vip in own)])
+    if len(holders) > 1:
+        return "fail", f"{' and '.join(holders)} hold {vip} at the same time"
+    if unreachable := [name for name, own in from_kernel.items() if own is None]:
+        found = f"{holders[0]} holds the VIP" if holders else "no other host holds the VIP"
+        return "unknown", f"could not check {', '.join(unreachable)}; {found}"
+    if not holders:
+        return "fail", f"no host holds {vip}"
+    return "ok", f"{holders[0]} holds {vip}"
+
+
+def _addresses(evidence: Evidence, name: str) -> set[str] | None:
+    """The addresses that the host's kernel has on its links. None: the host does not respond."""
     try:
-        links = json.loads(run(get_host(evidence.fleet, name), ("ip", "-json", "-4", "address", "show"), timeout=30))
+        links = json.loads(run(get_host(evidence.fleet, name), ("ip", "-json", "address", "show"), timeout=30))
     except (HostError, ValueError):
         return None
-    # Every controller has the VIP on its loopback.
-    local = {entry["local"] for link in links if link["ifname"] != "lo" for entry in link["addr_info"]}
-    return evidence.cloud.vip in local
+    # Every controller has the VIPs on its loopback.
+    return {entry["local"] for link in links if link["ifname"] != "lo" for entry in link["addr_info"]}

@@ -59,7 +59,7 @@ class Public(Model):
     """The name and certificate that external clients see. The hosts themselves need no DNS."""
 
     name: Annotated[str, AfterValidator(public_name)]
-    """DNS name that resolves to the VIP, such as cloud.example.net."""
+    """DNS name that resolves to the VIP (the public one, if there is one), such as cloud.example.net."""
     certificate: Path | None = None
     """PEM file on this machine with the certificate for `name`, its chain and its private key, from a CA that clients
     trust. By default the cloud's own CA issues a certificate."""

@@ -23,7 +23,8 @@ class Control(Duty):
 
     def take(self, site: Site, host: str) -> Sequence[str]:
         site.run(host, standby(on=True))
-        if (facts(site.look([host]), host, PACEMAKER) or {}).get("vip") is not False:
+        reported = facts(site.look([host]), host, PACEMAKER) or {}
+        if reported.get("vip") is not False or reported.get("public_vips"):
             raise WaitError(
                 f"the VIP is still on {host}, although the node is in Pacemaker standby",
                 f"nines logs {host}",

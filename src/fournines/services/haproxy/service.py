@@ -1,23 +1,27 @@
 """The API load balancer: HAProxy on every controller, terminating TLS on the VIP.
 
 Every controller has the VIP on its loopback, so its daemons reach all APIs through their own HAProxy, wherever the VIP
-is and even in standby. External clients reach the HAProxy on the VIP's holder, which Pacemaker chooses.
+is and even in standby. External clients reach the HAProxy on the VIP's holder, which Pacemaker chooses. The same holds
+for the public VIPs (`public_vip.py`), on which HAProxy binds only the public endpoints.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from ipaddress import IPv4Network
 
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Public
 from fournines.model.columns import Letter
+from fournines.model.offers import Complaint
 from fournines.model.ports import Port, Pulse
 from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
 from fournines.model.steps import Check, Http
 from fournines.model.strategies import ADDRESS
 from fournines.services import Certificate, Options, Remark, Said, Service, catalogue, public_name
+from fournines.services.haproxy import public_vip
 from fournines.services.render import REQUEST_PATH_PRIORITY, template
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
@@ -34,6 +38,9 @@ _PUBLIC = "/etc/haproxy/tls/public.pem"
 class HaproxyOptions(Options):
     threads: int | None = Field(default=None, ge=1, le=64)
     """`nbthread` of the HAProxy that terminates TLS. Default: 2 to 16, by the controllers' cores; 1 in a lab."""
+    internal_clients: tuple[IPv4Network, ...] | None = None
+    """With a public VIP: the only subnets besides the management network that may connect to the internal VIP. Include
+    the machine that runs `nines`. By default all may, except the public, external and provider networks."""
 
 
 class Haproxy(Service):
@@ -54,6 +61,7 @@ class Haproxy(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         options = HaproxyOptions.model_validate(cloud.services[self.name].options)
+        by_name = (_PUBLIC,) if _public_with_certificate(cloud) else ()
         placements = [_balanced(cloud, placement) for placement in cloud.services.values() if placement.endpoints]
         # Keep the loopback's VIP out of ARP: neither answer for it nor use it as a source address.
         yield Sysctl(key="net.ipv4.conf.all.arp_ignore", value="1")
@@ -68,7 +76,10 @@ class Haproxy(Service):
                 threads=options.threads or sizes(cloud).haproxy_threads,
                 vip=cloud.vip,
                 placements=placements,
-                certificates=(_CERTIFICATE, _PUBLIC) if _public_with_certificate(cloud) else (_CERTIFICATE,),
+                certificates=(_CERTIFICATE, *by_name),
+                public_vips=public_vip.hosts(cloud),
+                public_certificates=(public_vip.CERTIFICATE, *by_name),
+                public_check_port=public_vip.certificate(cloud).port if cloud.public_vips else None,
                 authority=authority_file(cloud),
                 tls_check_port=_tls_port(cloud),
                 maxconn=_maxconn(cloud),
@@ -81,15 +92,25 @@ class Haproxy(Service):
             yield File(path=_PUBLIC, content=public_name.certificate(public), mode=0o600, secret=True)
         yield Directory(path="/etc/systemd/system/haproxy.service.d")
         yield File(path=_DROP_IN, content=_drop_in(cloud.vip))
-        yield Unit(
-            name="haproxy.service",
-            reads=(_DROP_IN,),
-            reload_reads=(_CFG, _CERTIFICATE, *([_PUBLIC] if _public_with_certificate(cloud) else [])),
-        )
+        if cloud.public_vips:
+            yield from public_vip.resources(cloud)
+        issued = (certificate.path for certificate in self.certificates(cloud, host))
+        yield Unit(name="haproxy.service", reads=(_DROP_IN,), reload_reads=(_CFG, *issued, *by_name))
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
         names = (cloud.vip, cloud.public.name) if cloud.public and not _public_with_certificate(cloud) else (cloud.vip,)
+        # The cloud's own hosts resolve the public name to the internal VIP, which therefore presents it too.
         yield Certificate("api", names, _CERTIFICATE, _tls_port(cloud))
+        if cloud.public_vips:
+            yield public_vip.certificate(cloud)
+
+    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        if internal_clients(cloud) is not None and not public_vip.is_separate(cloud):
+            yield Complaint(
+                ("services", self.name, "internal_clients"),
+                "services.haproxy.internal_clients: customers use the internal VIP too; add a public VIP, or remove "
+                "this key",
+            )
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
         if (public := _public_with_certificate(cloud)) and (problem := public_name.problem(public)):
@@ -97,6 +118,12 @@ class Haproxy(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Http(awaits="the API load balancer to respond", url=f"http://127.0.0.1:{HEALTH_PORT}/")
+
+
+def internal_clients(cloud: Cloud) -> tuple[IPv4Network, ...] | None:
+    """See `HaproxyOptions.internal_clients`."""
+    placement = cloud.services.get(Haproxy.name)
+    return HaproxyOptions.model_validate(placement.options).internal_clients if placement else None
 
 
 def _public_with_certificate(cloud: Cloud) -> Public | None:

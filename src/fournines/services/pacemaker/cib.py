@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from xml.etree.ElementTree import Element, SubElement
 
 from fournines.model.cloud import Cloud, Host
+from fournines.model.networks import PublicVip
 
 PROPERTY_SET = "fournines"
 VIP_AGENT = "/usr/lib/ocf/resource.d/fournines/vip"
@@ -50,6 +51,32 @@ def _avoid_dc(constraints: Element, resource: str) -> None:
     apart = SubElement(constraints, "rsc_location", id=f"{resource}-apart", rsc=resource)
     rule = SubElement(apart, "rule", id=f"{resource}-apart-rule", score="-10")
     SubElement(rule, "expression", id=f"{resource}-apart-is", attribute="#is_dc", operation="eq", value="true")
+
+
+def _vip(resources: Element, cloud: Cloud, name: str, parameters: Mapping[str, str], meta: Mapping[str, str]) -> None:
+    timers, agent = cloud.timers, {"class": "ocf", "provider": "fournines", "type": "vip"}
+    vip = _primitive(resources, name, agent, {**parameters, "patience": str(timers.monitor_patience)})
+    # Move after one failure, because any other HAProxy is as good. Require quorum but not fencing: a duplicate VIP is
+    # harmless, since the last gratuitous ARP wins, and a BMC may have died with its host.
+    meta = {"migration-threshold": "1", "requires": "quorum", **meta}
+    _nvpairs(SubElement(vip, "meta_attributes", id=f"{name}-meta"), f"{name}-meta", meta)
+    operations = SubElement(vip, "operations")
+    # The agent reports a failure by itself after `monitor_patience`. The timeout only catches a hung agent.
+    _operation(operations, name, "monitor", f"{timers.monitor_interval:g}s", f"{timers.monitor_patience + 8}s")
+    _operation(operations, name, "start", "0s", "30s")
+    _operation(operations, name, "stop", "0s", "20s")
+
+
+def _public_parameters(cloud: Cloud, vip: PublicVip) -> dict[str, str]:
+    network = cloud.networks[vip.network]
+    ipv6 = network.cidr6 if vip.address.version == 6 else None
+    gateway = network.gateway6 if ipv6 else network.gateway
+    return {
+        "ip": str(vip.address),
+        "cidr_netmask": str((ipv6 or network.cidr).prefixlen),
+        "subnet": str(network.cidr),
+        **({"gateway": str(gateway)} if gateway else {}),
+    }
 
 
 def properties(cloud: Cloud, fenced: int, fence_action: str) -> dict[str, str]:
@@ -98,30 +125,20 @@ def configuration(
     resources = SubElement(root, "resources")
     constraints = SubElement(root, "constraints")
 
-    vip = _primitive(
-        resources,
-        "vip",
-        {"class": "ocf", "provider": "fournines", "type": "vip"},
-        {
-            "ip": cloud.vip,
-            "cidr_netmask": str(cloud.networks["management"].cidr.prefixlen),
-            "patience": str(cloud.timers.monitor_patience),
-        },
-    )
-    # Move after one failure, because any other HAProxy is as good. Require quorum but not fencing: a duplicate VIP is
-    # harmless, since the last gratuitous ARP wins, and a BMC may have died with its host.
-    meta = {"migration-threshold": "1", "requires": "quorum"}
-    _nvpairs(SubElement(vip, "meta_attributes", id="vip-meta"), "vip-meta", meta)
-    operations = SubElement(vip, "operations")
-    every = f"{cloud.timers.monitor_interval:g}s"
-    # The agent reports a failure by itself after `monitor_patience`. The timeout only catches a hung agent.
-    _operation(operations, "vip", "monitor", every, f"{cloud.timers.monitor_patience + 8}s")
-    _operation(operations, "vip", "start", "0s", "30s")
-    _operation(operations, "vip", "stop", "0s", "20s")
-
+    internal = {"ip": cloud.vip, "cidr_netmask": str(cloud.networks["management"].cidr.prefixlen)}
+    _vip(resources, cloud, "vip", internal, {})
     _avoid_unfit(constraints, "vip")
     _avoid_dc(constraints, "vip")
 
+    # Colocated, but not a group: they start at the same time, and one that can run nowhere does not stop the others.
+    for public in cloud.public_vips:
+        name = "vip-public6" if public.address.version == 6 else "vip-public"
+        # A new one may start elsewhere before its constraint arrives, and must not pull the internal VIP there.
+        _vip(resources, cloud, name, _public_parameters(cloud, public), {"resource-stickiness": "0"})
+        together = {"id": f"{name}-with-vip", "rsc": name, "with-rsc": "vip", "score": "INFINITY"}
+        SubElement(constraints, "rsc_colocation", together)
+
+    every = f"{cloud.timers.monitor_interval:g}s"
     for name in moved:
         unit = name.removesuffix(".service")
         operations = SubElement(_primitive(resources, unit, {"class": "systemd", "type": unit}, {}), "operations")

@@ -141,5 +141,7 @@ def _configuration(cloud: Cloud, vault: Vault) -> str:
 def knet_networks(cloud: Cloud, hosts: Iterable[Host]) -> tuple[str, ...]:
     """Up to two networks that all members share, management first. One link per failure domain is enough."""
     common = [name for name in cloud.networks if all(name in host.addresses for host in hosts)]
-    ordered = sorted(common, key=lambda name: (name != "management", name != "storage", name))
+    # Corosync cannot change a link while it runs, so a network that is added later must not displace another.
+    rank = {"management": 0, "storage": 1, "replication": 3, "public": 4}
+    ordered = sorted(common, key=lambda name: (rank.get(name, 2), name))
     return tuple(ordered[:2])

@@ -32,7 +32,7 @@ _DEFAULTS = "/etc/default/pacemaker"
 _STANDBY = f'[ -e {_DROP_IN} ] || exit 0; crm_attribute --quiet --node "$(crm_node -n)" --name standby'
 # Every controller has the VIP on its loopback.
 _HOLDS_VIP = r"""
-if ip -o -4 address show to "$1" | grep -qv '^[0-9]*: lo '; then
+if for vip; do ip -o address show to "$vip"; done | grep -qv '^[0-9]*: lo '; then
     echo '{"accepted": true, "seen": "holds the VIP"}'
 else
     echo '{"accepted": false, "seen": "does not hold the VIP"}'
@@ -49,8 +49,9 @@ class PacemakerOptions(Options):
 
 
 class Pacemaker(Service):
-    """Facts: vip (this host holds it), quorate, dc; online, unclean, standby (lists of hosts; standby is null if
-    unknown); unfenced (hosts whose fence device is not running); idle (cluster options that disable recovery)."""
+    """Facts: vip (this host holds it), public_vips (those that it holds), quorate, dc; online, unclean, standby (lists
+    of hosts; standby is null if unknown); unfenced (hosts whose fence device is not running); idle (cluster options
+    that disable recovery)."""
 
     name = "pacemaker"
     strategies = (QUORUM,)
@@ -95,21 +96,21 @@ class Pacemaker(Service):
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(
             awaits="Pacemaker to have this node online, with quorum and a DC",
-            argv=("python3", "-IS", "-", cloud.vip),
+            argv=("python3", "-IS", "-", *_vips(cloud)),
             stdin=on_host("pacemaker_facts.py"),
         )
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
             awaits="Pacemaker's status",
-            argv=("python3", "-IS", "-", cloud.vip),
+            argv=("python3", "-IS", "-", *_vips(cloud)),
             stdin=on_host("pacemaker_facts.py"),
         )
 
     def trial(self, cloud: Cloud, host: Host) -> Trial:
         """Checks for the VIP. A host without quorum must have released it, or been fenced, by the fence timeout."""
         timers = cloud.timers
-        command = Command(awaits="the VIP check", argv=("sh", "-c", _HOLDS_VIP, "nines", cloud.vip), timeout=5)
+        command = Command(awaits="the VIP check", argv=("sh", "-c", _HOLDS_VIP, "nines", *_vips(cloud)), timeout=5)
         return Trial(command, after_s=timers.vip_failover() + timers.fence_timeout)
 
     def without(self, lost: Collection[str]) -> Command:
@@ -169,6 +170,11 @@ class Pacemaker(Service):
         action = options.fence_action or cloud.profile.fence_action
         hosts = cloud.services[self.name].hosts
         return cib.configuration(cloud, hosts, action, _managed_units(cloud), _fenced_non_members(cloud))
+
+
+def _vips(cloud: Cloud) -> tuple[str, ...]:
+    """The internal VIP, then the public ones."""
+    return cloud.vip, *(str(each.address) for each in cloud.public_vips)
 
 
 def _fenced_non_members(cloud: Cloud) -> tuple[Host, ...]:

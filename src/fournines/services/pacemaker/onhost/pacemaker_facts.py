@@ -1,6 +1,6 @@
 """Prints this node's view of the Pacemaker cluster as one JSON object.
 
-    pacemaker_facts.py VIP
+    pacemaker_facts.py VIP [PUBLIC_VIP...]
 
 See `fournines.services.pacemaker.service.Pacemaker` for the keys. Exits 1, after printing, unless this node is an
 online member of a quorate partition that has a DC.
@@ -30,11 +30,11 @@ def idle(status: ElementTree.Element) -> "list[str]":
     return [f"{name}={value}" for name, value in idle.items() if options is not None and options.get(name) == value]
 
 
-addresses = json.loads(subprocess.run(["ip", "-j", "-4", "addr"], capture_output=True, text=True, check=True).stdout)
+addresses = json.loads(subprocess.run(["ip", "-j", "addr"], capture_output=True, text=True, check=True).stdout)
 # Every controller has the VIP on its loopback.
 local = {entry["local"] for link in addresses if link["ifname"] != "lo" for entry in link["addr_info"]}
 facts: dict[str, object] = {"vip": sys.argv[1] in local, "quorate": False, "online": [], "unclean": [], "dc": None}
-facts.update(standby=None, unfenced=[], idle=[])
+facts.update(public_vips=[each for each in sys.argv[2:] if each in local], standby=None, unfenced=[], idle=[])
 done = subprocess.run(
     ["crm_mon", "--one-shot", "--output-as=xml"], capture_output=True, text=True, timeout=8, check=False
 )

@@ -14,11 +14,18 @@
 #
 # A host recognises its own connections by a mark, which a socket inherits from its SYN (tcp_fwmark_accept). A packet
 # that matches no connection matches the listening socket, which has no mark.
+#
+# A public VIP has the parameter `subnet`, and may be an IPv6 address. Its replies leave through its own network,
+# whatever the host's default route: they have a routing table of their own, which stays when the VIP leaves
+# (`haproxy/onhost/public_loopback.sh` removes it). It also leaves a host that loses its link to that network.
 
 SEND_ARP=/usr/libexec/heartbeat/send_arp
+SEND_UA=/usr/libexec/heartbeat/send_ua
 DEPLOYED=/var/lib/fournines/haproxy-served
 HEALTH=/dev/tcp/127.0.0.1/8404
-ATTRIBUTE=vip-left
+NAME=${OCF_RESOURCE_INSTANCE:-vip}
+ATTRIBUTE=$NAME-left
+TABLE=9999
 CHECK_TIMEOUT_S=${OCF_RESKEY_patience:-2}
 FORWARD_S=900
 MARK=0x9999
@@ -28,21 +35,34 @@ TTL_BASE=130
 MAX_HOSTS=6
 NODES=/etc/corosync/corosync.conf
 
+case $OCF_RESKEY_ip in
+*:*) VERSION=6 FAMILY=ip6 TTL=hoplimit ;;
+*) VERSION=4 FAMILY=ip TTL=ttl ;;
+esac
+
 OCF_SUCCESS=0 OCF_ERR_GENERIC=1 OCF_ERR_UNIMPLEMENTED=3 OCF_NOT_RUNNING=7
 
 meta_data() {
     cat <<'XML'
 <?xml version="1.0"?>
 <resource-agent name="vip" version="1.0">
-<version>1.1</version>
+<version>1.2</version>
 <longdesc lang="en">A virtual IP for HAProxy that moves between hosts without breaking connections.</longdesc>
 <shortdesc lang="en">Virtual address, moved gracefully</shortdesc>
 <parameters>
 <parameter name="ip" required="1" unique="1">
-<longdesc lang="en">The IPv4 address.</longdesc><shortdesc lang="en">Address</shortdesc><content type="string"/>
+<longdesc lang="en">The address.</longdesc><shortdesc lang="en">Address</shortdesc><content type="string"/>
 </parameter>
 <parameter name="cidr_netmask" required="1">
 <longdesc lang="en">The prefix length of the network.</longdesc><shortdesc lang="en">Prefix</shortdesc><content type="string"/>
+</parameter>
+<parameter name="subnet">
+<longdesc lang="en">For a public VIP: the IPv4 subnet of its network, which identifies the interface.</longdesc>
+<shortdesc lang="en">Subnet</shortdesc><content type="string"/>
+</parameter>
+<parameter name="gateway">
+<longdesc lang="en">For a public VIP: the router for its replies.</longdesc>
+<shortdesc lang="en">Gateway</shortdesc><content type="string"/>
 </parameter>
 <parameter name="patience">
 <longdesc lang="en">Seconds that the monitor waits for a response from this host's HAProxy.</longdesc>
@@ -91,13 +111,19 @@ former_holders() {
     echo $bits
 }
 
+# The next hop to the controller of that number. Hosts need no IPv6 address of their own: a holder gives itself a
+# link-local one, derived from its management address.
+next_hop() {
+    if [ $VERSION = 4 ]; then echo "${addresses[$1]}"; else echo "fe80::${addresses[$1]} device \"$at\""; fi
+}
+
 # The nftables action for a packet that has yet to visit the hosts in that bit mask.
 forward_rule() {
     local number
     for number in "${!names[@]}"; do
         if [ $(($1 >> number & 1)) = 1 ]; then
             # Forwarding decrements the TTL.
-            echo "ip ttl set $((TTL_BASE + ($1 & ~(1 << number)) + 1)) counter dup to ${addresses[number]} drop"
+            echo "$FAMILY $TTL set $((TTL_BASE + ($1 & ~(1 << number)) + 1)) counter dup to $(next_hop "$number") drop"
             return
         fi
     done
@@ -106,21 +132,21 @@ forward_rule() {
 
 # Marks new connections to the VIP, and applies the action $1 to client packets that match no local connection.
 rules() {
-    local ip=$OCF_RESKEY_ip bits passed=
+    local ip=$OCF_RESKEY_ip table="$FAMILY fournines_${NAME//-/_}" bits passed=
     for ((bits = 0; bits < 1 << ${#names[@]}; bits++)); do
-        passed+="ip ttl $((TTL_BASE + bits)) $(forward_rule $bits)"$'\n        '
+        passed+="$FAMILY $TTL $((TTL_BASE + bits)) $(forward_rule $bits)"$'\n        '
     done
     nft -f - <<NFT
-table ip fournines_vip
-delete table ip fournines_vip
-table ip fournines_vip {
-    set now { type ipv4_addr; flags timeout; elements = { $ip timeout ${FORWARD_S}s } }
+table $table
+delete table $table
+table $table {
+    set now { type ipv${VERSION}_addr; flags timeout; elements = { $ip timeout ${FORWARD_S}s } }
     chain prerouting {
         type filter hook prerouting priority mangle;
         # Local connections, where both ends have the VIP as their address.
         iif lo accept
-        ip daddr $ip tcp flags & (syn|ack) == syn meta mark set $MARK
-        ip daddr @now tcp flags & syn == 0 socket mark 0 jump strangers
+        $FAMILY daddr $ip tcp flags & (syn|ack) == syn meta mark set $MARK
+        $FAMILY daddr @now tcp flags & syn == 0 socket mark 0 jump strangers
     }
     chain strangers {
         $passed$1
@@ -131,12 +157,70 @@ NFT
 
 # The network interface that has the VIP; empty if this host is not the holder.
 holding_interface() {
-    ip -oneline -4 address show to "$OCF_RESKEY_ip" | awk '$2 != "lo" { print $2; exit }'
+    ip -oneline -$VERSION address show to "$OCF_RESKEY_ip" | awk '$2 != "lo" { print $2; exit }'
 }
 
 # The interface of the most specific network that contains the VIP.
 interface() {
-    ip -oneline -4 route show match "$OCF_RESKEY_ip" scope link | sort -t / -k 2nr | sed -n 's/.* dev \([^ ]*\).*/\1/p;q'
+    ip -oneline -4 route show match "${OCF_RESKEY_subnet:-$OCF_RESKEY_ip}" scope link | sort -t / -k 2nr |
+        sed -n 's/.* dev \([^ ]*\).*/\1/p;q'
+}
+
+is_public() {
+    [ -n "$OCF_RESKEY_subnet" ]
+}
+
+# Succeeds if $at has carrier. An Open vSwitch bridge has it regardless, so ask its port too, which has the same MAC.
+has_link() {
+    ip -oneline link show | awk -v at="$at" '
+        { name = $2; sub(/[@:].*/, "", name); up[name] = /LOWER_UP/ }
+        match($0, /link.ether [^ ]*/) { mac[name] = substr($0, RSTART, RLENGTH) }
+        END {
+            if (at ~ /^br-/) for (name in mac) if (name != at && mac[name] == mac[at]) { ports++; live += up[name] }
+            exit !(up[at] && (live || !ports))
+        }'
+}
+
+has_rule() {
+    [ -n "$(ip -$VERSION rule show from "$OCF_RESKEY_ip" table $TABLE)" ]
+}
+
+has_routes() {
+    has_rule && [ -n "$(ip -$VERSION route show table $TABLE dev "$at" 2>/dev/null)" ]
+}
+
+add_routes() {
+    local on_link=$OCF_RESKEY_subnet number
+    if [ $VERSION = 6 ]; then
+        on_link=$OCF_RESKEY_ip/$OCF_RESKEY_cidr_netmask
+        for number in "${!names[@]}"; do
+            [ "${names[number]}" = "$(uname -n)" ] || continue
+            ip address replace "fe80::${addresses[number]}/64" dev "$at" nodad
+        done
+    fi
+    ip -$VERSION route replace "$on_link" dev "$at" table $TABLE || return
+    if [ -n "$OCF_RESKEY_gateway" ]; then
+        ip -$VERSION route replace default via "$OCF_RESKEY_gateway" dev "$at" table $TABLE || return
+    fi
+    has_rule || ip -$VERSION rule add from "$OCF_RESKEY_ip" table $TABLE priority $TABLE
+}
+
+# Adds the VIP to $at and announces it three times, 0.2 s apart: a neighbour that misses that keeps sending to the old,
+# possibly dead, holder.
+claim() {
+    local ip=$OCF_RESKEY_ip prefix=$OCF_RESKEY_cidr_netmask
+    if [ $VERSION = 4 ]; then
+        ip address replace "$ip/$prefix" brd + dev "$at" || return
+    else
+        # Duplicate address detection would add a second, and fail while an isolated holder still has the address.
+        ip address replace "$ip/$prefix" dev "$at" nodad preferred_lft 0 || return
+    fi
+    if is_public; then add_routes || return; fi
+    if [ $VERSION = 4 ]; then
+        $SEND_ARP -i 200 -r 3 -p "/run/fournines-$NAME-arp" "$at" "$ip" auto not_used not_used >/dev/null 2>&1 &
+    else
+        $SEND_UA -i 200 -c 3 "$ip" "$prefix" "$at" >/dev/null 2>&1 &
+    fi
 }
 
 # Does not use ocf:heartbeat:IPaddr2, which adds 0.2 s to every failover.
@@ -145,11 +229,10 @@ start() {
     haproxy_responds 10 || { echo "this host's HAProxy does not respond" >&2; return $OCF_ERR_GENERIC; }
     at=$(interface)
     [ -n "$at" ] || { echo "no interface is in the network of $OCF_RESKEY_ip" >&2; return $OCF_ERR_GENERIC; }
+    if is_public && ! has_link; then echo "$at has no carrier" >&2; return $OCF_ERR_GENERIC; fi
     controllers
     rules "$(forward_rule "$(former_holders)")" || return $OCF_ERR_GENERIC
-    ip address replace "$OCF_RESKEY_ip/$OCF_RESKEY_cidr_netmask" brd + dev "$at" || return $OCF_ERR_GENERIC
-    # Three gratuitous ARPs, 0.2 s apart: a neighbour that misses them keeps sending to the old, possibly dead, holder.
-    $SEND_ARP -i 200 -r 3 -p /run/fournines-vip-arp "$at" "$OCF_RESKEY_ip" auto not_used not_used >/dev/null 2>&1 &
+    claim || return $OCF_ERR_GENERIC
 }
 
 stop() {
@@ -159,6 +242,7 @@ stop() {
     # The attribute is private, so that it does not trigger the scheduler. A host that is isolated on this network does
     # not set it: forwarded packets would be lost, and clients would hang instead of getting a reset.
     timeout 2 attrd_updater --name unfit --query 2>/dev/null | grep -q 'value="alone"' ||
+        { is_public && ! has_link; } ||
         timeout 5 attrd_updater --private --name $ATTRIBUTE --update "$(date +%s)"
     controllers
     # Drop unknown packets: clients with a stale ARP entry reach the new holder when they retransmit.
@@ -167,8 +251,17 @@ stop() {
 }
 
 monitor() {
-    [ -n "$(holding_interface)" ] || return $OCF_NOT_RUNNING
-    haproxy_responds "$CHECK_TIMEOUT_S" || return $OCF_ERR_GENERIC
+    local at
+    at=$(holding_interface)
+    [ -n "$at" ] || return $OCF_NOT_RUNNING
+    if is_public; then
+        # The internal VIP is on this host too, and its monitor checks HAProxy.
+        has_link || { echo "$at has no carrier" >&2; return $OCF_ERR_GENERIC; }
+        # The routes vanish when the address moves to a bridge, or a network manager restarts.
+        has_routes || { controllers && claim; } || return $OCF_ERR_GENERIC
+    else
+        haproxy_responds "$CHECK_TIMEOUT_S" || return $OCF_ERR_GENERIC
+    fi
 }
 
 case $1 in
