@@ -62,4 +62,4 @@ ROUTED = Strategy(
 """Each resource is on standby on several members, which elect the active one by VRRP."""
 
 EXTERNAL = Strategy("external", supervisor="elsewhere", reach="address", alive="elsewhere")
-"""The service is operated outside this cloud. nines cannot deploy a cloud that connects to it."""
+"""The service is operated outside this cloud, and has no members here."""

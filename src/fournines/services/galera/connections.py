@@ -41,11 +41,16 @@ def database_limit(cloud: Cloud) -> int:
     """The default `max_connections`: enough for all daemons of all controllers to be busy at once."""
     if cloud.profile.sizes is not None:
         return _MINIMUM
-    most = sum(
-        len(placement.hosts) * connection_count(catalogue()[name], cloud).most
-        for name, placement in cloud.services.items()
+    return max(_MINIMUM, _round_up(total(cloud).most))
+
+
+def total(cloud: Cloud) -> ConnectionCount:
+    """The connections of the whole cloud, with some to spare."""
+    counts = [(len(each.hosts), connection_count(catalogue()[name], cloud)) for name, each in cloud.services.items()]
+    return ConnectionCount(
+        _SPARE + sum(hosts * count.kept for hosts, count in counts),
+        _SPARE + sum(hosts * count.most for hosts, count in counts),
     )
-    return max(_MINIMUM, _round_up(most + _SPARE))
 
 
 def proxy_limit(cloud: Cloud) -> int:

@@ -2,28 +2,29 @@
 
 Clients connect through `haproxy-local` on their own host, which sends all of them to the same member. The members
 bootstrap and rejoin by themselves (`onhost/galera_rule.py`), so the cluster recovers from a blackout without `nines`
-or an operator.
+or an operator. With `strategy: external` there are no members: see `external.py`.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Mapping
-from typing import Any, Literal
-
-from pydantic import PositiveInt
+from typing import Any
 
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
 from fournines.model.columns import Letter
+from fournines.model.offers import Complaint
 from fournines.model.ports import Port, Proxy
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Http, Step
+from fournines.model.steps import Check, Command, Http, Obstacle, Step
 from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
 from fournines.model.timers import Timers
 from fournines.programs import on_host
-from fournines.services import Certificate, Remark, Said, Service, Trial, VoterOptions
-from fournines.services.galera import connections
+from fournines.services import Certificate, Remark, Said, Service, Trial
+from fournines.services.external import is_external, stray_options, switch_obstacles
+from fournines.services.galera import connections, external
 from fournines.services.galera.onhost import galera_peers
+from fournines.services.galera.options import GaleraOptions
 from fournines.services.openstack.common import database
 from fournines.services.render import FD_STORE, QUORUM_PRIORITY, template, unit
 from fournines.services.sizing import sizes
@@ -48,29 +49,14 @@ TRIAL_TABLE = (
 )
 
 
-class GaleraOptions(VoterOptions):
-    buffer_pool_megabytes: PositiveInt | None = None
-    """`innodb_buffer_pool_size`. Default: an eighth of the controllers' memory, 256 to 32768; 96 in a lab."""
-    log_megabytes: PositiveInt | None = None
-    """Redo log size (`innodb_log_file_size`). Default: 128 to 512, by the controllers' memory; 48 in a lab."""
-    max_connections: PositiveInt | None = None
-    """Connection limit. Default: enough for all daemons to be busy at once, and at least 1500; 1500 in a lab."""
-    applier_threads: PositiveInt | None = None
-    """Write-set appliers (`wsrep_slave_threads`). Default: 4 to 16, by the controllers' cores; 4 in a lab."""
-    gcache_megabytes: PositiveInt | None = None
-    """Write-set cache for incremental state transfers (IST). If it is too small, a short absence needs a full SST.
-    Default: 512 to 2048, by the controllers' memory; 128 in a lab."""
-    disk: Literal["drbd", "shared"] = "drbd"
-    """For the strategy active-backup: a disk replicated by DRBD, or shared storage."""
-
-
 class Galera(Service):
     """Facts: status, uuid, conf_id, size, state, ready (the member's wsrep status); writer (the host reached through
     the local proxy); refuses (enabled options that make the member reject writes or all queries)."""
 
     name = "galera"
-    strategies = (QUORUM_PROXIED,)
-    designs = (SHARED_DISK, EXTERNAL)
+    strategies = (QUORUM_PROXIED, EXTERNAL)
+    designs = (SHARED_DISK,)
+    external_options = ("address", "user", "password_file")
     needs = (Needs("corosync", soft=True),)
     failover = Failover("database_failover")
     proxy = Proxy(PORT, check_port=HEALTH_PORT, one_writer=True)
@@ -129,14 +115,34 @@ class Galera(Service):
         yield Unit(name="galera-member.service", reads=(_MEMBER, _MEMBER_CONF, _MEMBER_UNIT))
         yield Unit(name="mariadb.service", reads=(_CNF, _UNIT), reload_reads=(_PEM,))
 
+    def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
+        return database.hosts(cloud) if is_external(cloud, self.name) else ()
+
+    def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        return external.resources(cloud)
+
+    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        return stray_options(cloud, self.name, (*self.external_options, "ca_file"))
+
+    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+        yield from switch_obstacles(cloud, self.name, own=_CNF, external=external.ADMIN_CNF)
+        if is_external(cloud, self.name):
+            yield from external.obstacles(cloud, vault)
+
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        if is_external(cloud, self.name):
+            return
         # 127.0.0.1: clients connect through their local proxy.
         yield Certificate(f"galera-{host.name}", (host.management, host.name, "127.0.0.1"), _PEM, _REPLICATION_PORT)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
+        if is_external(cloud, self.name):
+            return external.HEALTH
         return Http(awaits="the Galera member to be synced", url=f"http://{host.management}:{HEALTH_PORT}/synced")
 
-    def facts(self, cloud: Cloud, host: Host) -> Command:
+    def facts(self, cloud: Cloud, host: Host) -> Command | None:
+        if is_external(cloud, self.name):
+            return None
         return Command(awaits="Galera's status", argv=("python3", "-IS", "-"), stdin=on_host("galera_facts.py"))
 
     def trial(self, cloud: Cloud, host: Host) -> Trial:
@@ -158,6 +164,9 @@ class Galera(Service):
         return ready, f"{ready} of {len(said)} ready" + (f", writer {', '.join(writers)}" if writers else "")
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        if is_external(cloud, self.name):
+            yield from external.steps(cloud, vault)
+            return
         yield Step(
             name="create the database user that finds the writer",
             host=cloud.services[self.name].hosts[0].name,

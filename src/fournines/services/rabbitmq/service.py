@@ -7,19 +7,20 @@ import hashlib
 import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
-from typing import Literal
-
-from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Failover, Host, Spread
 from fournines.model.columns import Letter
+from fournines.model.offers import Complaint
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Obstacle, Spared, Step
 from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
-from fournines.services import Certificate, Options, Remark, Said, Service, Trial, catalogue
+from fournines.services import Certificate, Remark, Said, Service, Trial, catalogue
+from fournines.services.external import is_external, stray_options, switch_obstacles
 from fournines.services.galera import service as galera
+from fournines.services.rabbitmq import external
+from fournines.services.rabbitmq.options import RabbitmqOptions
 from fournines.services.render import QUORUM_PRIORITY, template, unit
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
@@ -53,25 +54,13 @@ RECONCILIATION_INTERVAL_S = 60
 """How often each broker adds missing replicas to quorum queues (continuous membership reconciliation)."""
 
 
-class RabbitmqOptions(Options):
-    memory_megabytes: PositiveInt | None = None
-    """The memory high watermark: above it on any broker, all brokers block publishers. Default: an eighth of the
-    controllers' memory, 1024 to 8192; 512 in a lab."""
-    disk_free_megabytes: PositiveInt | None = None
-    """The free disk space limit: below it on any broker, all brokers block publishers. Default: `memory_megabytes`;
-    200 in a lab."""
-    disk: Literal["drbd", "shared"] = "drbd"
-    """For the strategy active-backup: a disk replicated by DRBD, or shared storage."""
-    schedulers: PositiveInt | None = None
-    """Erlang schedulers: about one per core that the broker may use. Default: half the cores, up to 16; 1 in a lab."""
-
-
 class Rabbitmq(Service):
     """Facts: running, partitions (lists of hosts); alarms (of all brokers: list of [host, `memory` or `disk`])."""
 
     name = "rabbitmq"
-    strategies = (QUORUM,)
-    designs = (SHARED_DISK, EXTERNAL)
+    strategies = (QUORUM, EXTERNAL)
+    designs = (SHARED_DISK,)
+    external_options = ("addresses", "user", "password_file")
     failover = Failover("bus_failover", of="each")
     packages = ("rabbitmq-server", "python3-pika")
     # Clients, epmd, inter-node traffic; and rabbitmqctl, to which every member connects back with its reply.
@@ -150,9 +139,20 @@ class Rabbitmq(Service):
             reads=(_CONF, _DEFINITIONS, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT),
         )
 
+    def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
+        return external.clients(cloud) if is_external(cloud, self.name) else ()
+
+    def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        return external.resources(cloud)
+
+    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        return stray_options(cloud, self.name, (*self.external_options, "port", "ca_file"))
+
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Forgets removed brokers: until then queues keep their replicas there, and get none on the replacement. Runs
         on each broker in turn, because the first may itself be new and not know the removed one."""
+        if is_external(cloud, self.name):
+            yield from external.steps(cloud)
         hosts = cloud.services[self.name].hosts
         names = ("nines", *(host.name for host in hosts))
         forget = f'for name in $({_REMOVED_NODES}); do rabbitmqctl forget_cluster_node "$name"; done'
@@ -170,6 +170,9 @@ class Rabbitmq(Service):
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
+        yield from switch_obstacles(cloud, self.name, own=_DEFINITIONS, external=external.CONF)
+        if is_external(cloud, self.name):
+            yield from external.obstacles(cloud)
         if not cloud.profile.operator_hosts:
             return
         database = galera.settings(cloud)
@@ -184,9 +187,12 @@ class Rabbitmq(Service):
             )
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
-        yield Certificate(f"rabbitmq-{host.name}", (host.management, host.name), _PEM, PORT)
+        if not is_external(cloud, self.name):
+            yield Certificate(f"rabbitmq-{host.name}", (host.management, host.name), _PEM, PORT)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
+        if is_external(cloud, self.name):
+            return external.health(host)
         return Command(
             awaits="RabbitMQ to confirm and deliver a message",
             argv=("python3", _CHECK_PROGRAM, _CHECK),
@@ -201,7 +207,9 @@ class Rabbitmq(Service):
         check = Command(awaits="each queue to have a replica on every broker", argv=argv, timeout=30)
         return Spared(host=host.name, check=check)
 
-    def facts(self, cloud: Cloud, host: Host) -> Command:
+    def facts(self, cloud: Cloud, host: Host) -> Command | None:
+        if is_external(cloud, self.name):
+            return None
         return Command(
             awaits="RabbitMQ's status",
             argv=("python3", _BROKER, "facts", f"rabbit@{host.name}"),

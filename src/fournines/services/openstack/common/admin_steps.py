@@ -1,6 +1,6 @@
 """Steps that call OpenStack's APIs as the admin user, through programs that use `onhost/openstack_api.py`.
 
-They run on the first Galera host and call that host's API servers directly: the VIP may not be in the catalogue yet.
+They run on the first controller and call that host's API servers directly: the VIP may not be in the catalogue yet.
 """
 
 from __future__ import annotations
@@ -14,11 +14,14 @@ from fournines.programs import on_host
 from fournines.services.openstack.common import database
 from fournines.state import Vault
 
+STACK_ADMIN = ("heat", "heat_domain_admin")
+"""(domain, user) of the only service account outside the default domain."""
+
 
 def url(cloud: Cloud, name: str) -> str:
     """The URL of an API's server on the host that runs the steps."""
     endpoint = cloud.endpoints[name]
-    return f"http://{cloud.services['galera'].hosts[0].management}:{endpoint.port}{endpoint.path}"
+    return f"http://{database.hosts(cloud)[0].management}:{endpoint.port}{endpoint.path}"
 
 
 def no_differences(awaits: str, queries: Iterable[str]) -> Command:
@@ -33,7 +36,7 @@ def step(
     request = {"keystone": url(cloud, "keystone"), "password": vault.password("admin"), **arguments}
     return Step(
         name=name,
-        host=cloud.services["galera"].hosts[0].name,
+        host=database.hosts(cloud)[0].name,
         done=done,
         run=Command(
             awaits="",

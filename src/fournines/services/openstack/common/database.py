@@ -10,12 +10,18 @@ from typing import Any
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.steps import CachedResult, Command, Obstacle, Step
 from fournines.programs import on_host
+from fournines.services.external import is_external
+from fournines.services.galera.options import GaleraOptions
 from fournines.state import Vault
 
 NEEDS = (Needs("galera", "majority"), Needs("haproxy-local", "local"))
 """The dependencies of a service with a database."""
 POOL, OVERFLOW = 5, 20
 """SQLAlchemy's pool: connections that stay open, and additional ones under load."""
+
+EXTERNAL_CA = "/etc/fournines/database-ca.crt"
+EXTERNAL_CNF = "/etc/fournines/database.cnf"
+"""For MariaDB's client library: how to reach an external server, without an account."""
 
 RETENTION_DAYS = 90
 """How long soft-deleted rows stay, for audits and usage reports."""
@@ -42,12 +48,46 @@ class Database:
     ago. OpenStack itself never removes them."""
 
 
+def hosts(cloud: Cloud) -> tuple[Host, ...]:
+    """The hosts on which root's `mariadb` has all privileges: the members; the controllers if it is external."""
+    return cloud.services["galera"].hosts or cloud.having("control")
+
+
+def external_server(cloud: Cloud) -> GaleraOptions | None:
+    """The options that describe the external server; None if the cloud runs its own."""
+    return GaleraOptions.model_validate(cloud.services["galera"].options) if is_external(cloud, "galera") else None
+
+
+def _session(cloud: Cloud) -> str:
+    """What `galera.cnf.j2` sets for all sessions. On an external server each session sets it for itself."""
+    lock_wait = max(1, int(cloud.timers.database_read - 2))
+    return f"SET innodb_snapshot_isolation=OFF,innodb_lock_wait_timeout={lock_wait},idle_write_transaction_timeout=30"
+
+
+def django_server(cloud: Cloud) -> dict[str, object]:
+    """Part of an entry of Django's `DATABASES`."""
+    server = external_server(cloud)
+    return {"HOST": server.address, "PORT": server.port} if server else {"HOST": "127.0.0.1", "PORT": 3306}
+
+
+def django_options(cloud: Cloud) -> dict[str, object]:
+    """Part of that entry's `OPTIONS`."""
+    return {"read_default_file": EXTERNAL_CNF, "init_command": _session(cloud)} if external_server(cloud) else {}
+
+
 def url(cloud: Cloud, vault: Vault, service: str, schema: str | None = None) -> str:
-    """SQLAlchemy URL through the local HAProxy. Without these timeouts PyMySQL hangs for minutes on a dead peer."""
+    """SQLAlchemy URL through the local HAProxy, or to the external server. Without these timeouts PyMySQL hangs for
+    minutes on a dead peer."""
     timers = cloud.timers
     password = vault.password(f"database {service}")
+    address, more = "127.0.0.1:3306", ""
+    if server := external_server(cloud):
+        address = f"{server.address}:{server.port}"
+        # No percent-encoding: Keystone passes the URL to ConfigParser, which would interpolate it.
+        more = f"&init_command={_session(cloud).replace(' ', '+')}"
+        more += f"&ssl_ca={EXTERNAL_CA}" if server.ca_file else ""
     return (
-        f"mysql+pymysql://{service}:{password}@127.0.0.1:3306/{schema or service}?charset=utf8"
+        f"mysql+pymysql://{service}:{password}@{address}/{schema or service}?charset=utf8{more}"
         f"&connect_timeout={timers.database_connect:g}"
         f"&read_timeout={timers.database_read:g}&write_timeout={timers.database_read:g}"
     )
@@ -76,7 +116,7 @@ def create(cloud: Cloud, vault: Vault, database: Database) -> Step:
     )
     return Step(
         name=f"create the {user} database",
-        host=cloud.services["galera"].hosts[0].name,
+        host=hosts(cloud)[0].name,
         when="before",
         done=sql(
             f"the {user} database",
@@ -89,18 +129,18 @@ def create(cloud: Cloud, vault: Vault, database: Database) -> Step:
 
 
 def write(statements: str, *, secret: bool = False) -> Command:
-    """Runs SQL on the local database. The default timeout of 10 s is too short to create Nova's on a busy lab."""
+    """Runs SQL on one of `hosts`. The default timeout of 10 s is too short to create Nova's on a busy lab."""
     return Command(awaits="", argv=("mariadb",), stdin=statements, timeout=120, secret=secret)
 
 
 def sql(awaits: str, query: str, answer: str) -> Command:
-    """Passes when the query returns `answer` on the local database."""
+    """Passes when the query returns `answer` on one of `hosts`."""
     return _batched_query(awaits, query=query, answer=answer)
 
 
 def obstacles(cloud: Cloud, query: str, remedy: str) -> Iterable[Obstacle]:
     """Each row of the query describes one obstacle. All members are queried, since the first may be new and empty."""
-    for host in cloud.services["galera"].hosts:
+    for host in hosts(cloud):
         yield Obstacle(host=host.name, found=_batched_query("", query=query), remedy=remedy)
 
 
@@ -111,8 +151,8 @@ def _batched_query(awaits: str, **wanted: str) -> Command:
 
 
 def facts(awaits: str, cloud: Cloud, host: Host, **queries: str) -> Command | None:
-    """Prints {query name: {first column: second column}} from the host's local database; None on a host without one."""
-    if "galera" not in cloud.services or host not in cloud.services["galera"].hosts:
+    """Prints {query name: {first column: second column}} from the database; None except on `hosts`."""
+    if "galera" not in cloud.services or host not in hosts(cloud):
         return None
     members = ", ', ', ".join(
         f"'\"{name}\": ', (WITH found (name, told) AS ({query})"
@@ -148,7 +188,7 @@ def migrate(cloud: Cloud, database: Database) -> Step:
 
     return Step(
         name=f"migrate the {service} schema",
-        host=cloud.services["galera"].hosts[0].name,
+        host=hosts(cloud)[0].name,
         when="before",
         done=_batched_query(
             f"the {service} schema to be current",

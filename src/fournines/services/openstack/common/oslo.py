@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.programs import on_host
+from fournines.services.rabbitmq import external as external_broker
 from fournines.services.rabbitmq import service as rabbitmq
 from fournines.services.render import IniValue
 from fournines.services.tls import authority_file
@@ -55,27 +56,36 @@ def account(service: str) -> str:
 
 def transport_url(cloud: Cloud, vault: Vault, service: str) -> str:
     """The service's own virtual host on all brokers. Not the VIP: the client fails over by itself."""
+    if server := external_broker.server(cloud):
+        return external_broker.transport_url(server)
     login = f"{service}:{vault.password(rabbitmq.account(service))}"
     members = (f"{login}@{host.management}:{rabbitmq.PORT}" for host in cloud.services["rabbitmq"].hosts)
     return f"rabbit://{','.join(members)}/{service}"
 
 
+def broker_count(cloud: Cloud) -> int:
+    """The number of hosts in `transport_url`."""
+    server = external_broker.server(cloud)
+    return len(server.addresses if server else cloud.services["rabbitmq"].hosts)
+
+
 def broker_connected(cloud: Cloud, units: Iterable[str]) -> Command:
     """Passes when each unit is connected to a broker: the closest to an RPC round trip that one host can check."""
+    server = external_broker.server(cloud)
     return Command(
         awaits="its daemons to connect to RabbitMQ",
-        argv=("python3", "-IS", "-", str(rabbitmq.PORT), *units),
+        argv=("python3", "-IS", "-", str(external_broker.port(server) if server else rabbitmq.PORT), *units),
         stdin=on_host("connected.py"),
         timeout=8,
     )
 
 
 def messaging(cloud: Cloud) -> Sections:
-    """TLS and quorum queues only, short heartbeats, quick and bounded reconnects."""
+    """Quorum queues only, short heartbeats, quick and bounded reconnects."""
+    server = external_broker.server(cloud)
     return {
         "oslo_messaging_rabbit": {
-            "ssl": True,
-            "ssl_ca_file": authority_file(cloud),
+            **(external_broker.tls_options(server) if server else {"ssl": True, "ssl_ca_file": authority_file(cloud)}),
             "rabbit_quorum_queue": True,
             "rabbit_transient_quorum_queue": True,
             # Stable queue names: a restarted daemon reuses its queues.

@@ -1,4 +1,4 @@
-"""Migrates, dumps and loads a service's schema on the local database.
+"""Migrates, dumps and loads a service's schema with root's `mariadb` client.
 
     schema.py version PACKAGE                    print the cache key of a dump
     schema.py migrate SERVICE PACKAGE CONF COMMAND UPGRADE [SCHEMA>COPY...] SCHEMA...
@@ -130,7 +130,7 @@ def load(service: str, package: str, *schemas: str) -> None:
 
 
 def version(package: str) -> None:
-    print(package, version_of(package), program("mariadbd", "--version").decode().split()[2])
+    print(package, version_of(package), sql("SELECT VERSION()")[0].split()[0])
 
 
 if __name__ == "__main__":
