@@ -19,6 +19,7 @@ from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Service, catalogue
+from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import admin_steps, database
 from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED, account
@@ -72,6 +73,10 @@ class KeystoneOptions(Options):
     where refilling the cache each minute takes CPU from other hosts."""
     password_hash_rounds: int | None = Field(default=None, ge=4, le=31)
     """bcrypt cost, 4 to 31. Default 12; 4 in a lab, where 12 would measure bcrypt on shared cores, not failover."""
+    domains: identity.Domains = Field(default_factory=dict[str, identity.Domain])
+    """Domains besides `Default`, by name. A domain that leaves the file is never deleted."""
+    lockout: identity.Lockout | None = None
+    """Locks out users of SQL domains after wrong passwords. The admin and service users are exempt."""
 
 
 class Keystone(Service):
@@ -130,6 +135,8 @@ class Keystone(Service):
             mode=0o400,
             secret=True,
         )
+        domains = tuple(identity.resources(options.domains, _threads(cloud, options)))
+        yield from domains
         yield from startup_hook(cloud)
         yield from server_programs(cloud)
         yield File(path=_PROGRAM, content=on_host("fernet_keys.py"))
@@ -163,11 +170,12 @@ class Keystone(Service):
                 user="keystone",
                 ini_path=_UWSGI,
                 before=["/bin/systemctl start keystone-fernet.service"],
-                more=[REQUEST_PATH_PRIORITY],
+                more=[REQUEST_PATH_PRIORITY, *identity.unit_settings(options.domains)],
             ),
         )
         yield Unit(name="keystone-fernet.timer", reads=(_TIMER,))
-        yield Unit(name="keystone.service", reads=(_CONF, _UWSGI, _UNIT, _APPLICATION, f"{_CREDENTIAL_KEYS}/0"))
+        reads = (_CONF, _UWSGI, _UNIT, _APPLICATION, f"{_CREDENTIAL_KEYS}/0")
+        yield Unit(name="keystone.service", reads=(*reads, *(each.path for each in domains if isinstance(each, File))))
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
         return sum(count * threads for count, threads in self.processes(cloud))
@@ -189,6 +197,8 @@ class Keystone(Service):
         yield database.create(cloud, vault, self.database)
         yield database.migrate(cloud, self.database)
         yield _bootstrap(cloud, vault)
+        options = KeystoneOptions.model_validate(cloud.services[self.name].options)
+        yield from identity.steps(cloud, options.domains, options.lockout)
         yield _catalog(cloud, vault)
 
 
@@ -256,9 +266,10 @@ def _config(
 ) -> dict[str, dict[str, str | int | bool | float]]:
     cache_s = options.cache_seconds or cloud.profile.keystone_cache_seconds
     short_cache_s = min(cache_s, _CACHE_S)
+    two_urls = cloud.public_url("keystone") != cloud.url("keystone")
     return {
-        # With a public name besides the VIP, Keystone builds its links from the request's Host header.
-        "DEFAULT": {"use_stderr": True, **({} if cloud.public else {"public_endpoint": f"https://{cloud.vip}:{PORT}"})},
+        # With a public URL besides the internal one, Keystone builds its links from the request's Host header.
+        "DEFAULT": {"use_stderr": True, **({} if two_urls else {"public_endpoint": f"https://{cloud.vip}:{PORT}"})},
         "database": {**database.oslo_options(cloud, vault, "keystone")},
         "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": short_cache_s},
         "fernet_tokens": {"key_repository": _FERNET_KEYS, "max_active_keys": keep + 1},
@@ -267,7 +278,9 @@ def _config(
             "password_hash_rounds": options.password_hash_rounds or cloud.profile.keystone_hash_rounds,
             # bcrypt's limit. With a higher one, every login logs a truncation warning.
             "max_password_length": 72,
+            **identity.identity_options(options.domains),
         },
+        **identity.lockout_sections(options.lockout),
         "cache": {
             "enabled": True,
             "backend": "oslo_cache.memcache_pool",
@@ -302,7 +315,7 @@ def _bootstrap(cloud: Cloud, vault: Vault) -> Step:
     )
     return Step(
         name="create the admin user, project and identity endpoint",
-        host=cloud.services["galera"].hosts[0].name,
+        host=database.hosts(cloud)[0].name,
         when="before",
         done=Command(
             awaits="the admin user and the identity endpoints",

@@ -26,7 +26,10 @@ def ensure(kind: str, wanted: dict[str, Any], **query: str) -> str:
 def ensure_user(name: str, password: str, domain: str) -> str:
     """Returns the user's ID. The password is set only if it differs: setting it, even to the same value, revokes the
     user's tokens, and RADOS Gateway 18 does not request a new token until the old one expires."""
-    wanted = {} if password_works(name, password, domain) else {"password": password}
+    # Under a lockout, anyone could otherwise stop a service with a few wrong passwords.
+    wanted: dict[str, Any] = {"options": {"ignore_lockout_failure_attempts": True}}
+    if not password_works(name, password, domain):
+        wanted["password"] = password
     return ensure("user", wanted, name=name, domain_id=domain)
 
 
