@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import subprocess
 from collections.abc import Collection, Mapping, Sequence
+from pathlib import Path
 from typing import Literal, Protocol, runtime_checkable
 
 from fournines.errors import HostError
@@ -87,6 +88,15 @@ class Links(Protocol):
 
 Fleet = Mapping[str, Host]
 """Host name -> host."""
+
+
+def read_bmc_password(host: str, file: Path) -> str:
+    """The content of `bmc.password_file`. Raises HostError."""
+    try:
+        return file.read_text(encoding="utf-8").strip()
+    except (OSError, UnicodeDecodeError) as error:
+        message = f"cannot read the BMC password: {error}"
+        raise HostError(host, message, "check bmc.password_file", code="BMC-PASSWORD-UNREADABLE") from None
 
 
 def run(host: Host, command: Sequence[str], *, stdin: str = "", timeout: float = 60) -> str:

@@ -8,6 +8,7 @@ from pathlib import Path
 from fournines.errors import HostError
 from fournines.events import Observer
 from fournines.hosts import Fleet, lab
+from fournines.hosts.ipmi import Ipmi
 from fournines.hosts.lab.machine import Machine
 from fournines.hosts.nspawn import Nspawn
 from fournines.hosts.redfish import Redfish
@@ -39,11 +40,18 @@ def _ssh(host: Host, state: State) -> SshHost:
     if host.ssh is None:
         raise HostError(host.name, "no SSH settings in the cloud file", "set ssh.address", code="FILE-MISSING-KEY")
     folder = state.folder / "ssh"
-    bmc = redfish(host, state)
+    bmc = bmc_client(host, state)
     addresses = {network: str(address) for network, address in host.addresses.items()}
     if bmc is None:
         return SshHost(host.name, host.ssh, folder, addresses=addresses)
     return BmcSshHost(host.name, host.ssh, folder, bmc, addresses=addresses)
+
+
+def bmc_client(host: Host, state: State) -> Redfish | Ipmi | None:
+    """A client for the host's BMC, in its protocol; None if it has no BMC."""
+    if host.bmc and host.bmc.protocol == "ipmi" and host.bmc.password_file:
+        return Ipmi(host.name, host.bmc, Path(host.bmc.password_file).expanduser())
+    return redfish(host, state)
 
 
 def redfish(host: Host, state: State) -> Redfish | None:

@@ -22,9 +22,13 @@ from pathlib import Path
 
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
+from fournines.model.site import PackageSource
 
 BUILD_TIMEOUT_S = 3600.0
 """Timeout of a build, in seconds."""
+DEFAULT_SOURCE = PackageSource()
+"""Debian's own servers, reached as this machine's environment says."""
+_KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
 UNSHARE = (
     "setpriv",
@@ -67,9 +71,20 @@ def clean(folder: Path) -> None:
 
 
 def command(
-    suite: str, variant: str, packages: Sequence[str], root: Path, debs: Path, options: Sequence[str]
+    suite: str,
+    variant: str,
+    packages: Sequence[str],
+    root: Path,
+    debs: Path,
+    options: Sequence[str],
+    source: PackageSource = DEFAULT_SOURCE,
 ) -> list[str]:
-    """The mmdebstrap command that builds `root` with the package cache `debs`. `options` are passed through."""
+    """The mmdebstrap command that builds `root` with the package cache `debs`. `options` are passed through.
+
+    Only the mirrors of `source` are in the command. `run` passes its proxy.
+    """
+    # Other clouds share the image, so it must not remember this one's mirror.
+    forget = f'printf "%s\\n" {shlex.join(DEFAULT_SOURCE.sources(suite))} >"$1/etc/apt/sources.list"'
     return [
         *UNSHARE,
         *("--mount-proc", "mmdebstrap", "--mode=root", f"--variant={variant}", "--format=directory", "--verbose"),
@@ -80,9 +95,11 @@ def command(
         '--setup-hook=mkdir -p "$1/var/cache/apt/archives" && find ' + shlex.quote(str(debs)) + ' -name "*.deb"'
         ' -exec cp --link --target-directory="$1/var/cache/apt/archives" {} +',
         *options,
+        *((f"--keyring={_KEYRING}", f"--customize-hook={forget}") if source.mirror else ()),
         f"--include={','.join(packages)}",
         suite,
         str(root),
+        *(source.sources(suite) if source.mirror else ()),
     ]
 
 
@@ -121,7 +138,7 @@ def _remedy(tail: str) -> str:
         return "the cloud needs a package that this Debian suite does not have"
     if "keyring" in tail or "NO_PUBKEY" in tail:
         return "apt-get install debian-archive-keyring"
-    return "check that this machine reaches a Debian mirror (apt-get update), then run it again"
+    return "check that this machine reaches a Debian mirror (site.mirror, site.proxy), then run it again"
 
 
 @dataclass
@@ -155,11 +172,21 @@ class Progress:
         return f"unpacked {self.unpacked}, configured {self.configured} of {self.total} packages"
 
 
-def run(argv: Sequence[str], log: Path, stage: str, observer: Observer, parser: Progress | None = None) -> int:
+def run(
+    argv: Sequence[str],
+    log: Path,
+    stage: str,
+    observer: Observer,
+    parser: Progress | None = None,
+    proxy: str | None = None,
+) -> int:
     """Run the command with its output in `log`, reporting progress every second, and return its exit status."""
     start = time.monotonic()
     progress = parser or Progress()
     environment = {key: value for key, value in os.environ.items() if not key.startswith(("LC_", "LANG", "DEB"))}
+    if proxy:
+        # As an option, its password would be on a command line and stay in the image.
+        environment |= {"http_proxy": proxy, "https_proxy": proxy, "no_proxy": ""}
     process = subprocess.Popen(
         argv,
         stdin=subprocess.DEVNULL,

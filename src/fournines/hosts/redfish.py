@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from fournines.errors import HostError
-from fournines.hosts import PowerState
+from fournines.hosts import PowerState, read_bmc_password
 from fournines.hosts.onhost.redfish_protocol import BUSY, error_text, reset_denied, reset_target
 from fournines.model.cloud import Bmc
 
@@ -137,13 +137,7 @@ class Redfish:
             return 0, None
 
     def _password(self) -> str:
-        if isinstance(self.password, str):
-            return self.password
-        try:
-            return self.password.read_text(encoding="utf-8").strip()
-        except (OSError, UnicodeDecodeError) as error:
-            message = f"cannot read the BMC password: {error}"
-            raise HostError(self.host, message, "check bmc.password_file", code="BMC-PASSWORD-UNREADABLE") from None
+        return self.password if isinstance(self.password, str) else read_bmc_password(self.host, self.password)
 
     def _call(self, method: str, path: str, body: object = None) -> dict[str, Any]:
         context = ssl.create_default_context()

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from fournines.hosts import PowerState, run
+from fournines.hosts.ipmi import Ipmi
 from fournines.hosts.redfish import Redfish
 from fournines.model.cloud import Ssh as Access
 
@@ -128,7 +129,7 @@ class SshHost:
 class BmcSshHost(SshHost):
     """An SSH host with a BMC. The power methods raise HostError if the BMC fails."""
 
-    bmc: Redfish
+    bmc: Redfish | Ipmi
 
     def power(self) -> PowerState:
         return self.bmc.power()

@@ -22,6 +22,7 @@ from fournines.model.offers import (
 from fournines.model.placement import place_services
 from fournines.model.ports import Port
 from fournines.model.profile import profile_of
+from fournines.model.site import PackageSource
 from fournines.model.spec import Host as HostSpec
 from fournines.model.spec import Spec, load_spec
 from fournines.model.spec.document import Mapping as Document
@@ -81,6 +82,7 @@ def resolve(spec: Spec, offers: Offers) -> Cloud:
         open_ports=_open_ports(spec),
         public=_public(spec),
         ntp=spec.site.ntp,
+        package_source=PackageSource(spec.site.proxy, spec.site.mirror, spec.site.security_mirror),
         public_vips=resolve_networks.public_vips(spec),
         physical_networks=resolve_networks.physical_networks(spec),
         provider_networks=resolve_networks.provider_networks(spec),
@@ -140,9 +142,7 @@ def _bmc(spec: Spec, host: HostSpec, name: str, index: int, gateway: IPv4Address
         return Bmc(str(gateway), FIRST_BMC_PORT + index, f"/redfish/v1/Systems/{name}", "nines", None)
     if host.bmc is None:
         return None
-    bmc = host.bmc
-    password = _home(bmc.password_file)
-    return Bmc(bmc.address, bmc.port, bmc.system, bmc.username, password, bmc.feeds, bmc.switches, bmc.verify)
+    return Bmc(**host.bmc.model_dump() | {"password_file": _home(host.bmc.password_file)})
 
 
 def _ssh(provider: SshProvider, host: HostSpec) -> Ssh:

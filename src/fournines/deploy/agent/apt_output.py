@@ -6,7 +6,10 @@ import re
 
 from fournines.deploy.agent.machine import Refusal
 
-SOURCES_REMEDY = "fix the host's apt sources (/etc/apt/sources.list.d), test with apt-get update, then run nines again"
+SOURCES_REMEDY = (
+    "fix the host's apt sources (/etc/apt/sources.list.d), or site.mirror and site.proxy in the cloud file; test with "
+    "apt-get update, then run nines again"
+)
 _MISSING = re.compile(r"Unable to locate package (\S+)|Package '?([^\s']+)'? has no installation candidate")
 _FAILED = re.compile(r"^dpkg: error processing (?:package|archive) (?:\S*/(?:\d+-)?)?([a-z0-9][a-z0-9+.-]*)", re.M)
 _PACKAGE_START = ("Setting up ", "Unpacking ", "Preparing to unpack ", "Processing triggers ")

@@ -28,7 +28,7 @@ NONE = Code(
     "(instance HA, an active-backup volume manager or database) elsewhere only after fencing (STONITH) confirms that "
     "the host is off. Without a BMC it waits for an operator, and a partly failed host may go on answering for the "
     "VIP. If no host has a fence device, Pacemaker starts no resources at all, so the VIP never comes up.",
-    "Add a `bmc` to each controller: address, system, username, password_file.",
+    "Add a `bmc` to each controller: address, username, password_file, and `system` or `protocol: ipmi`.",
 )
 COMPUTE = Code(
     "FENCE-COMPUTE",
@@ -38,7 +38,7 @@ COMPUTE = Code(
     "disk and corrupt its file system. Without fencing, the guests of an unresponsive host stay down until an operator "
     "intervenes. A host fails four times a year (MTTF in Dantas 2012: hardware 8760 h, OS 2893 h); with 100 hosts that "
     "is once a day.",
-    "Add a `bmc` to each compute host: address, system, username, password_file.",
+    "Add a `bmc` to each compute host: address, username, password_file, and `system` or `protocol: ipmi`.",
 )
 FEED = Code(
     "FENCE-FEED",
@@ -79,10 +79,21 @@ SHARED = Code(
     "Monitor it and treat its failure as an outage, or move some BMCs to a second out-of-band switch.",
 )
 
+IPMI = Code(
+    "FENCE-IPMI",
+    "warning",
+    "an IPMI BMC is on one of the cloud's networks",
+    "IPMI 2.0 sends a hash of an account's password to whoever asks for it, before any authentication "
+    "(CVE-2013-4786). Every machine on that network, and on an external or provider network every guest, can guess "
+    "the password offline, and then power off all hosts that share it. Redfish has no such flaw.",
+    "Move the BMC to an out-of-band network that only controllers and operators reach, or use Redfish. Use random "
+    "passwords of 16 to 20 characters.",
+)
+
 
 class Fencing(Check):
     name = "fencing"
-    codes = (NONE, COMPUTE, FEED, PATH, NAMED, SHARED)
+    codes = (NONE, COMPUTE, FEED, PATH, NAMED, SHARED, IPMI)
 
     def check(self, design: Design) -> Iterable[Finding]:
         if not design.cloud.profile.production_checks:
@@ -97,6 +108,7 @@ class Fencing(Check):
         yield from _dns_names([*controllers, *computes])
         yield from _same_switch(design, controllers, computes)
         yield from _shared(controllers, computes)
+        yield from _exposed_ipmi(design.cloud)
 
 
 def _controllers(design: Design) -> Sequence[Host]:
@@ -190,6 +202,26 @@ def _dns_names(hosts: Sequence[Host]) -> Iterable[Finding]:
             f"{_names(named)} can be fenced only while DNS works: a DNS server that fails with a host, or runs as a "
             "guest on it, blocks failover from that host",
             ("hosts", named[0].name, "bmc", "address"),
+            # IPMI has no certificate that could require the name.
+            fix="put an IP address in `bmc.address`" if all(map(_has_ipmi, named)) else "",
+        )
+
+
+def _has_ipmi(host: Host) -> bool:
+    return host.bmc is not None and host.bmc.protocol == "ipmi"
+
+
+def _exposed_ipmi(cloud: Cloud) -> Iterable[Finding]:
+    exposed: dict[str, list[Host]] = {}
+    for host in filter(_has_ipmi, cloud.hosts):
+        if network := _network(cloud, host):
+            exposed.setdefault(network, []).append(host)
+    for network, hosts in exposed.items():
+        yield IPMI.found(
+            f"BMC of {_names(hosts)}",
+            f"any machine on the {network} network can fetch the IPMI password hash of {_names(hosts)}, guess the "
+            "password offline, and cut the power",
+            ("hosts", hosts[0].name, "bmc", "address"),
         )
 
 
@@ -265,7 +297,9 @@ def _network(cloud: Cloud, host: Host) -> str | None:
         address = IPv4Address(host.bmc.address) if host.bmc else None
     except ValueError:
         return None
-    return next((name for name, each in cloud.networks.items() if address is not None and address in each.cidr), None)
+    subnets = [(name, subnet.cidr) for name, each in cloud.networks.items() for subnet in each.subnets]
+    subnets += [(name, each.cidr) for name, each in cloud.provider_networks.items()]
+    return next((name for name, cidr in subnets if address is not None and address in cidr), None)
 
 
 def _client_impact(design: Design) -> str:

@@ -2,8 +2,26 @@
 
 from __future__ import annotations
 
-from fournines.model.spec.document import Entry, Mapping, Scalar, at
+from dataclasses import replace
+
+from fournines.model.spec.document import Entry, Mapping, Scalar, at, entries
+from fournines.model.spec.edits import Edit
 from fournines.model.spec.problems import Problem, show
+
+
+def with_host_key(root: Mapping, edit: Edit) -> Edit:
+    """The `--set` override with its host as one key, whether its path has the short or the full name.
+
+    `root` is the document as written. A range gets its name there, and a single host its short name.
+    """
+    if edit.path[0] != "hosts" or len(edit.path) < 2:
+        return edit
+    host, rest = edit.path[1], edit.path[2:]
+    written = {name: tuple(name.split(".")) for name in entries(at(root, "hosts")) if "." in name}
+    domain = max((each[1:] for each in written.values() if rest[: len(each) - 1] == each[1:]), key=len, default=())
+    if "[" in host:
+        host = next((name for name, labels in written.items() if labels[0] == host), host)
+    return replace(edit, path=("hosts", host, *rest[len(domain) :]))
 
 
 def split_domains(root: Mapping) -> tuple[Mapping, list[Problem]]:
