@@ -10,7 +10,8 @@ from fournines.design.checks._figures import number
 from fournines.design.checks._formatting import listed
 from fournines.model.cloud import Cloud, Host
 from fournines.services.memory import used_megabytes
-from fournines.services.openstack.nova.compute import NovaComputeOptions, reserved_memory
+from fournines.services.openstack.nova.compute import reserved_memory
+from fournines.services.openstack.nova.options import cpu_set, options_on
 
 _SERVICE = "nova-compute"
 
@@ -19,6 +20,7 @@ GUESTS = Code(
     "error",
     "not enough capacity to evacuate a host or rack",
     "Nova schedules guests by cores times `cpu_allocation_ratio`, and by memory minus the host's reserved memory. "
+    "Dedicated CPUs and huge pages are never overcommitted. "
     "Guests of a failed host or rack can be evacuated only to hosts with free capacity by that measure. The rest stay "
     "down until the hardware is repaired, which takes hours to days. Reserve enough headroom for the largest host or "
     "rack. Enough total capacity is necessary but not sufficient, since a large guest needs it on a single host. If "
@@ -125,18 +127,23 @@ def _daemons(cloud: Cloud) -> Iterable[Finding]:
 
 
 def _resources(design: Design) -> tuple[_Resource, ...]:
-    options = NovaComputeOptions.model_validate(design.cloud.services[_SERVICE].options)
     load = design.cloud.load
 
     def vcpus(host: Host) -> float | None:
+        options = options_on(design.cloud, host)
+        dedicated, shared = cpu_set(options.dedicated_cpus), cpu_set(options.shared_cpus)
+        if dedicated or shared:
+            return len(dedicated) + len(shared) * options.cpu_allocation_ratio
         return None if host.cores is None else host.cores * options.cpu_allocation_ratio
 
     def memory(host: Host) -> float | None:
         if host.memory_gigabytes is None:
             return None
-        return (
-            max(0.0, host.memory_gigabytes - reserved_memory(design.cloud, host) / 1024) * options.ram_allocation_ratio
-        )
+        options = options_on(design.cloud, host)
+        usable = max(0.0, host.memory_gigabytes - reserved_memory(design.cloud, host) / 1024)
+        huge = min(usable, options.huge_pages.megabytes / 1024 if options.huge_pages else 0)
+        # Placement applies the ratio to all memory, so below 1 it also limits huge pages.
+        return huge * min(1, options.ram_allocation_ratio) + (usable - huge) * options.ram_allocation_ratio
 
     return (
         _Resource("guest_vcpus", "cores", "vCPUs", load.guest_vcpus, vcpus),

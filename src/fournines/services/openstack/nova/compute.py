@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 
-from pydantic import Field, NonNegativeInt, field_validator
-
 from fournines.model.cloud import Cloud, Host, Needs
+from fournines.model.offers import Complaint
 from fournines.model.resources import File, Resource, User
 from fournines.model.steps import Command, Obstacle, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, memory
+from fournines.services import Remark, Said, memory
 from fournines.services.ceph import cluster as ceph
 from fournines.services.instance_ha import compute_agent
 from fournines.services.openstack import barbican, cinder_backends
@@ -20,48 +18,15 @@ from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.neutron import openvswitch
-from fournines.services.openstack.nova import libvirt
+from fournines.services.openstack.nova import huge_pages, libvirt, pci, pinning
 from fournines.services.openstack.nova import service as nova
 from fournines.services.openstack.nova.onhost.virtualization import REMEDY
+from fournines.services.openstack.nova.options import CPU_MODES, PER_HOST, NovaComputeOptions, options_on
 from fournines.state import Vault
 
 _CONF = "/etc/nova/fournines-compute.conf"
 _USER = "nova"
 _PROGRAM = "/usr/local/lib/fournines/nova-compute"
-_CPU_MODES = ("host-model", "host-passthrough", "none")
-
-
-class NovaComputeOptions(Options):
-    cpu_allocation_ratio: float = Field(default=4, gt=0, allow_inf_nan=False)
-    """Overcommit ratio of vCPUs to host CPUs."""
-    ram_allocation_ratio: float = Field(default=1, gt=0, allow_inf_nan=False)
-    """Overcommit ratio of guest memory to host memory."""
-    reserved_memory_megabytes: NonNegativeInt | None = None
-    """Memory that each host withholds from guests. Default 1024 in a lab. On real hosts, the sum of 4096 (at most a
-    quarter of its memory), 5% of its memory for the guests' overhead, and what its OSDs and control plane use."""
-    cpu_model: str | None = None
-    """The CPU model that guests see, such as Cascadelake-Server. With mixed CPU generations choose the oldest, or
-    guests that started on a newer host cannot migrate to an older one. Or one of Nova's CPU modes: host-model (the
-    default: the model of the host where a guest starts), host-passthrough (live migration needs identical hosts),
-    none."""
-    allow_emulation: bool | None = None
-    """Whether a host without working KVM runs guests by QEMU's slow emulation. Default true in a lab, else false."""
-    resize_confirm_seconds: NonNegativeInt = 3600
-    """A resize that its owner has neither confirmed nor reverted is confirmed after this long; 0: never. Until then the
-    guest can be neither migrated nor evacuated."""
-
-    @field_validator("cpu_model")
-    @classmethod
-    def _mode_or_model(cls, value: str | None) -> str | None:
-        if not value or value in _CPU_MODES:
-            return value
-        for name in value.lower().split(","):
-            if not re.fullmatch(r" *(?!host|passthrough|(?:custom|none|maximum) *$)[a-z0-9][a-z0-9_.-]* *", name):
-                raise ValueError(
-                    f"{value!r} is neither a CPU mode ({', '.join(_CPU_MODES)}) nor a model such as "
-                    "Cascadelake-Server; `virsh cpu-models x86_64` lists the models"
-                )
-        return value
 
 
 def may_emulate(cloud: Cloud) -> bool:
@@ -72,7 +37,7 @@ def may_emulate(cloud: Cloud) -> bool:
 
 def reserved_memory(cloud: Cloud, host: Host) -> int:
     """MiB that a compute host withholds from guests. If it is too little, the OOM killer ends a guest."""
-    configured = NovaComputeOptions.model_validate(cloud.services["nova-compute"].options).reserved_memory_megabytes
+    configured = options_on(cloud, host).reserved_memory_megabytes
     if configured is not None:
         return configured
     if cloud.profile.reserved_memory_megabytes is not None:
@@ -105,6 +70,7 @@ class NovaCompute(OpenStack):
     oslo = ("nova.conf", "oslo.privsep", "oslo.limit", "os_vif", *DAEMONS)
     packages = ("nova-compute-kvm", *ceph.CLIENT_PACKAGES)
     options = NovaComputeOptions
+    per_host = PER_HOST
     log_units = ("nova-compute.service",)
     primary = "guests"
 
@@ -127,10 +93,11 @@ class NovaCompute(OpenStack):
         yield User(name=_USER, groups=("libvirt",))
         if ceph.used(cloud):
             yield from ceph.client_files(cloud, host, vault, "nova", _USER)
+        yield from huge_pages.resources(cloud, host)
         yield from super().resources(cloud, host, vault)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
-        options = NovaComputeOptions.model_validate(cloud.services[self.name].options)
+        options = options_on(cloud, host)
         common = nova.common_sections(cloud, host, vault)
         return {
             _CONF: {
@@ -159,17 +126,32 @@ class NovaCompute(OpenStack):
                     **_cpu(options.cpu_model),
                     **(_rbd(vault) if ceph.used(cloud) else {}),
                 },
+                **pinning.sections(options),
+                **pci.sections(cloud, options.pci_devices),
                 **{name: section for name, section in common.items() if name != "DEFAULT"},
                 **oslo.messaging(cloud),
             }
         }
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        yield from huge_pages.steps(cloud)
         yield _discover_hosts(cloud)
         yield nova.aggregates(cloud, vault)
 
+    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        yield from pinning.complaints(cloud)
+        yield from pci.complaints(cloud)
+        for host in cloud.services[self.name].hosts:
+            if options_on(cloud, host).huge_pages:
+                yield from huge_pages.complaints(cloud, host, reserved_memory(cloud, host))
+
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
-        """Also applies to a deployed host with emulated guests: nova-compute would no longer start there."""
+        yield from pinning.obstacles(cloud)
+        yield from pci.obstacles(cloud)
+        for host in cloud.services[self.name].hosts:
+            if options_on(cloud, host).huge_pages:
+                yield from huge_pages.obstacles(cloud, host, reserved_memory(cloud, host))
+        # Also applies to a deployed host with emulated guests: nova-compute would no longer start there.
         if not may_emulate(cloud):
             for host in cloud.services[self.name].hosts:
                 yield Obstacle(host=host.name, found=_kvm("lacks", host.name), remedy=REMEDY)
@@ -196,7 +178,7 @@ def _kvm(*words: str) -> Command:
 def _cpu(model: str | None) -> oslo.Options:
     if not model:
         return {}
-    return {"cpu_mode": model} if model in _CPU_MODES else {"cpu_mode": "custom", "cpu_models": [model]}
+    return {"cpu_mode": model} if model in CPU_MODES else {"cpu_mode": "custom", "cpu_models": [model]}
 
 
 def _program(cloud: Cloud) -> str:

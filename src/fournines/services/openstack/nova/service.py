@@ -18,7 +18,7 @@ from fournines.services.openstack.common import admin_steps, database, oslo, rem
 from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
-from fournines.services.openstack.nova import flavors
+from fournines.services.openstack.nova import flavors, pci, scheduling
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.services.tls import authority_file
@@ -200,6 +200,8 @@ class Nova(OpenStack):
                 "api": {"list_records_by_skipping_down_cells": False},
                 "conductor": {"workers": workers["conductor"]},
                 "scheduler": {"workers": workers["scheduler"], "discover_hosts_in_cells_interval": 60},
+                **scheduling.sections(cloud),
+                **pci.sections(cloud),
                 "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
                 **{name: section for name, section in common.items() if name != "DEFAULT"},
                 "neutron": {

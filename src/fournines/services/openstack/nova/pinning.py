@@ -1,0 +1,54 @@
+"""CPU pinning: a compute host's `dedicated_cpus` and `shared_cpus`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fournines.model.cloud import Cloud
+from fournines.model.offers import Complaint
+from fournines.model.steps import Command, Obstacle
+from fournines.programs import on_host
+from fournines.services.openstack.common import database
+from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.nova.options import NovaComputeOptions, cpu_set, key_path, options_by_host
+
+
+def sections(options: NovaComputeOptions) -> Sections:
+    sets = {"cpu_dedicated_set": options.dedicated_cpus, "cpu_shared_set": options.shared_cpus}
+    return {"compute": {name: cpus for name, cpus in sets.items() if cpus}} if any(sets.values()) else {}
+
+
+def complaints(cloud: Cloud) -> Iterable[Complaint]:
+    for host, options in options_by_host(cloud).items():
+        if both := cpu_set(options.dedicated_cpus) & cpu_set(options.shared_cpus):
+            text = f"{host}: CPU {min(both)} is in both dedicated_cpus and shared_cpus; remove it from one"
+            yield Complaint(key_path(cloud, host, "dedicated_cpus"), text)
+
+
+def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
+    """nova-compute refuses to start with a CPU that is not online, or without CPUs for a kind of guest that it has."""
+    hosts = options_by_host(cloud)
+    for host, options in hosts.items():
+        if cpus := cpu_set(options.dedicated_cpus) | cpu_set(options.shared_cpus):
+            argv = ("python3", "-IS", "-", host, *map(str, sorted(cpus)))
+            yield Obstacle(
+                host=host,
+                found=Command(awaits="the online CPUs", argv=argv, stdin=on_host("offline_cpus.py")),
+                remedy="correct dedicated_cpus and shared_cpus; `lscpu -e` lists the host's CPUs",
+            )
+    unpinned = [host for host, options in hosts.items() if not options.dedicated_cpus]
+    pinned = [host for host, options in hosts.items() if options.dedicated_cpus and not options.shared_cpus]
+    for names, resource, kind, key in (
+        (unpinned, "PCPU", "pinned", "dedicated_cpus"),
+        (pinned, "VCPU", "unpinned", "shared_cpus"),
+    ):
+        if names:
+            yield from database.obstacles(
+                cloud,
+                f"SELECT CONCAT(host, ' has ', COUNT(*), ' {kind} guests, but no {key}') FROM"
+                " (SELECT SUBSTRING_INDEX(p.name, '.', 1) host FROM placement.allocations a"
+                " JOIN placement.resource_providers p ON p.id = a.resource_provider_id"
+                f" JOIN placement.resource_classes c ON c.id = a.resource_class_id WHERE c.name = '{resource}') used"
+                f" WHERE host IN ({', '.join(map(repr, names))}) GROUP BY host",
+                f"nova-compute would not start. Give the host {key}, or move those guests first: nines maintain HOST",
+            )
