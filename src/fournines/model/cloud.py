@@ -14,6 +14,7 @@ from typing import Any, Literal, cast
 
 from fournines.model.disks import Disk
 from fournines.model.networks import FALLBACK, Network, PhysicalNetwork, ProviderNetwork, Public, PublicVip
+from fournines.model.overrides import Overrides, files_in
 from fournines.model.ports import Port
 from fournines.model.profile import Profile, profile_of
 from fournines.model.site import Bmc, PackageSource
@@ -227,6 +228,8 @@ class Placement:
     """Options that an external service needs to be deployed, and that the cloud file lacks."""
     host_options: Mapping[str, Mapping[str, object]] = field(default_factory=dict[str, "Mapping[str, object]"])
     """Host -> the options that it sets for itself."""
+    overrides: Mapping[str | None, Overrides] = field(default_factory=dict[str | None, Overrides])
+    """Host -> its own `config` and `policy`; under None, those of the whole service."""
 
     def options_on(self, host: Host) -> Mapping[str, object]:
         """The options of the member on that host."""
@@ -343,6 +346,7 @@ class Cloud:
         named.append(self.public.certificate if self.public else None)
         for placement in self.services.values():
             named += _secret_files((placement.options, placement.host_options))
+            named += files_in([value for each in placement.overrides.values() for value in each.config.values()])
         return [Path(name).expanduser() for name in dict.fromkeys(named) if name]
 
     def having(self, role: Role) -> tuple[Host, ...]:

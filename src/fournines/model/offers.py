@@ -10,12 +10,14 @@ from pydantic import BaseModel, ValidationError
 
 from fournines.errors import SpecError
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Role, Strategy
+from fournines.model.overrides import Objection
 from fournines.model.profile import profile_of
 from fournines.model.spec import json_schema
 from fournines.model.spec.document import Mapping as Document
-from fournines.model.spec.document import at, entries, place, plain, text, words
+from fournines.model.spec.document import Node, at, entries, place, plain, text, words
 from fournines.model.spec.explain import explain
 from fournines.model.spec.fields import StrategyName
+from fournines.model.spec.overrides import Overrides
 from fournines.model.spec.problems import Problem, show
 from fournines.model.timers import Timers
 
@@ -28,7 +30,10 @@ class Complaint(NamedTuple):
 
 
 class Offer(Protocol):
-    """The part of a service that the model uses; `fournines.services.Service` implements it."""
+    """The part of a service that the model uses; `fournines.services.Service` implements it.
+
+    Optional are its members `per_host`, `config_format` and `objections`.
+    """
 
     name: ClassVar[str]
     roles: ClassVar[tuple[Role, ...]]
@@ -66,9 +71,32 @@ def choose_strategy(offer: Offer, name: str | None) -> Strategy:
 def read_options(offer: Offer, data: Mapping[str, object]) -> BaseModel:
     """Validate a service's options from its entry in the cloud file. Raises pydantic's ValidationError."""
     known = offer.options.model_fields
+    others = ("strategy", *override_keys(offer))
     return offer.options.model_validate(
-        {key: value for key, value in data.items() if key != "strategy" and (value is not None or key not in known)}
+        {key: value for key, value in data.items() if key not in others and (value is not None or key not in known)}
     )
+
+
+def override_keys(offer: Offer) -> tuple[str, ...]:
+    """The keys of `Overrides`, if the service takes them."""
+    return tuple(Overrides.model_fields) if getattr(offer, "config_format", None) else ()
+
+
+def host_keys(offer: Offer) -> tuple[str, ...]:
+    """The keys that the service takes under `hosts.HOST.services`."""
+    return (*getattr(offer, "per_host", ()), *override_keys(offer))
+
+
+def read_overrides(offer: Offer, data: Mapping[str, object]) -> Overrides:
+    """The `config` and `policy` of a service's entry. Raises pydantic's ValidationError."""
+    return Overrides.model_validate({key: data[key] for key in override_keys(offer) if key in data})
+
+
+def read_host_options(offer: Offer, data: Mapping[str, object], own: Mapping[str, object]) -> dict[str, object]:
+    """The options that a host's entry `own` sets, validated together with the service's entry `data`. Raises
+    pydantic's ValidationError."""
+    chosen = {key: own[key] for key in getattr(offer, "per_host", ()) if own.get(key) is not None}
+    return read_options(offer, {**data, **chosen}).model_dump(include=set(chosen)) if chosen else {}
 
 
 def missing_roles(offers: Offers, roles: set[str], chosen: Mapping[str, str | None]) -> dict[str, list[str]]:
@@ -111,6 +139,7 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
             )
     schema = cache(lambda: json_schema_of(offers))
     yield from _check_timers(root, schema)
+    invalid: set[str] = set()
     for name, (key, node) in services.items():
         offer = offers.get(name)
         if offer is None:
@@ -122,12 +151,61 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
                 choose_strategy(offer, word if word in get_args(StrategyName) else None)
             except SpecError as error:
                 yield Problem(mark, f"services.{name}.strategy: {error.message}", code=error.code)
-        data = plain(node)
-        if isinstance(data, dict):
+        data = _data(node)
+        for word in Overrides.model_fields:
+            if word in data and word not in (*override_keys(offer), *offer.options.model_fields):
+                del data[word]
+                yield _takes_no_overrides(root, ("services", name, word), offers)
+        for read in (read_options, read_overrides):
             try:
-                read_options(offer, cast("dict[str, object]", data))
+                read(offer, data)
             except ValidationError as error:
+                invalid.add(name)
                 yield from explain(error, root, schema(), ("services", name))
+    for host, (_, node) in hosts.items():
+        for name, (key, own) in entries(at(node, "services")).items():
+            loc = ("hosts", host, "services", name)
+            if name not in offers:
+                message = f"hosts.{host}.services: unknown service {show(name)}"
+                yield Problem(key, message, name, tuple(offers), code="FILE-UNKNOWN-NAME")
+                continue
+            yield from _check_host_keys(root, loc, offers)
+            try:
+                # An error of the service's entry has been reported there.
+                if name not in invalid:
+                    read_host_options(offers[name], _data(at(root, "services", name)), _data(own))
+            except ValidationError as error:
+                yield from explain(error, root, schema(), loc)
+
+
+def _data(node: Node | None) -> dict[str, object]:
+    """An entry's keys. The spec's own validation reports an entry that is no mapping."""
+    return {key: plain(entry.value) for key, entry in entries(node).items()}
+
+
+def _takes_no_overrides(root: Document, loc: tuple[str, ...], offers: Offers) -> Problem:
+    name, key = loc[-2:]
+    able = [each for each, offer in offers.items() if override_keys(offer)]
+    parent = next((each for each in able if name.startswith(f"{each}-")), None)
+    hint = f"write it under {parent}" if parent else f"these services do: {', '.join(able)}"
+    message = f"{'.'.join(loc)}: {name} takes no `{key}`; {hint}"
+    return Problem(place(root, loc, key=True), message, code="FILE-MISPLACED-KEY")
+
+
+def _check_host_keys(root: Document, loc: tuple[str, ...], offers: Offers) -> Iterator[Problem]:
+    name = loc[-1]
+    known = host_keys(offers[name])
+    for key, (mark, _) in entries(at(root, *loc)).items():
+        where = ".".join((*loc, key))
+        if key in known:
+            continue
+        if key == "strategy" or key in offers[name].options.model_fields:
+            message = f"{where}: cannot differ between hosts; write it under services.{name}"
+            yield Problem(mark, message, code="FILE-MISPLACED-KEY")
+        elif key in Overrides.model_fields:
+            yield _takes_no_overrides(root, (*loc, key), offers)
+        else:
+            yield Problem(mark, f"unknown key {show(where)}", key, known, code="FILE-UNKNOWN-KEY")
 
 
 def _check_timers(root: Document, schema: Callable[[], dict[str, Any]]) -> Iterator[Problem]:
@@ -143,9 +221,29 @@ def _check_timers(root: Document, schema: Callable[[], dict[str, Any]]) -> Itera
 def check_cloud(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Problem]:
     """Every problem that the services find in the resolved cloud."""
     yield from _check_tie_breakers(root, cloud)
-    for name in cloud.services:
+    yield from _check_host_entries(root, cloud)
+    for name, placement in cloud.services.items():
         for loc, message in offers[name].complaints(cloud):
             yield Problem(place(root, loc, key=True), message, code="FILE-SERVICE-CONFIG")
+        if placement.overrides:
+            objections: Iterable[Objection] = cast("Any", offers[name]).objections(cloud)
+            for each in objections:
+                message = f"{'.'.join(each.loc)}: {each.text}"
+                yield Problem(place(root, each.loc, key=True), message, each.word, each.known, code=each.code)
+
+
+def _check_host_entries(root: Document, cloud: Cloud) -> Iterator[Problem]:
+    """A host's entries that would have no effect."""
+    members = {name: {host.name for host in placement.hosts} for name, placement in cloud.services.items()}
+    for host in cloud.hosts:
+        for name, (mark, _) in entries(at(root, "hosts", host.name, "services")).items():
+            where = f"hosts.{host.name}.services.{name}"
+            if name not in cloud.services:
+                message = f"{where}: this cloud has no {name}; remove the entry, or list the service under `services`"
+                yield Problem(mark, message, code="FILE-MISPLACED-KEY")
+            elif host.name in cloud.services[name].host_options and host.name not in members[name]:
+                message = f"{where}: {host.name} does not run {name}; move the entry to a host that does"
+                yield Problem(mark, message, code="FILE-MISPLACED-KEY")
 
 
 def _check_tie_breakers(root: Document, cloud: Cloud) -> Iterator[Problem]:
@@ -177,4 +275,5 @@ def json_schema_of(offers: Offers) -> dict[str, Any]:
             for name, offer in offers.items()
         },
         Timers.model_json_schema()["properties"],
+        {name: host_keys(offer) for name, offer in offers.items()},
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 
@@ -15,8 +16,11 @@ from fournines.model.offers import (
     choose_strategy,
     missing_role_message,
     missing_roles,
+    read_host_options,
     read_options,
+    read_overrides,
 )
+from fournines.model.overrides import Overrides
 from fournines.model.profile import profile_of
 from fournines.model.spec import ServiceChoice, Spec
 
@@ -66,13 +70,31 @@ def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...]) -> Placement | Non
     strategy = choose_strategy(offer, choice.strategy)
     try:
         options = read_options(offer, choice.options).model_dump()
+        entries = {
+            name: dict(host.services[offer.name]) for name, host in spec.hosts.items() if offer.name in host.services
+        }
+        host_options = {
+            name: own for name, entry in entries.items() if (own := read_host_options(offer, choice.options, entry))
+        }
+        overrides = _overrides(offer, {None: choice.options, **entries})
     except ValidationError as error:
         lines = (f"services.{'.'.join(map(str, (offer.name, *each['loc'])))}: {each['msg']}" for each in error.errors())
         raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None
     if strategy.supervisor == "elsewhere":
         missing = tuple(key for key in getattr(offer, "external_options", ()) if not options[key])
         built = strategy in offer.strategies and not missing
-        return Placement(offer.name, strategy, (), (), (), options, built=built, missing=missing)
+        return Placement(
+            offer.name,
+            strategy,
+            (),
+            (),
+            (),
+            options,
+            built=built,
+            missing=missing,
+            host_options=host_options,
+            overrides=overrides,
+        )
     role = spec.services.get(getattr(offer, "beside", None) or offer.name, ServiceChoice()).options.get("role")
     members = tuple(host for host in hosts if role in host.roles) if role else offer.placed(hosts)
     if not members:
@@ -82,7 +104,28 @@ def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...]) -> Placement | Non
     named = options.get("tie_breaker")
     tie_breaker = next((host for host in hosts if host.name == named), None)
     built = strategy in offer.strategies and named is None
-    return Placement(offer.name, strategy, members, offer.needs, offer.endpoints, options, failover, built, tie_breaker)
+    return Placement(
+        offer.name,
+        strategy,
+        members,
+        offer.needs,
+        offer.endpoints,
+        options,
+        failover,
+        built,
+        tie_breaker,
+        host_options=host_options,
+        overrides=overrides,
+    )
+
+
+def _overrides(offer: Offer, entries: Mapping[str | None, Mapping[str, object]]) -> dict[str | None, Overrides]:
+    read = {host: read_overrides(offer, entry) for host, entry in entries.items()}
+    return {
+        host: Overrides(offer.name, host, each.config, each.policy, each.unchecked)
+        for host, each in read.items()
+        if each.config or each.policy or each.unchecked
+    }
 
 
 def _spread_over_racks(hosts: tuple[Host, ...], limit: int | None, *, odd: bool) -> tuple[Host, ...]:

@@ -73,6 +73,8 @@ class File(Resource):
     oslo_groups: tuple[tuple[str, str], ...] = ()
     """(section, group): a dynamically named section, such as a storage backend's, accepts the options of that group.
     A section with an `auth_type` always accepts the options of that keystoneauth plugin."""
+    oslo_unchecked: tuple[tuple[str, str], ...] = ()
+    """(section, option): accepted although no namespace defines it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

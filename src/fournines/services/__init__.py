@@ -12,13 +12,14 @@ from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Literal, Self
 
 from pydantic import BaseModel, ConfigDict
 
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Placement, Role, Spread, Strategy
 from fournines.model.columns import Letter
 from fournines.model.offers import Complaint
+from fournines.model.overrides import Objection
 from fournines.model.ports import Mesh, Port, Proxy, Pulse
 from fournines.model.resources import Resource
 from fournines.model.steps import Check, Command, Obstacle, Spared, Step
@@ -135,6 +136,14 @@ class Service(ABC):
     """Listening ports, besides those of `endpoints`, `proxy` and `mesh`. The firewall closes all others."""
     options: ClassVar[type[Options]] = Options
     """The model of its keys in the cloud file."""
+    per_host: ClassVar[tuple[str, ...]] = ()
+    """The `options` that a host may set for itself. Read them with `Placement.options_on`."""
+    config_format: ClassVar[Literal["oslo", "ceph", "django"] | None] = None
+    """The format of its configuration, if the operator may set any option with `config`; see `overrides/`."""
+    config_files: ClassVar[tuple[str, ...]] = ()
+    """The files that `config` changes, whichever service declares them. Empty: its own with the namespaces `oslo`."""
+    oslo: ClassVar[tuple[str, ...]] = ()
+    """The oslo.config namespaces of its configuration files, its own first; see `File.oslo`."""
     packages: ClassVar[tuple[str, ...]]
     """Debian packages."""
     masked: ClassVar[tuple[str, ...]] = ()
@@ -155,7 +164,6 @@ class Service(ABC):
     """Stop `leaves` at once, seconds before other services' units: all requests stall until its clients have moved."""
     primary: ClassVar[str] = ""
     """The drill target that `NAME:primary` means, such as `writer` or `vip` (`fournines.drills.targets`)."""
-    """Target of a drill that means the member which does for all what only one does (`fournines.drills.targets`)."""
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
         """The hosts eligible to run the service, in order. Empty: the cloud does not have the service."""
@@ -211,6 +219,17 @@ class Service(ABC):
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         """Errors in a cloud file that is valid key by key but not as a whole. Reported before any other work."""
+        return ()
+
+    def objections(self, cloud: Cloud) -> Iterable[Objection]:
+        """Errors in its `config` and `policy`."""
+        # Imported here, since that package imports this module.
+        from fournines.services.overrides import objections
+
+        return objections(cloud, self)
+
+    def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
+        """For sections with custom names, such as backends: (section, the group whose options it takes)."""
         return ()
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int | None:

@@ -6,7 +6,7 @@ Cross-field validation (an address inside its network, a declared rack) is in `c
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from ipaddress import IPv4Address
 from typing import Annotated, Any, Literal, cast
 
@@ -14,6 +14,7 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Dis
 
 from fournines.model.spec.base import Model
 from fournines.model.spec.bmc import Bmc
+from fournines.model.spec.descriptions import Described
 from fournines.model.spec.disks import MIN_DISK_GIGABYTES as MIN_DISK_GIGABYTES
 from fournines.model.spec.disks import Disk
 from fournines.model.spec.fields import (
@@ -37,6 +38,7 @@ from fournines.model.spec.fields import (
     percentage,
 )
 from fournines.model.spec.networks import Network, Public
+from fournines.model.spec.overrides import HostService, Overrides
 from fournines.model.spec.provider_networks import Device, PhysicalName, PhysicalNetwork, ProviderNetwork
 from fournines.model.spec.rates import Rates
 from fournines.model.spec.site import Site
@@ -127,6 +129,8 @@ class Host(Model):
     """Memory in GiB, for capacity checks and default cache sizes. Gathered from a real host if omitted."""
     ssh: HostSsh | None = None
     """SSH settings for this host. Only with the ssh provider."""
+    services: dict[str, Annotated[HostService, BeforeValidator(none_as_empty)]] = {}
+    """What differs on this host from the top-level `services`, by service."""
 
 
 class ServiceChoice(BaseModel):
@@ -193,7 +197,7 @@ class Spec(Model):
     """Hosts by hostname. A name may contain a range, such as c[1-3]."""
     services: dict[str, Annotated[ServiceChoice, BeforeValidator(none_as_empty)]] = {}
     """Strategy and options by service. A service that is not listed keeps its defaults; an optional service runs only
-    if it is listed."""
+    if it is listed. OpenStack's services and Ceph also take the keys of `hosts.NAME.services.NAME`."""
     load: Load = Load()
     """The expected workload, for capacity checks."""
     rates: Rates = Rates()
@@ -216,26 +220,36 @@ ServiceModels = Mapping[str, tuple[type[BaseModel], tuple[str, ...]]]
 """Service -> the model of its options, and the names of the strategies that it supports."""
 
 
-def json_schema(services: ServiceModels | None = None, timers: Mapping[str, Any] | None = None) -> dict[str, Any]:
+def json_schema(
+    services: ServiceModels | None = None,
+    timers: Mapping[str, Any] | None = None,
+    host_keys: Mapping[str, Collection[str]] | None = None,
+) -> dict[str, Any]:
     """The JSON Schema of a cloud file, for editors. `services` and `timers` restrict those sections to the given keys
-    and describe them."""
+    and describe them. `host_keys`: service -> the options and the keys of `Overrides` that a host may set."""
     schema: dict[str, Any] = {"$schema": "https://json-schema.org/draft/2020-12/schema", **Spec.model_json_schema()}
+    host = schema["$defs"]["Host"]["properties"]
     # Editors complete the keys of `properties`, but not those of `propertyNames`.
-    for networks in (schema["properties"]["networks"], schema["$defs"]["Host"]["properties"]["networks"]):
+    for networks in (schema["properties"]["networks"], host["networks"]):
         names = networks.pop("propertyNames")["enum"]
         networks["properties"] = dict.fromkeys(names, networks["additionalProperties"])
         networks |= {"additionalProperties": False, "required": ["management"]}
     if timers is not None:
         schema["properties"]["timers"] |= {"properties": dict(timers), "additionalProperties": False}
-    if services is not None:
-        entries: dict[str, Any] = {}
-        for name, (options, strategies) in services.items():
-            entry = options.model_json_schema(ref_template=f"#/$defs/{name}.{{model}}")
-            schema["$defs"] |= {f"{name}.{model}": found for model, found in entry.pop("$defs", {}).items()}
-            strategy = {
-                "enum": list(strategies),
-                "description": "High-availability strategy; the first is the default.",
-            }
-            entries[name] = {**entry, "properties": {"strategy": strategy, **entry.get("properties", {})}}
-        schema["properties"]["services"] |= {"properties": entries, "additionalProperties": False}
+    if services is None:
+        return schema
+    overrides = Overrides.model_json_schema()["properties"]
+    entries: dict[str, Any] = {}
+    host_entries: dict[str, Any] = {}
+    for name, (options, strategies) in services.items():
+        entry = options.model_json_schema(ref_template=f"#/$defs/{name}.{{model}}", schema_generator=Described)
+        schema["$defs"] |= {f"{name}.{model}": found for model, found in entry.pop("$defs", {}).items()}
+        strategy = {"enum": list(strategies), "description": "High-availability strategy; the first is the default."}
+        own = entry.get("properties", {})
+        per_host = {key: own[key] if key in own else overrides[key] for key in (host_keys or {}).get(name, ())}
+        entries[name] = {**entry, "properties": {"strategy": strategy, **own, **per_host}}
+        if per_host:
+            host_entries[name] = {"type": "object", "properties": per_host, "additionalProperties": False}
+    schema["properties"]["services"] |= {"properties": entries, "additionalProperties": False}
+    host["services"] |= {"properties": host_entries, "additionalProperties": False}
     return schema

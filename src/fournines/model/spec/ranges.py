@@ -1,7 +1,7 @@
 """Expands ranges: `c[1-3]` stands for c1, c2 and c3; `[01-12]` keeps its leading zeros.
 
 A range in a host or rack name declares one entry per number. Ranges in the entry's values expand in lockstep with the
-name, and must have the same length.
+name, and must have the same length. A host's `services` are exempt: brackets there belong to the service's own syntax.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class _Expander:
             names = self.numbers(key, mark)
             # After a bad range in the name, length mismatches in the values are meaningless.
             label = "" if len(self.problems) > before else key
-            for name, variant in zip(names, self.variants(value, len(names), label), strict=True):
+            for name, variant in zip(names, self.variants(value, len(names), label, top=True), strict=True):
                 if name in found:
                     line = found[name].key.line
                     text = f"{section}.{name[:60]} is declared twice: here and at line {line}"
@@ -82,24 +82,28 @@ class _Expander:
             for row in zip(*columns, strict=True)
         ]
 
-    def variants(self, node: Node, length: int, name: str) -> list[Node]:
+    def variants(self, node: Node, length: int, name: str, *, top: bool = False, literal: bool = False) -> list[Node]:
         """`length` copies of a node with its ranges expanded in lockstep. A node without ranges is shared.
 
-        With an empty `name`, length mismatches are not reported.
+        With an empty `name`, length mismatches are not reported. `top`: the node is a whole entry. `literal`: its
+        values are only counted.
         """
         self.nodes += length
         if self.nodes > MAX_NODES:
             text = f"more than {MAX_NODES} values (ranges expanded)"
             raise Problems([Problem(node.mark, text, code="FILE-TOO-LARGE")])
         if isinstance(node, Scalar):
-            return list(self.scalars(node, length, name))
+            return [node] * length if literal else list(self.scalars(node, length, name))
         if isinstance(node, Sequence):
-            columns = [self.variants(item, length, name) for item in node.items]
+            columns = [self.variants(item, length, name, literal=literal) for item in node.items]
             if all(column[0] is item for column, item in zip(columns, node.items, strict=True)):
                 return [node] * length
             return [Sequence(tuple(column[i] for column in columns), node.mark) for i in range(length)]
         entries = node.entries
-        columns = [self.variants(entry.value, length, name) for entry in entries.values()]
+        columns = [
+            self.variants(entry.value, length, name, literal=literal or (top and key == "services"))
+            for key, entry in entries.items()
+        ]
         if all(column[0] is entry.value for column, entry in zip(columns, entries.values(), strict=True)):
             return [node] * length
         return [
