@@ -9,6 +9,7 @@ from fournines.model.cloud import Cloud, Host
 from fournines.services.ceph import cluster as ceph
 from fournines.services.openstack.common.oslo import MEMCACHED
 from fournines.services.openstack.horizon import plugins
+from fournines.services.openstack.horizon.uploads import public_names
 from fournines.services.openstack.neutron import openvswitch
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -66,7 +67,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
     return {
         "SECRET_KEY": vault.password("horizon secret key"),
         # The host's address and name are for health checks. HAProxy's send no Host header, so uWSGI uses the host name.
-        "ALLOWED_HOSTS": [cloud.vip, host.management, host.name, *([cloud.public.name] if cloud.public else [])],
+        "ALLOWED_HOSTS": [cloud.vip, host.management, host.name, *public_names(cloud)],
         "WEBROOT": "/",
         "SECURE_PROXY_SSL_HEADER": ("HTTP_X_FORWARDED_PROTO", "https"),
         "SESSION_COOKIE_SECURE": True,

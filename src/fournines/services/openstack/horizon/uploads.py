@@ -11,13 +11,21 @@ _FORM_BYTES = 1 << 16
 """Room for the rest of the form that carries a file."""
 
 
+def public_names(cloud: Cloud) -> list[str]:
+    """The hosts of the dashboard's URLs, besides the internal VIP."""
+    addresses = (each.address for each in cloud.public_vips)
+    return [
+        *([cloud.public.name] if cloud.public else []),
+        *(f"[{address}]" if address.version == 6 else str(address) for address in addresses),
+    ]
+
+
 def glance_cors(cloud: Cloud) -> dict[str, dict[str, list[str]]]:
     """The section of glance-api.conf that lets Horizon's pages upload images. Empty without Horizon."""
     if "horizon" not in cloud.services:
         return {}
     # Origins are compared as text, and browsers omit the default port.
-    urls = dict.fromkeys((cloud.url("horizon"), cloud.public_url("horizon")))
-    return {"cors": {"allowed_origin": [url.removesuffix(":443") for url in urls]}}
+    return {"cors": {"allowed_origin": [f"https://{name}" for name in (cloud.vip, *public_names(cloud))]}}
 
 
 def size_check() -> str:
