@@ -11,7 +11,7 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.resources import File, Leftovers, Package, Resource, Unit
 from fournines.model.steps import DEFAULT_STEP_BOUND, HostPart, Stage, Step
-from fournines.services import Service, catalogue
+from fournines.services import Service, catalogue, overrides
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
@@ -129,7 +129,7 @@ def _with_bound(cloud: Cloud, step: Step) -> Step:
 def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
     resources: list[Resource] = [Package(name=name) for name in (*service.packages, *service.extra_packages(cloud))]
     resources += [Unit(name=name, masked=True, enabled=None, running=None) for name in service.masked]
-    resources += service.resources(cloud, host, vault)
+    resources += overrides.applied(cloud, service, host, service.resources(cloud, host, vault))
     return HostPart(
         host=host.name,
         resources=tuple(resources),

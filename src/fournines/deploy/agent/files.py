@@ -60,7 +60,9 @@ def diff_file(machine: Machine, wanted: Data) -> Differences:
     diff = attributes(machine, info, wanted)
     now = machine.read(path) or b""
     if now != content:
-        diff += "(secret changed)\n" if wanted["secret"] else text_diff(path, now, content)
+        # The old content of a file that becomes world-readable may hold a secret.
+        secret = wanted["secret"] or wanted["mode"] & ~info.st_mode & stat.S_IROTH
+        diff += "(secret changed)\n" if secret else text_diff(path, now, content)
     if left_over:
         diff += "(leftover of an interrupted write)\n"
     return [("update", diff)] if diff else []

@@ -17,7 +17,10 @@ from fournines.hosts.onhost import oslo_schema
 CACHE = oslo_schema.CACHE
 QUERY_TIMEOUT = 180.0
 MAX_LINES = 20
-REMEDY = "correct the name where the service renders it (src/fournines/services); see oslo-config-generator on the host"
+REMEDY = (
+    "correct the name under `config` in the cloud file, or list it under `unchecked`; if it is not there, correct it "
+    "where the service renders it (src/fournines/services). oslo-config-generator on the host lists the options"
+)
 
 Sections = dict[str, dict[str, str]]
 
@@ -57,6 +60,7 @@ def unknown(file: Data, known: Data) -> list[str]:
             groups.setdefault(group, set()).update(options)
     for section, group in file["oslo_groups"]:
         groups.setdefault(section, set()).update(groups.get(group, ()))
+    unchecked = {(section, option) for section, option in file.get("oslo_unchecked", ())}
     problems: list[str] = []
     for section, options in parsed(file["content"]).items():
         names = groups.get(section, set())
@@ -65,12 +69,12 @@ def unknown(file: Data, known: Data) -> list[str]:
         if names & {"auth_type", "auth_url"}:
             names = names | {"auth_type", "auth_section"}
         plugin = options.get("auth_type", "") if "auth_type" in names else ""
-        if plugin and plugin not in known["auth"]:
+        if plugin and plugin not in known["auth"] and (section, "auth_type") not in unchecked:
             problems.append("[{}] auth_type in {}: no such plugin: {}".format(section, file["path"], plugin))
             continue
         names = names.union(known["auth"].get(plugin, ()))
         for option in options:
-            if option not in names:
+            if option not in names and (section, option) not in unchecked:
                 service = file["oslo"][0].split(".")[0]
                 problems.append(
                     "[{}] {} in {} is not an option of {}{}".format(

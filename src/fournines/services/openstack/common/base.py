@@ -100,6 +100,7 @@ class OpenStack(Service):
 
     strategies = (ACTIVE_ACTIVE,)
     needs = (*NEEDS, BUS)
+    config_format = "oslo"
     user: ClassVar[str]
     """Unix user of its daemons."""
     database: ClassVar[Database | None] = None
@@ -107,8 +108,6 @@ class OpenStack(Service):
     """The table and column that hold the last heartbeat of each daemon on the controllers; empty if there are none."""
     ceph_clients: ClassVar[tuple[ceph.Client, ...]] = ()
     """Its Ceph users, in a cloud with Ceph."""
-    oslo: ClassVar[tuple[str, ...]]
-    """The oslo.config namespaces of its configuration files, its own first; see `File.oslo`."""
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
         """The service's APIs, sized for this cloud."""
@@ -125,10 +124,6 @@ class OpenStack(Service):
     def namespaces(self, path: str) -> tuple[str, ...]:
         """The oslo.config namespaces of that file; by default `oslo`."""
         return self.oslo
-
-    def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
-        """For sections with custom names, such as backends: (section, the group whose options it takes)."""
-        return ()
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from startup_hook(cloud)

@@ -65,6 +65,8 @@ class Horizon(Service):
     endpoints = (Endpoint("horizon", PORT, published=443, plain=80, balance="source", keep_alive=True),)
     packages = ("openstack-dashboard", "python3-mysqldb", "uwsgi-core", "uwsgi-plugin-python3")
     options = HorizonOptions
+    config_format = "django"
+    config_files = (_SETTINGS,)
     database = Database(
         service="horizon",
         schemas=("horizon",),
