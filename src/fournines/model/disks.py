@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.model.spec import Disk as DiskSpec
@@ -34,6 +34,10 @@ class Disk:
     """Likewise for `db`, but allowed by host and path, because the drive may hold other OSDs' journals too."""
     size: int | None = None
     """Size in bytes, if the cloud file gives one."""
+    device_class: str | None = None
+    """None: Ceph detects hdd or ssd."""
+    db_slots: int | None = None
+    """The number of shares of `db`; None: one for each disk that names it."""
 
 
 def resolve_disks(host: str, disks: Mapping[str, DiskSpec], *, lab: bool) -> tuple[Disk, ...]:
@@ -45,9 +49,19 @@ def _lab_disk(host: str, name: str, disk: DiskSpec) -> Disk:
     path = f"{LAB_DISKS}/{name}"
     db = f"{path}.db" if disk.db_gigabytes else None
     size = (disk.gigabytes or LAB_DISK_GIGABYTES) << 30
-    return Disk(name, path, f"{host}-{name}", db, size, disk.db_gigabytes << 30 if db else None, size=size)
+    db_bytes = disk.db_gigabytes << 30 if db else None
+    return Disk(name, path, f"{host}-{name}", db, size, db_bytes, size=size, device_class=disk.device_class)
 
 
 def _real_disk(name: str, disk: DiskSpec) -> Disk:
     assert disk.device is not None  # noqa: S101 - guaranteed by spec/disks.py
-    return Disk(name, disk.device, disk.serial, disk.db, size=disk.gigabytes * 10**9 if disk.gigabytes else None)
+    size = disk.gigabytes * 10**9 if disk.gigabytes else None
+    return Disk(
+        name, disk.device, disk.serial, disk.db, size=size, device_class=disk.device_class, db_slots=disk.db_slots
+    )
+
+
+def shared_db_devices(disks: Sequence[Disk]) -> Mapping[str, Sequence[Disk]]:
+    """Each `db` device that serves several of a host's disks -> those disks."""
+    groups = {disk.db: [other for other in disks if other.db == disk.db] for disk in disks if disk.db}
+    return {path: group for path, group in groups.items() if len(group) > 1}

@@ -59,7 +59,8 @@ def data_to_wipe(machine: Machine, wanted: Data) -> str:
         serial = machine.check_output("lsblk", "--nodeps", "--noheadings", "--output", "SERIAL", path).strip()
         if serial != wanted["serial"]:
             raise Refusal(f"serial number is {serial or 'empty'}, not {wanted['serial']}", code="DEVICE-UNSUITABLE")
-    if head.startswith(wanted["ours"].encode()):
+    ours = [wanted["ours"]] if isinstance(wanted["ours"], str) else wanted["ours"]
+    if any(head.startswith(each.encode()) for each in ours):
         return ""
     found = signature(path) or ("unrecognized data" if head.strip(b"\0") else "")
     if not found:

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._figures import number
 from fournines.design.checks._formatting import listed
 from fournines.model.cloud import Host
+from fournines.model.disks import shared_db_devices
+from fournines.services.ceph import classes
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CephOptions
+from fournines.services.instance_ha.service import blocklists
 
 NEARFULL = 0.85
 """Disk utilization at which Ceph warns (the default `mon_osd_nearfull_ratio`)."""
@@ -93,22 +97,57 @@ UNKNOWN = Code(
     "now or after the loss of a failure domain. A cluster that fills up during recovery blocks all writes.",
     "Set load.stored_gigabytes, and `gigabytes` on each disk.",
 )
+NO_BLOCKLIST = Code(
+    "CEPH-NO-BLOCKLIST",
+    "warning",
+    "instance HA cannot blocklist hosts",
+    "Guests are still evacuated once their host is powered off. But if `nines lost` names a host that runs, nothing "
+    "cuts it off from the external Ceph, and two copies of a guest may corrupt one disk.",
+    "Add services.ceph.users.instance-ha, with the mon capability \"allow r, allow command 'osd blocklist'\".",
+)
 
 
 class CephCheck(Check):
     name = "ceph"
-    codes = (MIN_SIZE, MIN_ALL, SIZE, NO_SPARE, DOMAIN, CAPACITY, UNEVEN, UNKNOWN)
+    codes = (MIN_SIZE, MIN_ALL, SIZE, NO_SPARE, DOMAIN, CAPACITY, UNEVEN, UNKNOWN, NO_BLOCKLIST)
 
     def check(self, design: Design) -> Iterable[Finding]:
         hosts = design.hosts_of("ceph-osd")
+        if design.hosts_of("instance-ha") and not blocklists(design.cloud):
+            why = "instance HA has no user in the external Ceph, so only the power-off protects evacuated guests' disks"
+            yield NO_BLOCKLIST.found("ceph", why, (*_OPTIONS, "users"))
         if not hosts:
             return
         options = ceph.options(design.cloud)
-        domains = _domains(hosts, options)
+        domains, stored = _domains(hosts, options), design.cloud.load.stored_gigabytes
         yield from _replication(options)
+        if len(options.classes) > 1:
+            yield from _racks(options, hosts)
+            yield from _by_class(design, options)
+            return
         yield from _spare(options, domains)
         yield from _racks(options, hosts)
-        yield from _capacity(design, options, domains)
+        if options.stored_gigabytes:
+            name = options.classes[0]
+            yield from _capacity(
+                options, domains, options.stored_gigabytes[name], (*_OPTIONS, "stored_gigabytes", name)
+            )
+        else:
+            yield from _capacity(options, domains, stored, ("load", "stored_gigabytes"))
+
+
+def _by_class(design: Design, options: CephOptions) -> Iterable[Finding]:
+    """Each class is a cluster of its own: no pool can use the disks of another."""
+    stored, key = design.cloud.load.stored_gigabytes, ("load", "stored_gigabytes")
+    whole = _capacity(options, _domains(design.hosts_of("ceph-osd"), options), stored, key)
+    yield from (each for each in whole if each.code == CAPACITY.code and each.severity == "error")
+    for name in options.classes:
+        domains = _domains(classes.hosts_of(design.cloud, name), options)
+        capacity = _capacity(
+            options, domains, options.stored_gigabytes.get(name), (*_OPTIONS, "stored_gigabytes", name)
+        )
+        for each in (*_spare(options, domains), *capacity):
+            yield replace(each, subject=f"{each.subject}, class {name}")
 
 
 def _replication(options: CephOptions) -> Iterable[Finding]:
@@ -201,17 +240,21 @@ def room(capacities: Iterable[float], copies: int) -> float:
     return min(sum(ordered[k:]) / (copies - k) for k in range(copies))
 
 
-def _capacity(design: Design, options: CephOptions, domains: Mapping[str, list[Host]]) -> Iterable[Finding]:
-    stored, size, kind = design.cloud.load.stored_gigabytes, options.size, options.failure_domain
+def _capacity(
+    options: CephOptions, domains: Mapping[str, list[Host]], stored: int | None, key: tuple[str, ...]
+) -> Iterable[Finding]:
+    """`key` is where the cloud file states `stored`."""
+    size, kind = options.size, options.failure_domain
     hosts = [host for each in domains.values() for host in each]
     undeclared = [host.name for host in hosts if any(disk.size is None for disk in host.disks)]
     if stored is None or undeclared:
-        missing = [*(["load.stored_gigabytes"] if stored is None else [])]
+        missing = [*([".".join(key)] if stored is None else [])]
         missing += [f"`gigabytes` on the disks of {listed(undeclared)}"] if undeclared else []
         yield UNKNOWN.found(
             "ceph",
             f"could not check whether all replicas fit; missing: {'; '.join(missing)}",
-            ("load",) if stored is None else ("hosts", undeclared[0], "disks"),
+            key[:-1] if stored is None else ("hosts", undeclared[0], "disks"),
+            fix=f"Set {'.'.join(key)}, and `gigabytes` on each disk.",
         )
     if undeclared:
         return
@@ -233,14 +276,18 @@ def _capacity(design: Design, options: CephOptions, domains: Mapping[str, list[H
             f"{kind} {largest if len(sizes) > size else smallest}",
             f"{stored} GB must be stored with {size} replicas: {where} {number(fits)} GB of data at 85 % full; "
             "beyond that recovery stalls, and at 95 % Ceph blocks all writes",
-            ("load", "stored_gigabytes"),
+            key,
         )
     elif len(sizes) == size:
-        yield from _capacity_within_domain(options, domains, sizes, stored)
+        yield from _capacity_within_domain(options, domains, sizes, stored, key)
 
 
 def _capacity_within_domain(
-    options: CephOptions, domains: Mapping[str, list[Host]], sizes: Mapping[str, float], stored: int
+    options: CephOptions,
+    domains: Mapping[str, list[Host]],
+    sizes: Mapping[str, float],
+    stored: int,
+    key: tuple[str, ...],
 ) -> Iterable[Finding]:
     """Without a spare domain, a failed host or disk is recovered onto the rest of its own domain."""
     left: dict[str, tuple[float, str]] = {}
@@ -248,7 +295,7 @@ def _capacity_within_domain(
         parts = (
             {f"host {host.name}": sum(disk.size or 0 for disk in host.disks) / 1e9 for host in hosts}
             if len(hosts) > 1
-            else {f"disk {disk.name} of {host.name}": (disk.size or 0) / 1e9 for host in hosts for disk in host.disks}
+            else _failing_together(hosts[0])
         )
         if len(parts) > 1:
             lost = max(parts, key=lambda part: parts[part])
@@ -264,9 +311,16 @@ def _capacity_within_domain(
             f"each of the {len(sizes)} {kind}s holds a replica of all {stored} GB: if {lost} fails, Ceph recovers onto "
             f"the rest of {worst}, which can hold {number(fits)} GB at 85 % full; it fills up, and at 95 % Ceph blocks "
             "all writes",
-            ("load", "stored_gigabytes"),
+            key,
             severity="warning",
         )
+
+
+def _failing_together(host: Host) -> Mapping[str, float]:
+    """Each device of the host -> the gigabytes that are lost with it."""
+    groups = {f"db device {path}": disks for path, disks in shared_db_devices(host.disks).items()}
+    groups |= {f"disk {disk.name}": [disk] for disk in host.disks if not any(disk in each for each in groups.values())}
+    return {f"{name} of {host.name}": sum(disk.size or 0 for disk in disks) / 1e9 for name, disks in groups.items()}
 
 
 def _uneven(options: CephOptions, sizes: Mapping[str, float]) -> Iterable[Finding]:

@@ -1,4 +1,4 @@
-"""Ceph's disks: persistent device names, and enough host memory for their OSDs."""
+"""Ceph's disks: persistent device names, shared block.db devices, and enough host memory for their OSDs."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed
 from fournines.model.cloud import Host
+from fournines.model.disks import shared_db_devices
 from fournines.services.ceph.cluster import osd_memory
 from fournines.services.sizing import osd_megabytes
 
@@ -36,9 +37,19 @@ MEMORY = Code(
 )
 
 
+SHARED_DB = Code(
+    "DISK-DB-SHARED",
+    "note",
+    "OSDs fail together with their db device",
+    "An OSD cannot be recovered without its block.db. All disks that share the device must then be refilled from other "
+    "hosts. Ceph keeps one replica per host at most, so no data is lost.",
+    "Keep a spare device, and room for the data of all those disks.",
+)
+
+
 class DisksCheck(Check):
     name = "disks"
-    codes = (NAME, MEMORY)
+    codes = (NAME, MEMORY, SHARED_DB)
 
     def check(self, design: Design) -> Iterable[Finding]:
         hosts = design.hosts_of("ceph-osd")
@@ -47,6 +58,14 @@ class DisksCheck(Check):
             names = listed(path for paths in unstable.values() for path in paths)
             why = f"{names} may refer to other disks after a reboot; their OSDs then fail to start"
             yield NAME.found(listed(unstable), why, ("hosts", next(iter(unstable)), "disks"))
+        if shared := [(host, *each) for host in hosts for each in shared_db_devices(host.disks).items()]:
+            host, path, disks = max(shared, key=lambda each: len(each[2]))
+            names = listed(disk.name for disk in disks)
+            why = (
+                f"if {path} of {host.name} fails, {len(disks)} of its {len(host.disks)} OSDs are lost at once: {names}"
+            )
+            subject = listed(dict.fromkeys(each[0].name for each in shared))
+            yield SHARED_DB.found(subject, why, ("hosts", host.name, "disks", disks[0].name, "db"))
         for host in hosts:
             # The same amount that Nova reserves for OSDs on a hyperconverged host.
             needed = 4 + osd_megabytes(design.cloud, host) / 1024

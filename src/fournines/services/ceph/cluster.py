@@ -11,18 +11,21 @@ import json
 import struct
 import uuid
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass
-from typing import Literal
-
-from pydantic import Field, model_validator
+from dataclasses import dataclass
 
 from fournines.model.cloud import Cloud, Disk, Host, Needs
-from fournines.model.resources import Directory, File, Resource
+from fournines.model.resources import Directory, File, Link, Resource
 from fournines.model.steps import Command, Step
 from fournines.programs import on_host
-from fournines.services import Options
-from fournines.services.ceph import pools as ceph_pools
-from fournines.services.ceph.pgs import Domain, sized
+from fournines.services.ceph import classes, external
+from fournines.services.ceph.external import keyring_path as keyring_path
+from fournines.services.ceph.external import pool_name as pool_name
+from fournines.services.ceph.external import user_name as user_name
+from fournines.services.ceph.onhost.ceph_rules import rule_name
+from fournines.services.ceph.options import MIN_MEMORY_MB, is_external
+from fournines.services.ceph.options import CephOptions as CephOptions
+from fournines.services.ceph.options import options as options
+from fournines.services.ceph.options import used as used
 from fournines.services.ceph.pgs import Pool as Pool
 from fournines.services.render import IniValue, ini, unit
 from fournines.state import Vault
@@ -42,29 +45,8 @@ PROJECT_GIGABYTES = 1000
 """Default quota of a project for images, and again for objects; equal to Cinder's for volumes. Glance and RGW are
 unlimited by default, and one project that fills Ceph blocks all writes."""
 _ADMIN = "/etc/ceph/ceph.client.admin.keyring"
-_MIN_MEMORY_MB = 896
-
-
-class CephOptions(Options):
-    size: int = Field(default=3, ge=2, le=6)
-    """Number of replicas."""
-    min_size: int = Field(default=2, ge=1)
-    """Replicas required for I/O; with fewer, clients block."""
-    failure_domain: Literal["host", "rack"] = "host"
-    """CRUSH failure domain: no two replicas are placed in the same one."""
-    osd_memory_megabytes: int | None = Field(default=None, ge=_MIN_MEMORY_MB)
-    """`osd_memory_target`. Default 4096, lowered to fit the host's memory but not below 896; 896 in a lab."""
-
-    @model_validator(mode="after")
-    def _check_min_size(self) -> CephOptions:
-        if self.min_size > self.size:
-            raise ValueError(f"min_size {self.min_size} is above size {self.size}: no write could ever succeed")
-        return self
-
-    @property
-    def majority(self) -> int:
-        """The recommended `min_size`: any two sets of this many replicas overlap."""
-        return self.size // 2 + 1
+_NAMES = "/etc/ceph/fournines-names.json"
+"""With an external Ceph: the names of Cinder's user and pool there, for the block probes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,6 +61,11 @@ class Osd:
     @property
     def unit(self) -> str:
         return f"ceph-osd@{self.id}.service"
+
+    @property
+    def label(self) -> str:
+        """The first bytes of its devices."""
+        return f"bluestore block device\n{self.uuid}\n"
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,20 +89,15 @@ def rbd_caps(*pools: str, reads: Iterable[str] = ()) -> Mapping[str, str]:
     }
 
 
-def used(cloud: Cloud) -> bool:
-    """Whether the cloud has Ceph."""
-    return "ceph-osd" in cloud.services
-
-
-def options(cloud: Cloud) -> CephOptions:
-    """The options under `services.ceph`; the defaults if there are none, as may be the case with an external Ceph."""
-    placement = cloud.services.get("ceph")
-    return CephOptions.model_validate(placement.options if placement else {})
-
-
 def network(cloud: Cloud) -> str:
     """Name of Ceph's public network."""
-    return "storage" if "storage" in cloud.networks else "management"
+    return cloud.network("storage").name
+
+
+def mon_host(cloud: Cloud) -> str:
+    if is_external(cloud):
+        return ",".join(options(cloud).monitors)
+    return ",".join(f"[v2:{mon.addresses[network(cloud)]}:{MON_PORT}]" for mon in cloud.services["ceph"].hosts)
 
 
 def fsid(vault: Vault) -> str:
@@ -125,6 +107,11 @@ def fsid(vault: Vault) -> str:
 def cephx(vault: Vault, entity: str) -> str:
     """The key of an entity such as `client.glance`, in Ceph's encoding: type, creation time, length, secret."""
     return base64.b64encode(struct.pack("<hiih", 1, 1, 0, 16) + vault.key(f"ceph {entity}", 16)).decode()
+
+
+def client_key(cloud: Cloud, vault: Vault, user: str) -> str:
+    """The key of a user such as `glance`. Raises SpecError if an external Ceph's key file is unusable."""
+    return external.key(external.users(cloud)[user]) if is_external(cloud) else cephx(vault, f"client.{user}")
 
 
 def secret_uuid(vault: Vault, user: str) -> str:
@@ -149,10 +136,6 @@ def osds(cloud: Cloud, vault: Vault) -> tuple[Osd, ...]:
 # --- files ---
 
 
-def keyring_path(user: str) -> str:
-    return f"/etc/ceph/ceph.client.{user}.keyring"
-
-
 def keyring(vault: Vault, entity: str) -> str:
     return ini({entity: {"key": cephx(vault, entity)}})
 
@@ -160,8 +143,14 @@ def keyring(vault: Vault, entity: str) -> str:
 def client_files(cloud: Cloud, host: Host, vault: Vault, user: str, owner: str) -> Iterable[Resource]:
     """ceph.conf and the user's keyring, which only the Unix user `owner` can read."""
     yield from conf_files(cloud, host, vault)
-    content = keyring(vault, f"client.{user}")
+    name = user_name(cloud, user)
+    content = ini({f"client.{name}": {"key": client_key(cloud, vault, user)}})
     yield File(path=keyring_path(user), content=content, owner=owner, group=owner, mode=0o600, secret=True)
+    if user == "cinder" and is_external(cloud):
+        yield File(path=_NAMES, content=json.dumps({"user": name, "pool": pool_name(cloud, "volumes")}) + "\n")
+        if name != user:
+            # os-brick, which attaches a volume for a backup, looks only here.
+            yield Link(path=keyring_path(name), target=keyring_path(user))
 
 
 def conf_files(cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
@@ -184,13 +173,14 @@ def osd_memory(cloud: Cloud, host: Host) -> int:
     if stated or not host.disks or host.memory_gigabytes is None:
         return stated or usual
     room = (host.memory_gigabytes - 4) * 1024 // (2 if host.roles & {"control", "compute"} else 1)
-    return max(_MIN_MEMORY_MB, min(usual, room * 4 // 5 // len(host.disks) // 128 * 128))
+    return max(MIN_MEMORY_MB, min(usual, room * 4 // 5 // len(host.disks) // 128 * 128))
 
 
 def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
     """The host's ceph.conf, shared by all its daemons and clients."""
+    if is_external(cloud):
+        return external.conf(cloud, _client_options(cloud, host))
     chosen, timers, profile = options(cloud), cloud.timers, cloud.profile
-    mons = (f"v2:{mon.addresses[network(cloud)]}:{MON_PORT}" for mon in cloud.services["ceph"].hosts)
     modes = ("ms_cluster_mode", "ms_service_mode", "ms_client_mode")
     modes += ("ms_mon_cluster_mode", "ms_mon_service_mode", "ms_mon_client_mode")
     # Log to the journal only, without duplicates.
@@ -199,8 +189,8 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
         {
             "global": {
                 "fsid": fsid(vault),
-                "mon_host": ",".join(f"[{mon}]" for mon in mons),
-                "public_network": str(cloud.networks[network(cloud)].cidr),
+                "mon_host": mon_host(cloud),
+                "public_network": _subnets(cloud, "storage"),
                 "ms_bind_ipv6": False,
                 "ms_bind_msgr1": False,
                 **dict.fromkeys(modes, "secure"),
@@ -243,7 +233,7 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
             },
             "osd": {
                 **log,
-                **(_location(host) if "storage" in host.roles else {}),
+                **(_location(cloud, host) if "storage" in host.roles else {}),
                 "ms_bind_port_min": OSD_PORTS[0],
                 "ms_bind_port_max": OSD_PORTS[1],
                 "osd_memory_target": osd_memory(cloud, host) << 20,
@@ -253,13 +243,7 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
                 "log_max_recent": 500,
                 **({**_LOW_MEMORY, **_LOW_CPU} if profile.small_ceph else {}),
             },
-            "client": {
-                "log_to_stderr": False,
-                "log_to_file": False,
-                # librbd only reads ahead with writeback. A BIOS loads a kernel in 400 sequential reads and busy-waits
-                # for each on the cores that a lab's OSDs need: a probe's reads took 0.18 s and the boot 108 s.
-                **({"rbd_cache_policy": "writeback"} if profile.rbd_writeback and "compute" in host.roles else {}),
-            },
+            "client": _client_options(cloud, host),
         }
     )
 
@@ -290,9 +274,27 @@ _LOW_CPU: Mapping[str, IniValue] = {
 }
 
 
-def _location(host: Host) -> Mapping[str, IniValue]:
+def _location(cloud: Cloud, host: Host) -> Mapping[str, IniValue]:
+    """Where a storage host's OSDs are, in the CRUSH map and on the replication network."""
     rack = f"rack={host.rack} " if host.rack else ""
-    return {"crush_location": f"root=default {rack}host={host.name}"}
+    return {
+        "crush_location": f"root=default {rack}host={host.name}",
+        **({"cluster_network": _subnets(cloud, "replication")} if "replication" in cloud.networks else {}),
+    }
+
+
+def _subnets(cloud: Cloud, purpose: str) -> list[str]:
+    return [str(subnet.cidr) for subnet in cloud.network(purpose).subnets]
+
+
+def _client_options(cloud: Cloud, host: Host) -> Mapping[str, IniValue]:
+    return {
+        "log_to_stderr": False,
+        "log_to_file": False,
+        # librbd only reads ahead with writeback. A BIOS loads a kernel in 400 sequential reads and busy-waits for each
+        # on the cores that a lab's OSDs need: a probe's reads took 0.18 s and the boot 108 s.
+        **({"rbd_cache_policy": "writeback"} if cloud.profile.rbd_writeback and "compute" in host.roles else {}),
+    }
 
 
 def allocator(cloud: Cloud) -> tuple[str, str]:
@@ -355,24 +357,17 @@ def provide(
     pools: Iterable[Pool] = (),
     users: Mapping[str, Mapping[str, str]],
 ) -> Step:
-    """The step that creates a service's pools and users. `users`: entity -> capabilities by daemon type."""
+    """The step that creates a service's pools and users, or tries them in an external Ceph. `users`: entity ->
+    capabilities by daemon type."""
+    if is_external(cloud):
+        return external.access_step(cloud, service, [entity.removeprefix("client.") for entity in users])
     chosen, pools = options(cloud), tuple(pools)
-    pgs = _pgs(cloud, pools)
     wanted = {
         # From this release on RBD uses clone format 2, which lets an image or snapshot be deleted while it has clones.
         **({"min_client": "mimic"} if any(pool.application == "rbd" for pool in pools) else {}),
         "users": {entity: {"key": cephx(vault, entity), "caps": dict(caps)} for entity, caps in users.items()},
-        "rule": [_rule(chosen), chosen.failure_domain],
-        "pools": {
-            pool.name: {
-                "application": pool.application,
-                "create": pgs[pool.name],
-                "size": chosen.size,
-                "min_size": chosen.min_size,
-                "keeps_own_rule": pool.keeps_own_rule,
-            }
-            for pool in pools
-        },
+        "rule": [rule_name(chosen.failure_domain, None), chosen.failure_domain],
+        "pools": classes.wanted_pools(cloud, pools),
     }
     return ensure(cloud, f"create the Ceph pools and users of {service}", wanted)
 
@@ -398,26 +393,3 @@ def ensure(cloud: Cloud, name: str, wanted: Mapping[str, object]) -> Step:
         done=command("check", 15, batch=True),
         run=command("apply", 90),
     )
-
-
-def _rule(chosen: CephOptions) -> str:
-    return f"replicated_{chosen.failure_domain}"
-
-
-def _pgs(cloud: Cloud, pools: tuple[Pool, ...]) -> Mapping[str, Mapping[str, object]]:
-    """Pool -> the PG arguments of `osd pool create`."""
-    if not cloud.profile.pg_autoscaler:
-        return {pool.name: {"pg_num": pool.lab_pgs} for pool in pools}
-    every = {pool.name: pool for pool in (*pools, *ceph_pools.of(cloud))}
-    return {name: asdict(pgs) for name, pgs in sized(every.values(), _domains(cloud), options(cloud).size).items()}
-
-
-def _domains(cloud: Cloud) -> list[Domain]:
-    """Disks count as equal unless the cloud file states the size of each."""
-    hosts, by_rack = cloud.services["ceph-osd"].hosts, options(cloud).failure_domain == "rack"
-    known = all(disk.size for host in hosts for disk in host.disks)
-    found: dict[str | None, list[list[float]]] = {}
-    for host in hosts:
-        if weights := [float(disk.size or 1) if known else 1.0 for disk in host.disks]:
-            found.setdefault(host.rack if by_rack else host.name, []).append(weights)
-    return list(found.values())

@@ -12,7 +12,7 @@ from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.programs import on_host
 from fournines.services import Remark, Said, Service
 from fournines.services.ceph import cluster as ceph
-from fournines.services.ceph import pools
+from fournines.services.ceph import osd, pools
 from fournines.services.ceph.cluster import CONF, LIBRARY
 from fournines.services.openstack.patches import digests
 from fournines.state import Vault
@@ -34,6 +34,7 @@ class CephMgr(Service):
 
     name = "ceph-mgr"
     roles = ("storage",)
+    beside = "ceph"
     # Ceph itself elects the active manager.
     strategies = (ACTIVE_ACTIVE,)
     designs = (EXTERNAL,)
@@ -74,6 +75,9 @@ class CephMgr(Service):
         return digests.remarks(facts[self.name])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        if ceph.options(cloud).classes:
+            # Ceph refuses a CRUSH rule for a class without OSDs, and the pool below needs one.
+            yield osd.registration(cloud, vault)
         caps = {"mon": "allow profile mgr", "osd": "allow *", "mds": "allow *"}
         managers = {f"mgr.{host.name}": caps for host in cloud.services[self.name].hosts}
         # The manager would create this pool with the default rule, which may put two replicas in one rack.

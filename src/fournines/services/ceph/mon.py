@@ -13,12 +13,14 @@ from fournines.model.cloud import Cloud, Host
 from fournines.model.offers import Complaint
 from fournines.model.ports import Port
 from fournines.model.resources import File, Resource, Unit
-from fournines.model.steps import Check, Command, Step
+from fournines.model.steps import Check, Command, Obstacle, Step
 from fournines.model.strategies import EXTERNAL, QUORUM
 from fournines.programs import on_host
 from fournines.services import Remark, Said, Service
+from fournines.services.ceph import classes, external
 from fournines.services.ceph import cluster as ceph
-from fournines.services.ceph.cluster import CONF, LIBRARY, CephOptions
+from fournines.services.ceph.cluster import CONF, LIBRARY
+from fournines.services.ceph.options import CephOptions, is_external
 from fournines.services.render import ini
 from fournines.state import Vault
 
@@ -37,8 +39,8 @@ class Ceph(Service):
 
     name = "ceph"
     roles = ("storage",)
-    strategies = (QUORUM,)
-    designs = (EXTERNAL,)
+    strategies = (QUORUM, EXTERNAL)
+    external_options = external.REQUIRED
     at_most = 5
     ports = (Port(ceph.MON_PORT, reach="links"),)
     packages = ("ceph-mon", *ceph.CLIENT_PACKAGES)
@@ -64,6 +66,8 @@ class Ceph(Service):
         return ceph.daemon_check(awaits, "mon_status", "state", ("leader", "peon"), [f"mon.{host.name}"])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        if is_external(cloud):
+            return
         hosts = [host.name for host in cloud.services[self.name].hosts]
 
         def program(awaits: str, *words: str, timeout: float = 20) -> Command:
@@ -88,6 +92,19 @@ class Ceph(Service):
             run=program(awaits, "forget", ",".join(hosts), timeout=120),
         )
 
+    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+        kind, fsid = ("external", str(ceph.options(cloud).fsid)) if is_external(cloud) else ("own", ceph.fsid(vault))
+        argv = ("python3", "-ISc", on_host("ceph_same_cluster.py"), kind, fsid, ceph.mon_host(cloud))
+        for host in cloud.having("control"):
+            yield Obstacle(
+                host=host.name,
+                found=Command(awaits="", argv=argv),
+                remedy="restore services.ceph and the monitors' addresses; replace only a minority of monitors in one "
+                f"apply. If that Ceph has never held data, remove {CONF} on the controllers",
+            )
+        if is_external(cloud):
+            yield from external.obstacles(cloud)
+
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
             awaits="Ceph's status",
@@ -102,6 +119,9 @@ class Ceph(Service):
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
         """Health, health checks, capacity, dead disks and slow requests."""
+        if is_external(cloud):
+            yield Remark("ceph: operated externally; its health and capacity are unknown", code="CEPH-EXTERNAL")
+            return
         status = next((each for each in facts[self.name].values() if each.get("health")), None)
         if status is None:
             errors = (each["error"] for each in facts[self.name].values() if each.get("error"))
@@ -138,10 +158,14 @@ class Ceph(Service):
         yield from _slow_requests(cloud, facts.get("ceph-osd", {}), clients)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        if not cloud.services[self.name].hosts:
-            # An external Ceph.
+        if is_external(cloud):
+            yield from external.complaints(cloud)
+            yield from _missing_network(cloud) if cloud.services[self.name].built else ()
             return
         chosen = ceph.options(cloud)
+        for name in (*external.REQUIRED, "pools"):
+            if getattr(chosen, name):
+                yield Complaint(("services", "ceph", name), f"services.ceph.{name}: only with `strategy: external`")
         hosts = cloud.having("storage")
         for host in hosts:
             if chosen.failure_domain == "rack" and host.rack is None:
@@ -154,6 +178,7 @@ class Ceph(Service):
                 f"services.ceph.size: {chosen.size} copies in {chosen.size} different {chosen.failure_domain}s, and "
                 f"{len(domains)} {chosen.failure_domain}{'s have' if len(domains) != 1 else ' has'} the role storage",
             )
+        yield from classes.complaints(cloud)
         yield from _missing_network(cloud)
 
 

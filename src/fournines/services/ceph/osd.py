@@ -7,10 +7,11 @@ then is it stopped and purged. The removal is refused if the data would not fit 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs, Spread
 from fournines.model.columns import Letter
+from fournines.model.disks import shared_db_devices
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, Disk, File, Resource, Sysctl, Unit
 from fournines.model.spec.model import MIN_DISK_GIGABYTES
@@ -18,6 +19,7 @@ from fournines.model.steps import Check, Command, Obstacle, Spared, Step
 from fournines.model.strategies import EXTERNAL, REPLICATED
 from fournines.programs import on_host
 from fournines.services import Service
+from fournines.services.ceph import classes, db_devices, pools
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CONF, LIBRARY, Osd
 from fournines.state import Vault
@@ -44,15 +46,26 @@ class CephOsd(Service):
     ports = (Port(ceph.OSD_PORTS[0], last=ceph.OSD_PORTS[1], reach="links"),)
     # Drills use strace to inject disk errors and latency (`drills/faults/_disk.py`).
     packages = ("ceph-osd", "strace")
+    masked = ("ceph-crash.service",)
     log_units = ("ceph-osd@*.service",)
+
+    def with_external(self, external: Collection[str], hosts: tuple[Host, ...]) -> tuple[Host, ...] | None:
+        return () if "ceph" in external and not self.placed(hosts) else None
+
+    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
+        hosts = cloud.having("storage")
+        divides = any(shared_db_devices(host.disks) or any(disk.db_slots for disk in host.disks) for host in hosts)
+        return ("fdisk",) if divides else ()
 
     def fault_class(self, unit: str) -> Letter:
         return "O"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         own = _osds_on(cloud, host, vault)
-        for osd in own:
-            yield from _disks(osd)
+        devices = db_devices.of(own, ceph.fsid(vault))
+        plans = {device.path: device.plan for device in devices}
+        yield from map(_disk, own)
+        yield from (device.resource(had=_WANTED) for device in devices)
         # With the kernel's 65,536 the fifteenth OSD of a host may not start. Debian's package raises it too, but only
         # from the next boot on. Kernel-wide: a container cannot set it.
         if not host.container:
@@ -73,7 +86,8 @@ class CephOsd(Service):
                 secret=True,
             )
             wanted = {"uuid": osd.uuid, "block": osd.disk.path, "block.db": osd.disk.db}
-            yield File(path=_device_file(osd), content=json.dumps(wanted) + "\n")
+            shares = {"db_shares": plan} if osd.disk.db and (plan := plans[osd.disk.db]) else {}
+            yield File(path=_device_file(osd), content=json.dumps({**wanted, **shares}) + "\n")
             yield Unit(name=osd.unit, reads=(CONF, _UNIT), disks=_paths(osd))
 
     def health(self, cloud: Cloud, host: Host) -> Check:
@@ -95,7 +109,8 @@ class CephOsd(Service):
         return Spread(chosen.failure_domain, chosen.size - chosen.min_size, chosen.size)
 
     def parts(self, cloud: Cloud, host: Host) -> Iterable[str]:
-        return (disk.name for disk in host.disks)
+        shared = shared_db_devices(host.disks).values()
+        return (*(disk.name for disk in host.disks), *(f"{disks[0].name}.db" for disks in shared))
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return self._query("its OSDs' status", "facts")
@@ -105,20 +120,27 @@ class CephOsd(Service):
         return Command(awaits=awaits, argv=("python3", "-ISc", source, mode, _WANTED), timeout=10)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        found = ceph.osds(cloud, vault)
-        wanted = [{"id": osd.id, "uuid": osd.uuid, "key": ceph.cephx(vault, f"osd.{osd.id}")} for osd in found]
-        racks = {host.name: host.rack for host in cloud.services[self.name].hosts if host.rack}
-        yield ceph.ensure(cloud, "register the OSDs", {"osds": wanted, "racks": racks})
+        # With classes the managers' stage has registered them.
+        if cloud.services[self.name].hosts and not ceph.options(cloud).classes:
+            yield registration(cloud, vault)
 
     def last_steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        yield from _retire(cloud, ceph.osds(cloud, vault))
+        if cloud.services[self.name].hosts:
+            yield from _retire(cloud, ceph.osds(cloud, vault))
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+        if cloud.services[self.name].hosts:
+            yield self._stranded(cloud, vault)
+            yield _class_changes(cloud, vault)
+        for host in cloud.services[self.name].hosts:
+            yield from db_devices.obstacles(host.name, db_devices.of(_osds_on(cloud, host, vault), ceph.fsid(vault)))
+
+    def _stranded(self, cloud: Cloud, vault: Vault) -> Obstacle:
         mon = cloud.services["ceph"].hosts[0].name
         wanted = ",".join(str(osd.id) for osd in ceph.osds(cloud, vault))
         hosts = ",".join(host.name for host in cloud.services[self.name].hosts)
         source = on_host("ceph_retire.py")
-        yield Obstacle(
+        return Obstacle(
             host=mon,
             found=Command(awaits="", argv=("python3", "-c", source, "stranded", wanted, hosts), timeout=20),
             remedy="drain it first: put it back into the cloud file and run on "
@@ -144,27 +166,48 @@ def _paths(osd: Osd) -> tuple[str, ...]:
     return (osd.disk.path, osd.disk.db) if osd.disk.db else (osd.disk.path,)
 
 
-def _disks(osd: Osd) -> Iterable[Disk]:
-    ours, disk = f"bluestore block device\n{osd.uuid}\n", osd.disk
-    yield Disk(
+def _disk(osd: Osd) -> Disk:
+    disk = osd.disk
+    return Disk(
         path=disk.path,
         minimum=MIN_DISK_GIGABYTES << 30,
         serial=disk.serial,
-        ours=ours,
+        ours=osd.label,
         called=disk.serial or f"{osd.host.name}:{disk.path}",
         had=_device_file(osd),
         wipe=disk.wipe,
     )
-    if disk.db:
-        yield Disk(
-            path=disk.db,
-            minimum=1 << 30,
-            serial=None,
-            ours=ours,
-            called=f"{osd.host.name}:{disk.db}",
-            had=_device_file(osd),
-            wipe=disk.wipe_db,
-        )
+
+
+def registration(cloud: Cloud, vault: Vault) -> Step:
+    """The step that gives every OSD its id, key and device class."""
+    wanted = [
+        {
+            "id": osd.id,
+            "uuid": osd.uuid,
+            "key": ceph.cephx(vault, f"osd.{osd.id}"),
+            **({"class": osd.disk.device_class} if osd.disk.device_class else {}),
+        }
+        for osd in ceph.osds(cloud, vault)
+    ]
+    racks = {host.name: host.rack for host in cloud.services["ceph-osd"].hosts if host.rack}
+    return ceph.ensure(cloud, "register the OSDs", {"osds": wanted, "racks": racks})
+
+
+def _class_changes(cloud: Cloud, vault: Vault) -> Obstacle:
+    wanted = {
+        "pools": classes.of_pools(cloud),
+        "own_rule": [pool.name for pool in pools.of(cloud) if pool.keeps_own_rule],
+        "osds": [
+            {"id": osd.id, "class": osd.disk.device_class, "bytes": osd.disk.size} for osd in ceph.osds(cloud, vault)
+        ],
+    }
+    argv = ("python3", "-c", on_host("ceph_class_changes.py"))
+    return Obstacle(
+        host=cloud.services["ceph"].hosts[0].name,
+        found=Command(awaits="", argv=argv, stdin=json.dumps(wanted), timeout=20),
+        remedy="do that, or restore the previous device classes in the cloud file",
+    )
 
 
 def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:

@@ -71,8 +71,8 @@ class Masakari(OpenStack):
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         if "instance-ha" not in cloud.services:
             text = (
-                "services.masakari: needs hosts with the role compute and hosts with the role storage: evacuation "
-                "requires guest disks on Ceph"
+                "services.masakari: needs hosts with the role compute and hosts with the role storage, or an external "
+                "Ceph: evacuation requires guest disks on Ceph"
             )
             yield Complaint(("services", self.name), text)
 

@@ -8,7 +8,7 @@ or through Masakari if the cloud has it (`masakari.py`).
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 
 from pydantic import Field
 
@@ -19,6 +19,8 @@ from fournines.model.strategies import ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Service
 from fournines.services.ceph import cluster as ceph
+from fournines.services.ceph import external as external_ceph
+from fournines.services.ceph.options import is_external
 from fournines.services.instance_ha.compute_agent import SECRET
 from fournines.services.openstack.common import oslo
 from fournines.services.pacemaker import service as pacemaker
@@ -28,10 +30,10 @@ from fournines.state import Vault
 _UNIT = "instance-ha.service"
 _PROGRAM = "/usr/local/lib/fournines/instance_ha.py"
 _CONF = "/etc/fournines/instance-ha.json"
-_USER = "instance-ha"
+_USER = external_ceph.BLOCKLISTER
 """The Ceph user."""
 _NOVA = "nova"
-_CAPS = {"mon": "allow r, allow command 'osd blocklist'"}
+_CAPS = {"mon": external_ceph.BLOCKLIST_CAP}
 
 
 class InstanceHaOptions(Options):
@@ -68,6 +70,10 @@ class InstanceHa(Service):
         roles = {role for host in hosts for role in host.roles}
         return super().placed(hosts) if {"compute", "storage"} <= roles else ()
 
+    def with_external(self, external: Collection[str], hosts: tuple[Host, ...]) -> tuple[Host, ...] | None:
+        """An external Ceph takes the place of storage hosts."""
+        return super().placed(hosts) if "ceph" in external and any("compute" in h.roles for h in hosts) else None
+
     def fenced(self, cloud: Cloud) -> Iterable[Host]:
         return cloud.having("compute")
 
@@ -76,7 +82,8 @@ class InstanceHa(Service):
         yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("instance_ha.py"))
         yield File(path=_CONF, content=self._config(cloud, vault), mode=0o600, secret=True)
-        yield from ceph.client_files(cloud, host, vault, _USER, "root")
+        if blocklists(cloud):
+            yield from ceph.client_files(cloud, host, vault, _USER, "root")
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=path, content=_unit())
         yield Unit(name=_UNIT, enabled=False, running=None, reload_reads=(_PROGRAM, _CONF, path))
@@ -116,16 +123,21 @@ class InstanceHa(Service):
                 )
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        yield ceph.provide(cloud, vault, self.name, users={f"client.{_USER}": _CAPS})
+        if blocklists(cloud):
+            yield ceph.provide(cloud, vault, self.name, users={f"client.{_USER}": _CAPS})
         yield pacemaker.start_step(cloud, _UNIT)
 
     def _config(self, cloud: Cloud, vault: Vault) -> str:
         options = InstanceHaOptions.model_validate(cloud.services[self.name].options)
         login, timers = oslo.login(cloud, vault, _NOVA), cloud.timers
         hosts = cloud.having("compute")
+        # The route to an external Ceph may leave by either network.
+        networks = dict.fromkeys([ceph.network(cloud), *(["management"] if is_external(cloud) else [])])
         # A host that also runs OSDs is not blocklisted, because that would block its OSDs too.
         blocklist = {
-            host.name: [str(host.addresses[ceph.network(cloud)])] for host in hosts if "storage" not in host.roles
+            host.name: [str(host.addresses[name]) for name in networks]
+            for host in hosts
+            if "storage" not in host.roles and blocklists(cloud)
         }
         config = {
             "keystone": login["auth_url"],
@@ -137,7 +149,7 @@ class InstanceHa(Service):
             "secret": vault.password(SECRET),
             "hosts": {host.name: str(host.management) for host in hosts},
             "refused": blocklist,
-            "ceph": ["ceph", "--name", f"client.{_USER}", "--connect-timeout", "10"],
+            "ceph": ["ceph", "--name", f"client.{ceph.user_name(cloud, _USER)}", "--connect-timeout", "10"],
             "most": options.hosts_at_a_time,
             "interval": timers.guest_check_interval,
             "timeout": timers.guest_check_timeout,
@@ -145,6 +157,11 @@ class InstanceHa(Service):
             "fence_timeout": timers.fence_timeout,
         }
         return json.dumps(config, indent=1) + "\n"
+
+
+def blocklists(cloud: Cloud) -> bool:
+    """Whether instance HA has a Ceph user with which to blocklist a fenced host."""
+    return not is_external(cloud) or _USER in external_ceph.users(cloud)
 
 
 def state() -> Command:

@@ -26,7 +26,7 @@ from fournines.services import Options, Remark, Said
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
-from fournines.services.openstack import barbican, cinder_backends
+from fournines.services.openstack import barbican, cinder_backends, cinder_types
 from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
     BUS,
@@ -98,7 +98,7 @@ class Cinder(OpenStack):
         return cinder_backends.packages(cloud)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        taken = {pool.name for pool in ceph_pools.STANDARD} - {*_DEFAULT_POOLS}
+        taken = {ceph.pool_name(cloud, pool.name) for pool in ceph_pools.STANDARD if pool.name not in _DEFAULT_POOLS}
         return cinder_backends.complaints(cloud, taken)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
@@ -147,6 +147,7 @@ class Cinder(OpenStack):
         # Under Pacemaker, cinder-volume registers with the cloud's name as its host.
         gone = removed_hosts.stale(cloud, "s.binary, s.host", "cinder.services", "updated_at", self.name)
         gone += f" AND SUBSTRING_INDEX(s.host, '@', 1) <> '{cloud.name}'"
+        gone += f" UNION {cinder_types.removed_services(cloud)}"
         remove = f'su -s /bin/sh {self.user} -c "cinder-manage service remove $daemon $host" </dev/null'
         forget = f'mariadb -N -B -e "$1" | while read -r daemon host; do {remove}; done'
         yield Step(
@@ -157,6 +158,7 @@ class Cinder(OpenStack):
         )
         if ceph.used(cloud):
             yield _encrypted_type(cloud, vault)
+            yield cinder_types.step(cloud, vault)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         clustered = cloud.services[self.name].strategy == ACTIVE_ACTIVE
@@ -167,6 +169,7 @@ class Cinder(OpenStack):
             f" cinder.volumes WHERE deleted = 0 AND {others} HAVING COUNT(*) > 0",
             f"restore the previous services.{self.name}.strategy",
         )
+        yield from cinder_types.obstacles(cloud)
         yield from _foreign_users(cloud, vault)
         for key, path in cinder_backends.operator_files(cloud):
             for host in cloud.services[self.name].hosts:
@@ -204,7 +207,8 @@ class Cinder(OpenStack):
                     # The owner of the image-volume cache. Cinder never looks these IDs up in Keystone.
                     "cinder_internal_tenant_project_id": _CACHE_OWNER,
                     "cinder_internal_tenant_user_id": _CACHE_OWNER,
-                    **(_BACKUP if ceph.used(cloud) else {}),
+                    **(_backup(cloud) if ceph.used(cloud) else {}),
+                    **cinder_types.scheduler_options(cloud),
                     # A starting scheduler sends no heartbeat until a backend has reported or a minute has passed.
                     **({} if backends else {"scheduler_driver_init_wait_time": 1}),
                 },
@@ -227,7 +231,13 @@ class Cinder(OpenStack):
         """The options of each backend: the cloud's own Ceph, and those in the cloud file."""
         configured = self._options(cloud).backends
         found: dict[str, oslo.Options] = {
-            name: {**_RBD, "rbd_pool": rbd.pool, "rbd_user": rbd.user, **configured.get(name, {})}
+            name: {
+                **_RBD,
+                "rbd_pool": rbd.pool,
+                "rbd_user": ceph.user_name(cloud, rbd.user),
+                **(cinder_types.ONLY_ON_REQUEST if name.startswith(cinder_backends.CLASS_PREFIX) else {}),
+                **configured.get(name, {}),
+            }
             for name, rbd in cinder_backends.in_own_ceph(cloud).items()
         }
         for name, each in configured.items():
@@ -267,6 +277,15 @@ def _encrypted_type(cloud: Cloud, vault: Vault) -> Step:
     )
 
 
+def _backup(cloud: Cloud) -> oslo.Options:
+    return {
+        "backup_driver": "cinder.backup.drivers.ceph.CephBackupDriver",
+        "backup_ceph_conf": ceph.CONF,
+        "backup_ceph_user": ceph.user_name(cloud, "cinder-backup"),
+        "backup_ceph_pool": ceph.pool_name(cloud, ceph_pools.BACKUPS.name),
+    }
+
+
 def _foreign_users(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
     """Refuses to replace the key of a backend's Ceph user that the operator created."""
     entities = sorted({f"client.{rbd.user}" for rbd in cinder_backends.in_own_ceph(cloud).values()} - {"client.cinder"})
@@ -304,10 +323,4 @@ _RBD: oslo.Options = {
     "image_volume_cache_enabled": True,
     "image_volume_cache_max_count": 10,
     "image_volume_cache_max_size_gb": 500,
-}
-_BACKUP: oslo.Options = {
-    "backup_driver": "cinder.backup.drivers.ceph.CephBackupDriver",
-    "backup_ceph_conf": ceph.CONF,
-    "backup_ceph_user": "cinder-backup",
-    "backup_ceph_pool": "backups",
 }

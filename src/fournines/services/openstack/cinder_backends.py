@@ -13,11 +13,15 @@ from typing import NamedTuple, cast
 from fournines.model.cloud import Cloud
 from fournines.model.offers import Complaint
 from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.services.ceph.onhost.ceph_rules import class_pool
+from fournines.services.ceph.options import is_external, options, used
 
 Backend = Mapping[str, str]
 
 CEPH = "ceph"
 """Name of the backend that every cloud with Ceph has."""
+CLASS_PREFIX = "ceph-class-"
+"""The backend of a device class has this name, followed by the class."""
 _DRIVERS = "cinder.volume.drivers."
 RBD = f"{_DRIVERS}rbd.RBDDriver"
 NFS = f"{_DRIVERS}nfs.NfsDriver"
@@ -52,20 +56,22 @@ def configured(cloud: Cloud) -> Mapping[str, Backend]:
 
 
 def in_own_ceph(cloud: Cloud) -> Mapping[str, Rbd]:
-    """The backends in the cloud's own Ceph by name, including the default one."""
-    if "ceph-osd" not in cloud.services:
+    """The backends in the Ceph of `services.ceph` by name, including the default one and those of device classes."""
+    if not used(cloud):
         return {}
+    chosen = options(cloud)
+    classes = {f"{CLASS_PREFIX}{name}": Rbd(class_pool(name), "cinder", None) for name in chosen.classes}
     return {
         name: Rbd(
-            each.get("rbd_pool", "volumes" if name == CEPH else "rbd"),
-            each.get("rbd_user", "cinder"),
+            each.get("rbd_pool", chosen.pools.get("volumes", "volumes") if name == CEPH else "rbd"),
+            "cinder" if is_external(cloud) else each.get("rbd_user", "cinder"),
             each.get("rbd_secret_uuid", "").lower() or None,
         )
         for name, each in {CEPH: {"volume_driver": RBD}, **configured(cloud)}.items()
         if each["volume_driver"] == RBD
         and each.get("rbd_ceph_conf", _OWN_CONF) == _OWN_CONF
         and each.get("rbd_cluster_name", "ceph") == "ceph"
-    }
+    } | classes
 
 
 def packages(cloud: Cloud) -> tuple[str, ...]:
@@ -91,6 +97,8 @@ def complaints(cloud: Cloud, taken_pools: Collection[str]) -> Iterable[Complaint
         found = [*_syntax(name, each), *_driver(cloud, each)]
         if name in own:
             found += _own_rbd(own[name], own.values(), taken_pools)
+            if "rbd_user" in each and is_external(cloud) and cloud.services["ceph"].built:
+                found.append(("rbd_user", "omit it: backends in the external Ceph use services.ceph.users.cinder"))
         elif each["volume_driver"] == RBD and not each.get("rbd_user"):
             found.append(("", "rbd_user is required for an external Ceph: without it no guest can attach a volume"))
         elif each["volume_driver"] == NFS:
@@ -103,6 +111,8 @@ def complaints(cloud: Cloud, taken_pools: Collection[str]) -> Iterable[Complaint
 def _syntax(name: str, backend: Backend) -> Iterable[tuple[str, str]]:
     if not _NAME.fullmatch(name):
         yield "", "use only letters, digits and _ . - in a backend's name"
+    elif name.startswith(CLASS_PREFIX):
+        yield "", f"names that begin with {CLASS_PREFIX} are for services.ceph.classes; rename the backend"
     elif _RESERVED_SECTIONS.fullmatch(name):
         yield "", "cinder.conf already has a section of that name; rename the backend"
     for key, value in backend.items():

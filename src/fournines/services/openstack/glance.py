@@ -35,8 +35,6 @@ _POLICY = "/etc/glance/policy.d/90-fournines.yaml"
 # Glance reloads this policy file by itself.
 _LOCATION_POLICY = '"set_image_location": "rule:context_is_admin or service_roles:service"\n'
 _RBD = {
-    "rbd_store_pool": "images",
-    "rbd_store_user": "glance",
     "rbd_store_ceph_conf": ceph.CONF,
     "rbd_store_chunk_size": 8,
     # Raw images are mostly zeros.
@@ -46,7 +44,7 @@ _CONVERT_TO_RAW: Sections = {
     "image_import_opts": {"image_import_plugins": "[image_conversion]"},
     "image_conversion": {"output_format": "raw"},
 }
-_PURGE_TRASH = "rbd --id glance trash purge --no-progress images || test $? = 39"
+_PURGE_TRASH = "rbd --id {rbd_store_user} trash purge --no-progress {rbd_store_pool} || test $? = 39"
 """An image that is deleted while it has clones goes to RBD's trash. Exit status 39: some still have clones."""
 
 
@@ -111,7 +109,8 @@ class Glance(OpenStack):
         yield File(path=_POLICY, content=_LOCATION_POLICY)
         yield from super().resources(cloud, host, vault)
         if ceph.used(cloud):
-            yield from daily("glance-trash", "Purge of deleted images in Ceph", user=self.user, command=_PURGE_TRASH)
+            purge = _PURGE_TRASH.format_map(_rbd(cloud))
+            yield from daily("glance-trash", "Purge of deleted images in Ceph", user=self.user, command=purge)
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
         yield from ((section, "file") for section in ("local", "os_glance_staging_store", "os_glance_tasks_store"))
@@ -120,7 +119,7 @@ class Glance(OpenStack):
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         options, shared = GlanceOptions.model_validate(cloud.services[self.name].options), ceph.used(cloud)
-        stores: Sections = {"ceph": _RBD} if shared else {"local": {"filesystem_store_datadir": _IMAGES}}
+        stores: Sections = {"ceph": _rbd(cloud)} if shared else {"local": {"filesystem_store_datadir": _IMAGES}}
         return {
             _CONF: {
                 "DEFAULT": {
@@ -150,3 +149,8 @@ class Glance(OpenStack):
                 "oslo_messaging_notifications": {"driver": "noop"},
             }
         }
+
+
+def _rbd(cloud: Cloud) -> oslo.Options:
+    pool, user = ceph.pool_name(cloud, pools.IMAGES.name), ceph.user_name(cloud, "glance")
+    return {"rbd_store_pool": pool, "rbd_store_user": user, **_RBD}

@@ -4,11 +4,12 @@ ceph_ensure.py apply   applies the desired state, a JSON object on standard inpu
                check   reads an array of such objects, and prints [converged, differences] for each
 
 users       entity -> {key, caps: daemon type -> capability}
-osds        [{id, uuid, key}]
+osds        [{id, uuid, key, class: optional}]
 racks       host -> its rack
 min_client  the oldest release that clients may have; it is only ever raised
 rule        [name, failure domain]
-pools       name -> {application, size, min_size, keeps_own_rule, create: further arguments of `osd pool create`}
+pools       name -> {application, size, min_size, keeps_own_rule, create: further arguments of `osd pool create`,
+            rule: optional, that of a device class}
 
 The placement groups of a pool that exists are left alone; only its `pg_num_max`, if it has one, is raised.
 """
@@ -22,8 +23,8 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from fournines.services.ceph.onhost.ceph_client import Cluster, error_text
+from fournines.services.ceph.onhost.ceph_rules import class_of, is_ours, osd_classes
 
-OUR_RULES = ("replicated_host", "replicated_rack")
 Command = dict[str, Any]
 Changes = Iterator[tuple[str, str, Command, bytes]]
 """(object name, description, command, the command's input) for each change."""
@@ -44,9 +45,21 @@ def osds(cluster: Cluster, wanted: list[Any]) -> Changes:
     for osd in wanted:
         if osd["id"] not in have:
             command = {"prefix": "osd new", "uuid": osd["uuid"], "id": osd["id"]}
-            yield f"osd.{osd['id']}", "OSD", command, json.dumps({"cephx_secret": osd["key"]}).encode()
+            more = {"cephx_secret": osd["key"], **({"crush_device_class": osd["class"]} if "class" in osd else {})}
+            yield f"osd.{osd['id']}", "OSD", command, json.dumps(more).encode()
         elif have[osd["id"]] != osd["uuid"]:
             raise SystemExit(f"osd.{osd['id']} belongs to another disk: UUID {have[osd['id']]}, not {osd['uuid']}")
+
+
+def classes(cluster: Cluster, wanted: list[Any]) -> Changes:
+    """Replace the class that Ceph detected. Preflight has refused that for an OSD whose class a pool selects."""
+    have = osd_classes(cluster)
+    for osd in wanted:
+        if have.get(osd["id"]) != osd["class"]:
+            ids = [str(osd["id"])]
+            yield "classes", f"osd.{osd['id']} unset", {"prefix": "osd crush rm-device-class", "ids": ids}, b""
+            command = {"prefix": "osd crush set-device-class", "class": osd["class"], "ids": ids}
+            yield "classes", f"osd.{osd['id']} {osd['class']}", command, b""
 
 
 def racks(cluster: Cluster, wanted: dict[str, str]) -> Changes:
@@ -73,19 +86,20 @@ def min_client(cluster: Cluster, wanted: str) -> Changes:
         yield "clients", f"at least {wanted}", command, b""
 
 
-def rule(cluster: Cluster, wanted: list[str]) -> Changes:
-    name, domain = wanted
-    if name not in cluster.must("osd crush rule ls"):
+def crush_rules(cluster: Cluster, names: set[str], domain: str) -> Changes:
+    for name in sorted(names - {*cluster.must("osd crush rule ls")}):
         command = {"prefix": "osd crush rule create-replicated", "name": name, "root": "default", "type": domain}
-        yield name, "rule", command, b""
+        yield "rules", name, {**command, **({"class": class_of(name)} if class_of(name) else {})}, b""
 
 
-def pools(cluster: Cluster, wanted: dict[str, Any], rule_name: str) -> Changes:
+def pools(cluster: Cluster, wanted: dict[str, Any], default_rule: str) -> Changes:
     have = {each["pool_name"]: each for each in cluster.must("osd pool ls", detail="detail")}
     rules = {each["rule_name"]: each["rule_id"] for each in cluster.must("osd crush rule dump")}
+    ours = {number for name, number in rules.items() if is_ours(name)}
     for name, pool in wanted.items():
+        rule_name = pool.get("rule", default_rule)
         now: dict[str, Any] | None = have.get(name)
-        if now and pool.get("keeps_own_rule") and now["crush_rule"] not in map(rules.get, OUR_RULES):
+        if now and pool.get("keeps_own_rule") and now["crush_rule"] not in ours:
             continue
         if now is None:
             create: Command = {"prefix": "osd pool create", "pool": name, "pool_type": "replicated", "rule": rule_name}
@@ -119,13 +133,16 @@ def changes(cluster: Cluster, wanted: dict[str, Any]) -> Iterator[Changes]:
     """Groups of changes, to be applied in order: pools need the rule."""
     yield users(cluster, wanted.get("users", {}))
     yield osds(cluster, wanted.get("osds", []))
+    if with_class := [osd for osd in wanted.get("osds", []) if "class" in osd]:
+        yield classes(cluster, with_class)
     if wanted.get("racks"):
         yield racks(cluster, wanted["racks"])
     if wanted.get("min_client"):
         yield min_client(cluster, wanted["min_client"])
     if wanted.get("pools"):
-        yield rule(cluster, wanted["rule"])
-        yield pools(cluster, wanted["pools"], wanted["rule"][0])
+        default, domain = wanted["rule"]
+        yield crush_rules(cluster, {pool.get("rule", default) for pool in wanted["pools"].values()}, domain)
+        yield pools(cluster, wanted["pools"], default)
 
 
 def check(cluster: Cluster, wanted: dict[str, Any]) -> tuple[bool, str]:

@@ -9,6 +9,7 @@ from collections import defaultdict
 from typing import Any
 
 from fournines.services.ceph.onhost.ceph_client import Cluster, admin_socket
+from fournines.services.ceph.onhost.ceph_rules import classes_in_use, is_ours
 
 NEARFULL = 0.85
 
@@ -41,19 +42,28 @@ def cluster_facts(facts: dict[str, Any]) -> None:
         facts["bytes"], facts["used"] = status["pgmap"].get("bytes_total"), status["pgmap"].get("bytes_used")
         flags = cluster.must("osd dump").get("crush_node_flags", {})
         facts["noout"] = sorted(name for name, own in flags.items() if "noout" in own)
-        facts["fits"] = fits(cluster, facts["used"] or 0)
+        facts["fits"] = fits_by_class(cluster, facts["used"] or 0)
 
 
-def fits(cluster: Cluster, used: int) -> bool | None:
-    """`replicas_fit` for this cluster, sized by CRUSH weights, which are in TiB."""
-    rules = [rule for rule in cluster.must("osd crush rule dump") if rule["rule_name"].startswith("replicated_")]
-    domain = "rack" if any(rule["rule_name"] == "replicated_rack" for rule in rules) else "host"
+def fits_by_class(cluster: Cluster, used: int) -> bool | None:
+    """The worst answer of any device class: a pool cannot use the room of another."""
+    if not (classes := classes_in_use(cluster)):
+        return fits(cluster, used, None)
+    stats = cluster.must("df")["stats_by_class"]
+    found = {fits(cluster, stats.get(name, {}).get("total_used_raw_bytes", 0), name) for name in classes}
+    return next(answer for answer in (False, None, True) if answer in found)
+
+
+def fits(cluster: Cluster, used: int, device_class: str | None) -> bool | None:
+    """`replicas_fit` for this cluster or one of its classes, sized by CRUSH weights, which are in TiB."""
+    rules = [rule for rule in cluster.must("osd crush rule ls") if is_ours(rule)]
+    domain = "rack" if any(rule.split("_")[1] == "rack" for rule in rules) else "host"
     nodes = {node["id"]: node for node in cluster.must("osd tree")["nodes"]}
     weights: dict[str, float] = defaultdict(float)
 
     def walk(node: dict[str, Any], inside: str) -> None:
         inside = node["name"] if node["type"] == domain else inside
-        if node["type"] == "osd":
+        if node["type"] == "osd" and device_class in (None, node.get("device_class")):
             weights[inside] += float(node["crush_weight"]) * 2**40
         for child in node.get("children", []):
             walk(nodes[child], inside)

@@ -1,8 +1,8 @@
-"""Ceph's part in the maintenance of a storage host. Runs on another host, which has the admin key.
+"""Ceph's part in the maintenance of a host with OSDs or a monitor. Runs on another host, which has the admin key.
 
 ceph_maintain.py spare HOST    lists the reasons why its OSDs and monitor are not ok-to-stop
                  spared HOST   the same for its OSDs only; exits 1 if there is a reason
-                 out HOST      sets noout on the host
+                 out HOST      sets noout on the host, if it has OSDs
                  back HOST     unsets noout
                  whole HOST    lists the PG states other than active+clean
 
@@ -67,7 +67,7 @@ def main(mode: str, host: str) -> int:
             found = osd_stop_blockers(cluster, host)
         elif mode == "whole":
             found = unclean_pgs(cluster, host)
-        else:
+        elif any(node["type"] == "host" and node["name"] == host for node in cluster.must("osd tree")["nodes"]):
             cluster.must("osd set-group" if mode == "out" else "osd unset-group", flags="noout", who=[host])
     print(json.dumps(found))
     return 1 if mode == "spared" and found else 0

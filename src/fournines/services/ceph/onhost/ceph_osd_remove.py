@@ -1,4 +1,4 @@
-"""Stops and removes this host's OSDs other than the given ones, and wipes their disks' labels for reuse.
+"""Stops and removes this host's OSDs other than the given ones, and frees their disks and block.db shares for reuse.
 
 ceph_osd_remove.py ended|end NUMBER[,NUMBER...]   check, or remove
 
@@ -14,6 +14,7 @@ import sys
 import time
 
 from fournines.services.ceph.onhost.ceph_client import admin_socket
+from fournines.services.ceph.onhost.ceph_db_shares import release
 
 HOME = "/var/lib/ceph/osd"
 
@@ -50,9 +51,14 @@ def remove(number: int) -> None:
     # Missing if an interrupted run had begun to remove the folder.
     if os.path.exists(device_file):
         with open(device_file, encoding="utf-8") as file:
-            uuid = json.load(file)["uuid"]
+            wanted = json.load(file)
         for name in ("block", "block.db"):
-            wipe_label(f"{HOME}/ceph-{number}/{name}", uuid)
+            wipe_label(f"{HOME}/ceph-{number}/{name}", wanted["uuid"])
+        if device := wanted.get("block.db"):
+            try:
+                release(device, wanted["uuid"])
+            except OSError as error:
+                print(f"no share of {device} was freed: {error.strerror}")
     shutil.rmtree(f"{HOME}/ceph-{number}")
     print(f"osd.{number} removed")
 

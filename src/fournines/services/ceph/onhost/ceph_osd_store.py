@@ -9,6 +9,9 @@ import os
 import shutil
 import subprocess
 import sys
+from typing import Any
+
+from fournines.services.ceph.onhost.ceph_db_shares import allocate, divided, node
 
 HOME = "/var/lib/ceph/osd"
 HEAD = 1 << 20
@@ -58,14 +61,26 @@ def wipe_incomplete(folder: str, block: str, db: "str | None", uuid: str) -> Non
             os.fsync(disk.fileno())
 
 
+def db_path(wanted: "dict[str, Any]", *, new: bool) -> "str | None":
+    """The OSD's block.db: a whole device, or its share of one. Only a `new` OSD is given a share."""
+    device, plan = wanted["block.db"], wanted.get("db_shares")
+    if not device or not (plan or divided(device)):
+        return device
+    if plan and new:
+        allocate(device, plan)
+    found = node(device, wanted["uuid"]) if divided(device) else None
+    return found or sys.exit(f"{device} has no share for OSD {wanted['uuid']}: not touched")
+
+
 def main(number: str) -> int:
     folder = f"{HOME}/ceph-{number}"
     with open(f"{folder}/fournines.json", encoding="utf-8") as file:
         wanted = json.load(file)
-    links = {name: wanted[name] for name in ("block", "block.db") if wanted[name]}
     formatted = has_label(wanted["block"], wanted["uuid"]) and complete(wanted["block"])
+    db = db_path(wanted, new=not formatted and not os.path.exists(f"{folder}/ready"))
+    links = {"block": wanted["block"], **({"block.db": db} if db else {})}
     if not formatted:
-        wipe_incomplete(folder, wanted["block"], wanted["block.db"], wanted["uuid"])
+        wipe_incomplete(folder, wanted["block"], db, wanted["uuid"])
     for name, path in links.items():
         shutil.chown(path, "ceph", "ceph")
         link = f"{folder}/{name}"

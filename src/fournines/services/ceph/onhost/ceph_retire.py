@@ -10,6 +10,7 @@ import time
 from typing import Any
 
 from fournines.services.ceph.onhost.ceph_client import Cluster
+from fournines.services.ceph.onhost.ceph_rules import classes_in_use
 
 NEARFULL = 0.85
 """Ceph's default nearfull ratio."""
@@ -43,11 +44,14 @@ def check_capacity(cluster: Cluster, leaving: set[int], domain: str, size: int) 
             f"refused: without {going} only {len(left)} {domain}s are left "
             f"for {size} replicas. Put the disks back into the cloud file, or add {domain}s first"
         )
-    use = {node["id"]: node for node in cluster.must("osd df", mgr=True)["nodes"]}
-    room = sum(node["kb"] for osd, node in use.items() if osd not in leaving)
-    data = sum(node["kb_used"] for node in use.values())
-    if room and data > NEARFULL * room:
-        sys.exit(f"refused: {data >> 20} GiB of data, but only {room >> 20} GiB would remain. Add disks first")
+    nodes = cluster.must("osd df", mgr=True)["nodes"]
+    for name in (None, *sorted(classes_in_use(cluster))):
+        use = [node for node in nodes if name in (None, node.get("device_class"))]
+        room = sum(node["kb"] for node in use if node["id"] not in leaving)
+        data = sum(node["kb_used"] for node in use)
+        if room and data > NEARFULL * room and any(node["id"] in leaving for node in use):
+            what = f"data in the class {name}" if name else "data"
+            sys.exit(f"refused: {data >> 20} GiB of {what}, but only {room >> 20} GiB would remain. Add disks first")
 
 
 def drain_blocker(cluster: Cluster, leaving: set[int]) -> str:

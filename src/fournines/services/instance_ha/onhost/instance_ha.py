@@ -286,7 +286,8 @@ class Program:
         service = self.nova.services().get(host)
         if service:
             self.nova.force_down(service["id"], True)
-        log(f"{host}: blocklisted in Ceph and forced down in Nova")
+        blocklisted = "blocklisted in Ceph and " if self.config["refused"].get(host) else ""
+        log(f"{host}: {blocklisted}forced down in Nova")
 
     def _move(self, host: Compute) -> None:
         if self.masakari and self.recoveries[host.name] == "due":
