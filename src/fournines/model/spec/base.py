@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import Any, cast
 
-from pydantic import BaseModel, ConfigDict, model_validator
+from pydantic import ConfigDict, model_validator
+
+from fournines.model.spec.shorthands import ScalarLists
 
 
-class Model(BaseModel):
+class Model(ScalarLists):
     model_config = ConfigDict(extra="forbid", frozen=True, use_attribute_docstrings=True)
 
     @model_validator(mode="before")

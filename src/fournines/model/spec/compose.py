@@ -1,7 +1,7 @@
 """Builds a document from YAML tokens.
 
-Rejects tags, merge keys, multiple documents, non-string keys and control characters. Accepts aliases as long as the
-expanded tree stays below MAX_NODES.
+Rejects tags, a second document that is not empty, non-string keys and control characters. Accepts aliases and merge
+keys as long as the expanded tree stays below MAX_NODES.
 """
 
 from __future__ import annotations
@@ -15,14 +15,15 @@ from fournines.model.spec.tokens import Token
 
 MAX_NODES = 200_000
 MAX_DEPTH = 32
+MERGE = "<<"
 
 
-def compose(tokens: Iterator[Token]) -> tuple[Mapping, list[Problem]]:
-    """The document, and the problems with its individual nodes.
+def compose(tokens: Iterator[Token], *, last_wins: bool = False) -> tuple[Mapping, list[Problem]]:
+    """The document, and the problems with its individual nodes. `last_wins`: allow duplicate keys, as Ansible does.
 
     Raises Problems if there is no usable document: invalid YAML, empty, too deep or too large.
     """
-    composer = _Composer(tokens)
+    composer = _Composer(tokens, last_wins)
     try:
         return composer.document(), composer.problems
     except Problems as fatal:
@@ -32,6 +33,7 @@ def compose(tokens: Iterator[Token]) -> tuple[Mapping, list[Problem]]:
 @dataclass(slots=True)
 class _Composer:
     tokens: Iterator[Token]
+    last_wins: bool
     problems: list[Problem] = field(default_factory=list[Problem])
     anchors: dict[str, tuple[Node, int]] = field(default_factory=dict[str, tuple["Node", int]])
     """Anchor -> node and number of values in it."""
@@ -39,13 +41,18 @@ class _Composer:
 
     def document(self) -> Mapping:
         root: Node | None = None
+        start = Mark(1, 1)
         for token in self.tokens:
-            if token.kind != "document":
+            if token.kind == "document":
+                start = token.mark
+            elif token.kind == "scalar" and token.text is None:
+                continue
+            elif root is None:
                 root = self.node(token, 0)
-            elif root is not None:
-                self.report(token.mark, "a second YAML document; a file holds one cloud", code="FILE-UNSUPPORTED-YAML")
+            else:
+                self.report(start, "a second YAML document; a file holds one cloud", code="FILE-UNSUPPORTED-YAML")
                 break
-        if root is None or (isinstance(root, Scalar) and root.text is None):
+        if root is None:
             text = "the file is empty; it needs at least name, networks and hosts"
             raise Problems([Problem(Mark(1, 1), text, code="FILE-EMPTY")])
         if not isinstance(root, Mapping):
@@ -106,13 +113,26 @@ class _Composer:
             value = self.node(next(self.tokens), depth + 1)
             if not isinstance(key, Scalar) or key.text is None:
                 self.report(token.mark, "a key must be a string", code="FILE-UNSUPPORTED-YAML")
-            elif key.text == "<<":
-                text = "merge keys are not supported; use a range such as c[1-3] instead"
-                self.report(token.mark, text, code="FILE-UNSUPPORTED-YAML")
-            elif key.text in found:
+            elif key.text in found and not self.last_wins:
                 line = found[key.text].key.line
                 text = f"duplicate key {show(key.text)}, first at line {line}"
+                if key.text == MERGE:
+                    text += "; to merge several, write `<<: [*a, *b]`"
                 self.report(token.mark, text, code="FILE-DUPLICATE-KEY")
             else:
                 found[key.text] = Entry(token.mark, value)
-        return Mapping(found, mark)
+        return Mapping(self.merged(found) if MERGE in found else found, mark)
+
+    def merged(self, own: dict[str, Entry]) -> dict[str, Entry]:
+        """The entries with `<<` replaced by those that it names. Own keys win, then the earlier source."""
+        mark, value = own[MERGE]
+        inherited: dict[str, Entry] = {}
+        for source in value.items if isinstance(value, Sequence) else (value,):
+            if isinstance(source, Mapping):
+                inherited |= {key: entry for key, entry in source.entries.items() if key not in inherited}
+            else:
+                self.report(mark, "a merge key needs mappings: `<<: *a` or `<<: [*a, *b]`", code="FILE-SYNTAX")
+        found: dict[str, Entry] = {}
+        for key, entry in own.items():
+            found |= {name: own.get(name, each) for name, each in inherited.items()} if key == MERGE else {key: entry}
+        return found

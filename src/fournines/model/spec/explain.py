@@ -49,6 +49,13 @@ def _problem(details: ErrorDetails, root: Node, schema: Mapping[str, Any], base:
     if on_key:
         loc = loc[:-1]
     full = (*base, *loc)
+    # One value that stands for a list has no index in the file.
+    single = bool(full) and isinstance(full[-1], int) and existing_path(root, full) == existing_path(root, full[:-1])
+    if single and isinstance(value, str):
+        full = full[:-1]
+        if len(items := value.replace(",", " ").split()) > 1:
+            message = f"{_dotted(existing_path(root, full))}: several values need brackets: [{', '.join(items)}]"
+            return Problem(place(root, full), message, code="FILE-BAD-VALUE")
     # Pydantic's path includes the union's tag, the document's does not: `provider.user`, not `provider.ssh.user`.
     where = _dotted((*existing_path(root, full[:-1]), *full[-1:]))
     if kind == "missing":
@@ -127,6 +134,8 @@ def _children(node: Mapping[str, Any], part: str | int) -> Iterator[Mapping[str,
         yield node["items"]
     elif isinstance(node.get("additionalProperties"), dict):
         yield node["additionalProperties"]
+    else:
+        yield from node.get("patternProperties", {}).values()
 
 
 def _resolved(schema: Mapping[str, Any], node: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -15,8 +15,10 @@ from fournines.model.spec.edits import Edit, applies_before_expansion, apply, pa
 from fournines.model.spec.explain import explain
 from fournines.model.spec.host_names import split_domains
 from fournines.model.spec.model import Spec, json_schema
+from fournines.model.spec.placeholders import unfilled
 from fournines.model.spec.problems import Problem, Problems, spec_error
 from fournines.model.spec.ranges import expand
+from fournines.model.spec.shorthands import without_extensions, without_percent_sign
 from fournines.model.spec.tokens import read, tokens
 
 FurtherChecks = Callable[[Mapping], Iterable[Problem]]
@@ -39,6 +41,7 @@ def load_spec(path: Path, further: FurtherChecks | None = None, changes: Sequenc
 
 def _load(path: Path, further: FurtherChecks | None, changes: Sequence[Edit]) -> Spec:
     root, problems = compose(tokens(read(path)))
+    root = without_extensions(root)
     before_expansion = [edit for edit in changes if applies_before_expansion(root, edit)]
     try:
         root, range_problems = expand(apply(root, before_expansion))
@@ -46,15 +49,17 @@ def _load(path: Path, further: FurtherChecks | None, changes: Sequence[Edit]) ->
         root = apply(root, [edit for edit in changes if edit not in before_expansion])
     except Problems as fatal:
         raise Problems([*problems, *fatal.problems]) from None
-    problems += range_problems + name_problems
+    root = without_percent_sign(root)
+    placeholders = list(unfilled(root))
+    problems += range_problems + name_problems + placeholders
     spec, invalid = None, list[Problem]()
     try:
         spec = Spec.model_validate(plain(root))
     except ValidationError as error:
         invalid = list(explain(error, root, _schema()))
     further_problems = [*check(root), *(further(root) if further else ())]
-    # Do not report the follow-on errors of a bad range.
-    bad = {problem.mark for problem in range_problems}
+    # Do not report the follow-on errors of a bad range or a placeholder.
+    bad = {problem.mark for problem in (*range_problems, *placeholders)}
     problems += [problem for problem in (*invalid, *further_problems) if problem.mark not in bad]
     if problems or spec is None:
         raise Problems(problems)

@@ -11,6 +11,7 @@ from typing import Any, Literal, NamedTuple, NoReturn
 from ruamel.yaml import YAML
 from ruamel.yaml.error import MarkedYAMLError
 from ruamel.yaml.reader import ReaderError
+from ruamel.yaml.scanner import Scanner
 
 from fournines.model.spec.problems import Mark, Problem, Problems, show
 
@@ -26,6 +27,40 @@ class Token(NamedTuple):
     anchor: str = ""
     """A node's own anchor, or the anchor that an alias refers to."""
     tag: str = ""
+
+
+_BLANKS = re.compile(r"[ \t]*")
+_LINE_END = "\0\r\n\x85\u2028\u2029"
+
+
+class _Scanner(Scanner):
+    """Accepts a tab as white space wherever it is not indentation, as YAML does. The library rejects most tabs."""
+
+    def scan_to_next_token(self) -> None:
+        super().scan_to_next_token()
+        while self.reader.peek() == "\t":
+            length = len(self._blanks())
+            if self._begins_line() and self.reader.peek(length) not in "#" + _LINE_END:
+                return
+            self.reader.forward(length)
+            super().scan_to_next_token()
+
+    def scan_plain_spaces(self, indent: Any, start_mark: Any) -> Any:
+        if "\t" in (blanks := self._blanks()):
+            self.reader.forward(len(blanks))
+            if self.reader.peek() not in _LINE_END:
+                return [blanks]
+        return super().scan_plain_spaces(indent, start_mark)
+
+    def _blanks(self) -> str:
+        found = _BLANKS.match(self.reader.buffer, self.reader.pointer)
+        return found[0] if found else ""
+
+    def _begins_line(self) -> bool:
+        before: int = self.reader.pointer - 1
+        while before >= 0 and self.reader.buffer[before] == " ":
+            before -= 1
+        return before < 0 or self.reader.buffer[before] in _LINE_END
 
 
 def read(path: Path) -> bytes:
@@ -47,8 +82,9 @@ def read(path: Path) -> bytes:
 
 def tokens(data: bytes) -> Iterator[Token]:
     """The tokens of a YAML text. Raises Problems at the first invalid UTF-8 or YAML."""
-    text = _decode(data)
+    text = decode(data)
     yaml: Any = YAML(typ="safe", pure=True)
+    yaml.Scanner = _Scanner
     mark = Mark(1, 1)
     try:
         for event in yaml.parse(text):
@@ -68,7 +104,8 @@ def _stop(mark: Mark, text: str, *, code: str) -> NoReturn:
     raise Problems([Problem(mark, text, code=code)]) from None
 
 
-def _decode(data: bytes) -> str:
+def decode(data: bytes) -> str:
+    """The text of a file. Raises Problems for invalid UTF-8 and control characters."""
     try:
         text = data.decode("utf-8")
     except UnicodeDecodeError as error:
@@ -122,8 +159,10 @@ def _syntax(error: Any, text: str) -> tuple[Mark, str]:
     found = opened if opened and problem == "could not find expected ':'" else error.problem_mark or opened
     mark = Mark(found.line + 1, found.column + 1) if found else Mark(1, 1)
     line = text.splitlines()[mark.line - 1] if mark.line <= len(text.splitlines()) else ""
-    if "'\\t'" in problem or re.match(r" *\t", line):
+    if re.match(r" *\t", line):
         return mark, "invalid YAML: a tab; indent with spaces"
+    if "'\\t'" in problem:
+        return mark, "invalid YAML: a tab; use a space here"
     if "\xa0" in line:
         return mark, "invalid YAML: a no-break space (U+00A0); use a normal space"
     if problem.endswith("but got '['") and re.search(r"\{.*[^\s\"',{}]\[[0-9]+-[0-9]+\]", line):

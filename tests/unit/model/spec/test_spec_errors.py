@@ -116,7 +116,7 @@ EDITS: list[tuple[str, str, list[Expected]]] = [
     ("{kind: lab}", "{kind: ssh, usr: x}", [at("2:23", "FILE-UNKNOWN-KEY", "'provider.usr'", "user?")]),
     ("feeds: [a, b]\n", "feeds: [a, b]\nfeeds: [c]\n", [at("4:1", "FILE-DUPLICATE-KEY", "'feeds'", "line 3")]),
     ("w1:", "? [w1]\n  :", [at("15:5", "FILE-UNSUPPORTED-YAML", "key")]),
-    ("  w1:", "  <<: {}\n  w1:", [at("15:3", "FILE-UNSUPPORTED-YAML", "merge")]),
+    ("  w1:", "  <<: a\n  w1:", [at("15:3", "FILE-SYNTAX", "merge")]),
     # values
     ("name: lab", "name: Lab", [at("1:7", "FILE-BAD-VALUE", "name", "'Lab'", "lower-case")]),
     ("name: lab", "name: lab-", [at("1:7", "FILE-BAD-VALUE", "name", "'lab-'", "lower-case")]),
@@ -151,7 +151,9 @@ EDITS: list[tuple[str, str, list[Expected]]] = [
     ),
     ("[compute]", "[controll]", [at("16:13", "FILE-UNKNOWN-NAME", "hosts.w1.roles[0]", "'controll'", "control?")]),
     ("[compute]", "[]", [at("16:12", "FILE-BAD-VALUE", "hosts.w1.roles", "empty")]),
-    ("[compute]", "compute", [at("16:12", "FILE-BAD-VALUE", "hosts.w1.roles", "'compute'", "list")]),
+    ("[compute]", "compute, control", [at("16:12", "FILE-BAD-VALUE", "hosts.w1.roles", "[compute, control]")]),
+    ("[compute]", "comptue", [at("16:12", "FILE-UNKNOWN-NAME", "hosts.w1.roles:", "compute?")]),
+    ("10.71.0.21", "FILL-IN", [at("17:28", "FILE-BAD-VALUE", "hosts.w1.networks.management", "FILL-IN")]),
     (
         "10.71.0.21",
         "10.71.0.256",
