@@ -47,7 +47,10 @@ class Located:
 def locate(cloud: Cloud, places: Places, accept: Mapping[str, str] | None = None) -> Sequence[Located]:
     """Run all checks; errors come first. `accept` maps codes to reasons, in addition to those in the cloud file."""
     accepted = {**cloud.accept, **(accept or {})}
-    return [Located(found, places.of(found.loc), accepted.get(found.code)) for found in run(Design(cloud))]
+    return [
+        Located(found, places.of(found.loc), accepted.get(found.code) if explain(found.code).builds else None)
+        for found in run(Design(cloud))
+    ]
 
 
 def refuse(cloud: Cloud, places: Places, accept: Collection[str]) -> None:

@@ -166,8 +166,7 @@ def test_explain_lists_and_explains_every_code(nines: Nines) -> None:
         assert "".join(known.why.split()) in "".join(output.out.split())
         assert (f"nines up --accept {code}" in output.out) == (known.severity == "error" and known.builds)
         assert ("not built" in output.out) == (not known.builds)
-        assert output.out.splitlines()[-2] == "accept:"
-        assert output.out.splitlines()[-1].startswith(f"  {code}: ")
+        assert (f"\naccept:\n  {code}: " in output.out) == known.builds
         body = output.out.splitlines()[1:]
         assert max(map(len, body)) <= 80, code
 

@@ -65,6 +65,12 @@ def test_accept_is_not_suggested_for_an_unsupported_design(nines: Nines, built: 
     assert "--accept" not in result.err
 
 
+def test_accept_does_not_allow_an_unsupported_design(nines: Nines, built: list[str], cloud: Path) -> None:
+    cloud.write_text(cloud.read_text().replace("services:\n", "services:\n  corosync: {tie_breaker: net1}\n"))
+    result = nines("up", str(cloud), *ACCEPTED, "--accept", "STRATEGY-UNSUPPORTED")
+    assert (result.code, result.codes, built) == (1, ["DESIGN-UNSUPPORTED"], [])
+
+
 def test_accepting_every_error_allows_the_build(nines: Nines, built: list[str], cloud: Path) -> None:
     result = nines("up", str(cloud), *ACCEPTED)
     assert (result.code, built) == (0, ["good"])

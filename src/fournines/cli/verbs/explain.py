@@ -35,7 +35,7 @@ def explain(
     wanted = code.upper()
     if finding := findings.get(wanted):
         _print(f"{finding.code} ({finding.severity})", finding.title, finding.why, finding.fix)
-        typer.echo(f"\n{_how_to_accept(finding)}\n\naccept:\n  {finding.code}: your reason")
+        typer.echo(f"\n{_how_to_accept(finding)}")
     elif other := others.get(wanted):
         _print(other.code, other.title, other.why, other.fix)
     else:
@@ -58,7 +58,8 @@ def _print(label: str, title: str, why: str, fix: str) -> None:
 
 def _how_to_accept(finding: Code) -> str:
     if not finding.builds:
-        return "Such a cloud is checked and predicted, but not built.\nTo accept the finding, add to the cloud file:"
+        return "Such a cloud is checked and predicted, but not built.\nThe finding cannot be accepted."
+    entry = f"add to the cloud file:\n\naccept:\n  {finding.code}: your reason"
     if finding.severity == "error":
-        return f"To build anyway, run nines up --accept {finding.code}\nor add to the cloud file:"
-    return "This finding does not block a build. To accept it, add to the cloud file:"
+        return f"To build anyway, run nines up --accept {finding.code}\nor {entry}"
+    return f"This finding does not block a build. To accept it, {entry}"

@@ -38,7 +38,7 @@ class Code:
     fix: str
     """The general remedy."""
     builds: bool = True
-    """Whether the cloud can be built once the finding is accepted. False for strategies that are only modelled."""
+    """False if a cloud with this finding cannot be built. The finding then cannot be accepted."""
 
     def found(
         self, subject: str, why: str, loc: tuple[str, ...] = (), *, fix: str = "", severity: Severity | None = None

@@ -50,11 +50,10 @@ EXTERNAL = Code(
     "STRATEGY-EXTERNAL",
     "note",
     "a service is operated externally",
-    "nines does not fence or measure an external service, does not build a cloud that connects to it, and predicts as "
-    "if it never failed. In reality, no dependent service is more available than it is: an SLO of 99.9 % allows "
-    "nearly nine hours of downtime a year, ten times as much as 99.99 %.",
+    "nines does not fence or measure an external service, and predicts as if it never failed. In reality, no "
+    "dependent service is more available than it is: an SLO of 99.9 % allows nearly nine hours of downtime a year, "
+    "ten times as much as 99.99 %.",
     "Ask its operator for its availability, failover time and recent outages, and run failure drills together.",
-    builds=False,
 )
 
 
@@ -67,8 +66,7 @@ class Strategies(Check):
             if placement.strategy.supervisor == "elsewhere":
                 yield EXTERNAL.found(
                     name,
-                    f"{name} is operated externally: predictions ignore its downtime, and nines does not build a cloud "
-                    f"that connects to it.{_client_impact(design, name)}",
+                    f"{name} is operated externally: predictions ignore its downtime.{_client_impact(design, name)}",
                     ("services", name, "strategy"),
                     fix=f"ask the operator of {name} for its availability and failover time",
                 )

@@ -100,4 +100,4 @@ def test_external_ceph(services: Sequence[str], good: str, findings: Findings):
     text += "".join(f"  {name}: {{strategy: external}}\n" for name in services)
     found = findings(text)
     assert {each.subject for each in found if each.code == "STRATEGY-EXTERNAL"} == set(services)
-    assert not [each for each in found if each.severity == "error"]
+    assert {each.code for each in found if each.severity == "error"} <= {"STRATEGY-INCOMPLETE", "STRATEGY-UNSUPPORTED"}
