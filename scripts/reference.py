@@ -17,9 +17,9 @@ import sys
 import textwrap
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args, get_origin
 
 import typer
 from pydantic import BaseModel
@@ -107,6 +107,9 @@ def _values(node: Schema) -> Schema | None:
     return values if isinstance(values, dict) else None
 
 
+_FORMATS = {"ipv4": "address", "ipv4network": "CIDR", "ipv6": "IPv6 address", "ipv6network": "IPv6 CIDR"}
+
+
 def _type(node: Schema) -> str:
     """A short name for a node's type, with its limits."""
     node = _alternatives(node)[0]
@@ -116,11 +119,13 @@ def _type(node: Schema) -> str:
         return _spans(node.get("enum") or [node["const"]])
     if "prefixItems" in node:
         return "pair"
+    if "type" not in node:
+        return "any"
     if node["type"] == "array":
         return f"list of {_spans(node['items']['enum'])}" if "enum" in node["items"] else "list"
     if node["type"] in ("integer", "number"):
         return f"{node['type']} {_limits(node)}".strip()
-    return {"ipv4": "address", "ipv4network": "CIDR"}.get(node.get("format", ""), node["type"])
+    return _FORMATS.get(node.get("format", ""), node["type"])
 
 
 def _limits(node: Schema) -> str:
@@ -152,41 +157,96 @@ def key_table(path: str, model: Schema, docstrings: Mapping[str, str] | None = N
     return table(("Key", "Type", "Default", "Description"), rows)
 
 
-def _sections(path: str, model: Schema, definitions: Schema) -> Iterator[str]:
-    """A section for each model nested in this one, depth first."""
-    for name, node in model["properties"].items():
-        here = f"{path}.{name}".lstrip(".")
-        if here in ("services", "rates"):
-            continue
-        if values := _values(node):
-            node, here = values, f"{here}.NAME"
-        references = [each["$ref"] for each in _alternatives(node) if "$ref" in each]
-        if references:
-            yield f"{'###' if path else '##'} `{here}`"
-        for reference in references:
-            nested = definitions[reference.rpartition("/")[2]]
-            yield _one_line(nested["description"])
-            yield key_table(here, nested)
-            yield from _sections(here, nested, definitions)
+def _nested(node: Schema, path: str) -> Iterator[tuple[str, str]]:
+    """The key path and the name of each model in a node, also inside maps and lists."""
+    for each in _alternatives(node):
+        if "$ref" in each:
+            yield path, each["$ref"].rpartition("/")[2]
+        elif values := _values(each):
+            yield from _nested(values, f"{path}.NAME")
+        elif "items" in each:
+            yield from _nested(each["items"], f"{path}[]")
 
 
-# cloud-file.md, with timers.md and rates.md: together they would exceed the size limit of a page
+Docstrings = Mapping[str, Mapping[str, str]]
+"""Model's name -> key -> description, for models whose schema has none."""
+
+
+def _sections(path: str, keys: Schema, definitions: Schema, docstrings: Docstrings | None = None) -> Iterator[str]:
+    """A section for each model nested in these keys, depth first."""
+    for name, node in keys.items():
+        models = list(_nested(node, f"{path}.{name}".lstrip(".")))
+        for index, (here, title) in enumerate(models):
+            nested = definitions[title]
+            if "properties" not in nested:
+                continue
+            if index == 0:
+                yield f"{'###' if path else '##'} `{here}`"
+            if "description" in nested:
+                yield _one_line(nested["description"])
+            yield key_table(here, nested, (docstrings or {}).get(title))
+            yield from _sections(here, nested["properties"], definitions, docstrings)
+
+
+def _option_docstrings(annotation: Any) -> dict[str, Mapping[str, str]]:
+    """The `Docstrings` of every model in a type."""
+    found: dict[str, Mapping[str, str]] = {}
+    inner = get_args(annotation)
+    if get_origin(annotation) is None and isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        found[annotation.__name__] = _docstrings(annotation)
+        inner = tuple(field.annotation for field in annotation.model_fields.values())
+    for each in inner:
+        found |= _option_docstrings(each)
+    return found
+
+
+# The cloud file. One page would exceed the size limit.
+
+_ELSEWHERE = {
+    "networks": "networks.md",
+    "physical_networks": "networks.md",
+    "provider_networks": "networks.md",
+    "public": "networks.md",
+    "hosts": "hosts.md",
+    "services": "services.md",
+    "timers": "timers.md",
+    "rates": "rates.md",
+}
+"""Top-level key -> its page, unless that is cloud-file.md."""
+
+
+def _spec_sections(page: str | None) -> Iterator[str]:
+    schema = Spec.model_json_schema()
+    keys = {name: node for name, node in schema["properties"].items() if _ELSEWHERE.get(name) == page}
+    return _sections("", keys, schema["$defs"])
 
 
 def cloud_file() -> Iterator[str]:
-    schema = Spec.model_json_schema()
     yield "# Cloud file"
     yield (
-        "Every key of the YAML file that describes a cloud. `nines schema` prints a JSON Schema for editors. An empty "
+        "The keys of the YAML file that describes a cloud. `nines schema` prints a JSON Schema for editors. An empty "
         "default means that the key is unset or empty, or that its description gives the default."
     )
-    yield key_table("", schema)
-    yield from _sections("", schema, schema["$defs"])
-    yield from _services()
-    yield "## `timers`"
-    yield "See [Timers](timers.md), with the defaults for a lab and for real hosts."
-    yield "## `rates`"
-    yield "See [Failure rates](rates.md)."
+    links = (f"[`{key}`]({page})" for key, page in _ELSEWHERE.items())
+    yield f"Other pages have the keys below {', '.join(links)}."
+    yield (
+        "Anchors, aliases and merge keys (`<<: *bmc`) work. Top-level keys that begin with `x-` are ignored, and can "
+        "hold anchors. A list of one value needs no brackets, and `sla` may end with `%`. YAML tags are rejected."
+    )
+    yield key_table("", Spec.model_json_schema())
+    yield from _spec_sections(None)
+
+
+def network_keys() -> Iterator[str]:
+    yield "# Networks"
+    yield "The keys of a [cloud file](cloud-file.md) for networks and the public name."
+    yield from _spec_sections("networks.md")
+
+
+def host_keys() -> Iterator[str]:
+    yield "# Hosts"
+    yield "The keys under `hosts` in a [cloud file](cloud-file.md)."
+    yield from _spec_sections("hosts.md")
 
 
 def _strategies(service: Service) -> str:
@@ -200,17 +260,42 @@ def _service_facts(service: Service) -> str:
     return f"Role: {', '.join(service.roles)}. Strategy: {_strategies(service)}.{limit}"
 
 
-def _services() -> Iterator[str]:
-    yield "## `services`"
+_FAMILIES = {"services-openstack.md": "OpenStack services", "services-infrastructure.md": "Infrastructure services"}
+
+
+def service_page(service: Service) -> str:
+    openstack = type(service).__module__.split(".")[2] in ("openstack", "instance_ha")
+    return "services-openstack.md" if openstack else "services-infrastructure.md"
+
+
+def service_index() -> Iterator[str]:
+    yield "# Services"
+    yield "The keys under `services` in a [cloud file](cloud-file.md)."
+    yield from _spec_sections("services.md")
+    for page, title in _FAMILIES.items():
+        names = (name for name, service in catalogue().items() if service_page(service) == page)
+        yield f"## {title}"
+        yield ", ".join(f"[`{name}`]({page}#services{name})" for name in names)
+
+
+def service_keys(page: str) -> Iterator[str]:
+    yield f"# {_FAMILIES[page]}"
     yield (
-        "Each service takes `strategy` and the options below. The first strategy is the default. Those in parentheses "
-        "can be checked and predicted, but not deployed."
+        "Each [service](services.md) takes `strategy` and the options below. The first strategy is the default. Those "
+        "in parentheses can be checked and predicted, but not deployed."
     )
     for name, service in catalogue().items():
-        yield f"### `services.{name}`"
-        yield _service_facts(service)
-        if service.options.model_fields:
-            yield key_table(f"services.{name}", service.options.model_json_schema(), _docstrings(service.options))
+        if service_page(service) == page:
+            yield f"## `services.{name}`"
+            yield _service_facts(service)
+            yield from option_tables(f"services.{name}", service.options)
+
+
+def option_tables(path: str, options: type[BaseModel]) -> Iterator[str]:
+    if options.model_fields:
+        schema = options.model_json_schema()
+        yield key_table(path, schema, _docstrings(options))
+        yield from _sections(path, schema["properties"], schema.get("$defs", {}), _option_docstrings(options))
 
 
 def timer_keys() -> Iterator[str]:
@@ -336,31 +421,39 @@ def _classes() -> Iterator[str]:
     )
 
 
-# codes.md
+# codes.md and findings.md
 
 
 def code_list() -> Iterator[str]:
     yield "# Codes"
     yield (
         "`nines explain CODE` gives the cause and the remedy. A code is never renamed or reused, while messages may "
-        "change."
+        "change. These are the codes of errors and status lines; `nines check` has [its own](findings.md)."
     )
-    yield "## Errors and status lines"
     yield "An error ends with a `code:` line. `nines status` prints the code in brackets after each problem."
     yield table(("Code", "Meaning"), ((f"`{each.code}`", each.title) for each in codes.catalogue().values()))
-    yield "## Findings"
+
+
+def finding_list() -> Iterator[str]:
+    yield "# Findings"
     yield "`nines check` reports these. An unaccepted error blocks `nines up`. Some severities depend on the cloud."
+    yield "`nines explain CODE` gives the cause and the remedy. Errors and status lines have [other codes](codes.md)."
     findings = checks.codes().values()
     yield table(("Code", "Severity", "Meaning"), ((f"`{each.code}`", each.severity, each.title) for each in findings))
 
 
 PAGES: Mapping[str, Callable[[], Iterable[str]]] = {
     "cloud-file.md": cloud_file,
+    "networks.md": network_keys,
+    "hosts.md": host_keys,
+    "services.md": service_index,
+    **{page: partial(service_keys, page) for page in _FAMILIES},
     "timers.md": timer_keys,
     "rates.md": rate_keys,
     "cli.md": command_line,
     "budgets.md": budget_tables,
     "codes.md": code_list,
+    "findings.md": finding_list,
 }
 
 

@@ -49,12 +49,12 @@ def test_check_lists_stale_and_missing_pages_and_writes_nothing(tmp_path, capsys
 
 def test_every_key_of_the_schema_is_listed():
     schema = json_schema_of(catalogue())
-    listed = first_cells(reference.render("cloud-file.md") + reference.render("rates.md"))
+    listed = first_cells("".join(map(reference.render, reference.PAGES)))
     for model in (schema, *schema["$defs"].values()):
         assert set(model["properties"]) - listed <= {"strategy"}, model["title"]
     assert set(schema["properties"]["timers"]["properties"]) <= first_cells(reference.render("timers.md"))
     for name, service in schema["properties"]["services"]["properties"].items():
-        text = section("cloud-file.md", f"`services.{name}`")
+        text = section(reference.service_page(catalogue()[name]), f"`services.{name}`")
         assert set(service["properties"]) - first_cells(text) == {"strategy"}, name
         assert all(f"`{strategy}`" in text for strategy in service["properties"]["strategy"]["enum"]), name
 
@@ -68,6 +68,24 @@ class Incomplete(Options):
 def test_a_key_without_a_description_is_an_error():
     with pytest.raises(reference.UndescribedError, match=r"services\.example\.bare"):
         reference.key_table("services.example", Incomplete.model_json_schema(), reference._docstrings(Incomplete))
+
+
+class Directory(Options):
+    url: str
+    """The server."""
+
+
+class Nested(Options):
+    named: dict[str, Directory | None]
+    """By name."""
+    listed: tuple[Directory, ...]
+    """In order."""
+
+
+def test_nested_options_have_sections():
+    text = "\n".join(reference.option_tables("services.example", Nested))
+    assert re.findall(r"### `(.+)`", text) == ["services.example.named.NAME", "services.example.listed[]"]
+    assert text.count("| `url` | string | required | The server. |") == 2
 
 
 def test_every_verb_and_flag_is_listed():
@@ -87,4 +105,5 @@ def test_every_fault_has_a_class():
 
 
 def test_every_code_is_listed():
-    assert first_cells(reference.render("codes.md")) - {"Code"} == {*codes.catalogue(), *checks.codes()}
+    assert first_cells(reference.render("codes.md")) - {"Code"} == {*codes.catalogue()}
+    assert first_cells(reference.render("findings.md")) - {"Code"} == {*checks.codes()}
