@@ -17,6 +17,7 @@ from typing import Annotated
 import typer
 
 from fournines import __version__
+from fournines.bundled import MANUAL
 from fournines.cli import verbs
 from fournines.errors import NinesError
 
@@ -43,16 +44,17 @@ def application(only: str | None = None) -> typer.Typer:
 
     If `only` names a verb, the others are not imported: that would take as long as checking a small cloud.
     """
+    names = [each.name for each in pkgutil.iter_modules(verbs.__path__)]
     app = typer.Typer(
         name="nines",
-        add_completion=False,
+        add_completion=only not in names,
+        epilog=f"\b\nThe manual (docs/) is in {MANUAL}",
         no_args_is_help=True,
         rich_markup_mode=None,
         pretty_exceptions_enable=False,
         context_settings={"help_option_names": ["-h", "--help"]},
     )
     app.callback()(_nines)
-    names = [each.name for each in pkgutil.iter_modules(verbs.__path__)]
     for name in [only] if only in names else names:
         module = importlib.import_module(f"{verbs.__name__}.{name}")
         settings: dict[str, object] = getattr(module, "CONTEXT", {})

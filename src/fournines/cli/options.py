@@ -6,10 +6,14 @@ from typing import Annotated, Any, Literal
 
 import typer
 
-_HELP = "Cloud file, or the name of one in clouds/ [default: $NINES_CLOUD or lab]."
+from fournines.cli import completion
 
-CloudArgument = Annotated[str | None, typer.Argument(help=_HELP, show_default=False)]
-CloudOption = Annotated[str | None, typer.Option("--cloud", "-c", metavar="CLOUD", help=_HELP)]
+_HELP = "Cloud file, or the name of one in clouds/ or of an example [default: $NINES_CLOUD or lab]."
+
+CloudArgument = Annotated[str | None, typer.Argument(help=_HELP, show_default=False, autocompletion=completion.clouds)]
+CloudOption = Annotated[
+    str | None, typer.Option("--cloud", "-c", metavar="CLOUD", help=_HELP, autocompletion=completion.clouds)
+]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print one JSON document; progress goes to standard error.")]
 
 ConnectionsOption = Annotated[

@@ -6,13 +6,15 @@ import difflib
 import os
 from pathlib import Path
 
+from fournines.bundled import EXAMPLES
 from fournines.errors import SpecError
 
-_CHECKOUT = Path(__file__).resolve().parents[3]
+OWN = Path("clouds")
+"""The operator's cloud files, relative to the working directory."""
 
 
 def find_cloud(name_or_path: str | None = None) -> Path:
-    """Use a path (with a slash or .yaml) as given; look up a bare name in `./clouds/`, then in the checkout's.
+    """Use a path (with a slash or .yaml) as given; look up a bare name in `./clouds/`, then among the examples.
 
     None means $NINES_CLOUD, else `lab`. Raises SpecError, suggesting a similar name, if the file does not exist.
     """
@@ -22,12 +24,12 @@ def find_cloud(name_or_path: str | None = None) -> Path:
         folders = [path.parent]
         candidates = [path]
     else:
-        folders = list(dict.fromkeys([Path("clouds"), _CHECKOUT / "clouds"]))
+        folders = [OWN, EXAMPLES]
         candidates = [folder / f"{wanted}.yaml" for folder in folders]
     for candidate in candidates:
         if _exists(candidate):
             return candidate
-    available = sorted({file.stem for folder in folders for file in _files(folder)})
+    available = cloud_names(*folders)
     stem = Path(wanted).stem
     prefixed = [name for name in available if stem and name.startswith(stem)]
     near = prefixed or difflib.get_close_matches(stem, available, n=1, cutoff=0.5)
@@ -36,6 +38,11 @@ def find_cloud(name_or_path: str | None = None) -> Path:
     searched = " and ".join(str(folder) for folder in folders)
     message = f"no cloud file {wanted!r}{source} in {searched}" + (f"; {hint}" if hint else "")
     raise SpecError(message, "give a path, or the name of a file in clouds/", code="FILE-NOT-FOUND")
+
+
+def cloud_names(*folders: Path) -> list[str]:
+    """The names of the cloud files in these folders, sorted."""
+    return sorted({file.stem for folder in folders for file in _files(folder)})
 
 
 def _exists(path: Path) -> bool:

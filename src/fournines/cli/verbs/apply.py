@@ -5,6 +5,7 @@ from typing import Annotated
 
 import typer
 
+from fournines.cli import completion
 from fournines.cli.options import CloudArgument, CloudOption, JsonOption, WipeOption, either
 
 
@@ -16,6 +17,7 @@ def apply(
         list[str] | None,
         typer.Option(
             metavar="HOST",
+            autocompletion=completion.hosts,
             help="Skip this dead host; a later apply updates it. Repeatable.",
             show_default=False,
         ),

@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from fournines.cli import completion
 from fournines.cli.options import CloudOption, ConnectionsOption, JsonOption, ProbeOption, speed_option
 
 
@@ -20,6 +21,7 @@ def drill(
             "--target",
             "-t",
             metavar="TARGET",
+            autocompletion=completion.hosts,
             help="A host, vip, writer, or a selector such as storage:2 or rabbitmq:minority. Some faults have a "
             "default.",
         ),

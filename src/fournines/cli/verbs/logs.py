@@ -5,11 +5,12 @@ from typing import Annotated
 
 import typer
 
+from fournines.cli import completion
 from fournines.cli.options import CloudOption
 
 
 def logs(
-    host: Annotated[str, typer.Argument(help="A host of the cloud, such as c1.")],
+    host: Annotated[str, typer.Argument(help="A host of the cloud, such as c1.", autocompletion=completion.hosts)],
     service: Annotated[str | None, typer.Argument(help="A service, such as galera [default: all].")] = None,
     follow: Annotated[bool, typer.Option("--follow", "-f", help="Keep printing new lines until Ctrl-C.")] = False,
     lines: Annotated[int, typer.Option("--lines", "-n", metavar="N", min=0, help="Print the last N lines.")] = 100,

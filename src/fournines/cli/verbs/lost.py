@@ -6,13 +6,18 @@ from typing import Annotated
 
 import typer
 
+from fournines.cli import completion
 from fournines.cli.options import CloudOption, JsonOption
 
 
 def lost(
     hosts: Annotated[
         list[str],
-        typer.Argument(metavar="HOST", help="Controllers or compute hosts that are powered off and will stay off."),
+        typer.Argument(
+            metavar="HOST",
+            help="Controllers or compute hosts that are powered off and will stay off.",
+            autocompletion=completion.hosts,
+        ),
     ],
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation on a terminal.")] = False,
     cloud: CloudOption = None,

@@ -5,12 +5,18 @@ from typing import Annotated
 
 import typer
 
+from fournines.cli import completion
 from fournines.cli.options import CloudOption, JsonOption
 
 
 def maintain(
     host: Annotated[
-        str | None, typer.Argument(help="The host. Omit it to list the hosts in maintenance.", show_default=False)
+        str | None,
+        typer.Argument(
+            help="The host. Omit it to list the hosts in maintenance.",
+            show_default=False,
+            autocompletion=completion.hosts,
+        ),
     ] = None,
     done: Annotated[bool, typer.Option("--done", help="Return the host to service.")] = False,
     cloud: CloudOption = None,

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from fournines.cli import completion
 from fournines.cli.options import CloudOption, JsonOption
 
 
@@ -19,7 +20,10 @@ def power(
     action: Annotated[
         Action, typer.Argument(metavar="on|off|status", help="What to do; see above.", show_default=False)
     ],
-    host: Annotated[str, typer.Argument(help="A host of the cloud, such as g1.", show_default=False)],
+    host: Annotated[
+        str,
+        typer.Argument(help="A host of the cloud, such as g1.", show_default=False, autocompletion=completion.hosts),
+    ],
     force: Annotated[bool, typer.Option("--force", help="Power off a host that is not in maintenance.")] = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,

@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fournines.cli import completion
 from fournines.cli.options import CloudOption, JsonOption, SetOption
 
 if TYPE_CHECKING:
+    from fournines.cli.clouds import Places
     from fournines.design.predict.prediction import Prediction
     from fournines.model import Cloud
 
@@ -19,7 +21,9 @@ def predict(
     clouds: Annotated[
         list[str] | None,
         typer.Argument(
-            help="Cloud file or name [default: $NINES_CLOUD or lab]; give two to compare.", show_default=False
+            help="Cloud file or name [default: $NINES_CLOUD or lab]; give two to compare.",
+            show_default=False,
+            autocompletion=completion.clouds,
         ),
     ] = None,
     cloud_option: CloudOption = None,
@@ -74,9 +78,11 @@ def predict(
     from fournines.design.predict import report
 
     width = min(shutil.get_terminal_size().columns, 120)
-    designs = [load_located(name)[0] for name in names]
+    loaded = [load_located(name) for name in names]
     if changes:
-        designs.append(load_located(names[0], changes)[0])
+        loaded.append(load_located(names[0], changes))
+    _warn_about_slo(loaded)
+    designs = [design for design, _ in loaded]
     cloud = designs[-1]
     if rates:
         from fournines.design.predict.rates import rates as known
@@ -107,6 +113,20 @@ def predict(
     if service is not None and len(found) == 1:
         lines += ["", *report.importance(found[0][0], width), "", *_sensitivity(found[0][0], width)]
     typer.echo("\n".join(lines))
+
+
+def _warn_about_slo(loaded: list[tuple[Cloud, Places]]) -> None:
+    from fournines.design.checks import Design
+    from fournines.design.checks.slo import Slo
+
+    warnings = (
+        f"{places.of(found.loc)}: warning {found.code}: {found.why} {found.fix}"
+        for cloud, places in loaded
+        for found in Slo().check(Design(cloud))
+        if found.code not in cloud.accept
+    )
+    for warning in dict.fromkeys(warnings):
+        typer.echo(warning, err=True)
 
 
 def _predictions(cloud: Cloud, service: str | None, years: int, seed: int) -> list[Prediction]:

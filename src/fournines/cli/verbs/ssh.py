@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from fournines.cli import completion
 from fournines.cli.options import CloudOption
 
 # Everything after the host belongs to the remote command, including options.
@@ -13,7 +14,7 @@ CONTEXT = {"allow_interspersed_args": False}
 
 
 def ssh(
-    host: Annotated[str, typer.Argument(help="A host of the cloud, such as c1.")],
+    host: Annotated[str, typer.Argument(help="A host of the cloud, such as c1.", autocompletion=completion.hosts)],
     command: Annotated[
         list[str] | None,
         typer.Argument(help="The command [default: a login shell]. A single argument is run by a shell, as with ssh."),
