@@ -24,8 +24,14 @@ nova_api.aggregate_hosts (aggregate_id, host)
 nova_api.aggregate_metadata (aggregate_id, key, value)
 neutron.agents (id, host, `binary`, heartbeat_timestamp, admin_state_up)
 neutron.routerl3agentbindings (router_id, l3_agent_id)
-neutron.networks (id, mtu)
-neutron.networksegments (network_id, network_type)
+neutron.networks (id, mtu, name, project_id, standard_attr_id)
+neutron.networksegments (network_id, network_type, id, physical_network, segmentation_id)
+neutron.standardattributes (id, description)
+neutron.subnets (id, network_id, standard_attr_id, project_id, name, cidr, ip_version)
+neutron.ports (id, network_id, device_owner)
+neutron.ipallocations (subnet_id, port_id)
+neutron.ml2_port_binding_levels (port_id, segment_id, driver)
+keystone.project (id, name, domain_id)
 cinder.volumes (host, cluster_name, deleted)
 """
 NOW, LONG_AGO = "9999-01-01", "2020-01-01"
@@ -35,7 +41,7 @@ NOW, LONG_AGO = "9999-01-01", "2020-01-01"
 def database() -> Iterator[sqlite3.Connection]:
     made = sqlite3.connect(":memory:")
     made.create_function("CONCAT", -1, lambda *parts: "".join(map(str, parts)))
-    for schema in ("nova", "nova_api", "neutron", "cinder"):
+    for schema in ("nova", "nova_api", "neutron", "cinder", "keystone"):
         made.execute(f"ATTACH ':memory:' AS {schema}")
     for table in TABLES.strip().splitlines():
         made.execute(f"CREATE TABLE {table}")
@@ -99,8 +105,11 @@ def test_routers_on_a_removed_host(cloud: Cloud, vault: Vault, database: sqlite3
 
 def test_networks_whose_mtu_would_be_too_large(cloud: Cloud, vault: Vault, database: sqlite3.Connection) -> None:
     large = [("a", cloud.networks["tunnel"].mtu - 50), ("flat", 9000)]
-    database.executemany("INSERT INTO neutron.networks VALUES (?, ?)", large)
-    database.executemany("INSERT INTO neutron.networksegments VALUES (?, ?)", [("a", "vxlan"), ("flat", "flat")])
+    database.executemany("INSERT INTO neutron.networks (id, mtu) VALUES (?, ?)", large)
+    database.executemany(
+        "INSERT INTO neutron.networksegments (network_id, network_type) VALUES (?, ?)",
+        [("a", "vxlan"), ("flat", "flat")],
+    )
     assert found(cloud, vault, database, "neutron") == []
     smaller = replace(cloud.networks["tunnel"], mtu=1400)
     changed = replace(cloud, networks={**cloud.networks, "tunnel": smaller})

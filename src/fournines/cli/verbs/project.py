@@ -19,6 +19,10 @@ def project(
     cidr: Annotated[
         str, typer.Option("--cidr", metavar="CIDR", help="The addresses of its network.")
     ] = "192.168.0.0/24",
+    external: Annotated[
+        str | None,
+        typer.Option("--external", metavar="NETWORK", help="The external network of a new router. Default: the first."),
+    ] = None,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -29,7 +33,9 @@ def project(
     """
     from fournines.cli.clouds import load
     from fournines.cli.progress import watch
+    from fournines.clients.start.external import choose
     from fournines.clients.start.project import NAME, add
+    from fournines.errors import NinesError
     from fournines.state import State
 
     if not NAME.fullmatch(name):
@@ -42,9 +48,14 @@ def project(
     if network.prefixlen > _LONGEST_PREFIX:
         raise typer.BadParameter(f"{cidr} is too small; use /{_LONGEST_PREFIX} or larger", param_hint="--cidr")
     resolved = load(cloud)
+    if external is not None:
+        try:
+            choose(resolved, external)
+        except NinesError as error:
+            raise typer.BadParameter(f"{error.message}; {error.remedy}", param_hint="--external") from error
     state = State(resolved.name)
     with state.lock("project add"), watch(f"project add {name}") as observer:
-        added = add(resolved, state, name, network, observer)
+        added = add(resolved, state, name, network, observer, external)
     if as_json:
         typer.echo(json.dumps(asdict(added) | {"cloud": resolved.name}, default=str))
         return

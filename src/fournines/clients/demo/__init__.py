@@ -16,4 +16,4 @@ ROLES: Final[tuple[Role, ...]] = ("compute", "network", "storage")
 
 def possible(cloud: Cloud) -> bool:
     """Whether the cloud can run the demo guest."""
-    return all(cloud.having(role) for role in ROLES)
+    return all(cloud.having(role) for role in ROLES) and cloud.floating_network is not None

@@ -42,7 +42,8 @@ def build(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND) 
     """Raises NinesError if the cloud cannot run guests, and WaitError on an API error or a timeout."""
     if not possible(cloud):
         raise NinesError(
-            f"the cloud {cloud.name} cannot run guests: that needs hosts with the roles {', '.join(ROLES)}",
+            f"the cloud {cloud.name} cannot run guests: that needs hosts with the roles {', '.join(ROLES)}, "
+            "and an external network",
             "use a cloud file that has them, such as clouds/lab.yaml",
             code="DEMO-UNSUPPORTED",
         )

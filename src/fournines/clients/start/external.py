@@ -1,36 +1,44 @@
-"""The external network, as the cloud file declares it."""
+"""The external networks, as the cloud file declares them."""
 
 from __future__ import annotations
 
-from fournines.clients.demo.pool import floating
+from typing import Any
+
 from fournines.clients.verify.client import Client
-from fournines.model.names import EXTERNAL
+from fournines.errors import NinesError
+from fournines.model.cloud import Cloud
+from fournines.model.networks import ProviderNetwork
+from fournines.services.openstack.neutron import provider_networks
 
 
-def ensure(at: Client, description: str = "") -> str:
-    """Create the network and its subnet if they are missing, and return the network's ID. Existing ones are left alone.
+def choose(cloud: Cloud, name: str | None = None) -> ProviderNetwork:
+    """The external network of that name, by default the first. Raises NinesError if there is none."""
+    known = {each.name: each for each in cloud.provider_networks.values() if each.external}
+    if found := cloud.floating_network if name is None else known.get(name):
+        return found
+    raise NinesError(
+        f"the cloud {cloud.name} has no external network{'' if name is None else f' {name!r}'}",
+        f"choose from {', '.join(known)}" if known else "declare networks.external, or one under provider_networks",
+        code="FILE-UNKNOWN-NAME",
+    )
 
-    The subnet has DHCP only if guests can attach to it directly: each DHCP agent takes an address of the pool.
+
+def ensure(at: Client, description: str = "", name: str | None = None) -> str:
+    """Create the network and its subnets if they are missing, and return its ID. Existing ones are left alone.
+
+    `description` is for the network of `networks.external`: the others are marked as belonging to the cloud file.
     """
     neutron, cloud = at.sdk.network, at.cloud
+    declared = choose(cloud, name)
+    body = provider_networks.network_body(cloud, declared)
+    if not provider_networks.maintained(cloud, declared):
+        body["description"] = description
     # By the flag too: any project may give one of its own networks this name.
-    network = next(neutron.networks(name=EXTERNAL, is_router_external=True), None) or neutron.create_network(
-        name=EXTERNAL,
-        description=description,
-        is_router_external=True,
-        provider_network_type="flat",
-        provider_physical_network=EXTERNAL,
-    )
-    if not list(neutron.subnets(network_id=network.id)):
-        declared = cloud.networks[EXTERNAL]
-        first, last = floating(cloud)
-        neutron.create_subnet(
-            network_id=network.id,
-            name=EXTERNAL,
-            ip_version=4,
-            cidr=str(declared.cidr),
-            gateway_ip=str(declared.gateway) if declared.gateway else None,
-            is_dhcp_enabled=any(EXTERNAL in host.addresses for host in cloud.having("compute")),
-            allocation_pools=[{"start": str(first), "end": str(last)}],
-        )
+    network: Any = next(neutron.networks(name=declared.name, is_router_external=True), None)
+    network = network or neutron.create_network(**body)
+    versions = {subnet.ip_version for subnet in neutron.subnets(network_id=network.id)}
+    if 4 not in versions:
+        neutron.create_subnet(network_id=network.id, **provider_networks.subnet_body(cloud, declared))
+    if 6 not in versions and (subnet := provider_networks.subnet6_body(declared)):
+        neutron.create_subnet(network_id=network.id, **subnet)
     return network.id

@@ -21,7 +21,6 @@ from fournines.deploy import clouds_yaml
 from fournines.errors import NinesError, WaitError
 from fournines.events import Event, Observer
 from fournines.model.cloud import Cloud
-from fournines.model.names import EXTERNAL
 from fournines.state import State, write_private
 
 NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,63}")
@@ -38,15 +37,18 @@ class Project:
     id: str
     clouds_yaml: Path
     cidr: str | None
-    """Of its network; None in a cloud without network hosts."""
+    """Of its network; None in a cloud without network hosts or an external network."""
 
 
-def add(cloud: Cloud, state: State, name: str, cidr: IPv4Network, observer: Observer) -> Project:
+def add(
+    cloud: Cloud, state: State, name: str, cidr: IPv4Network, observer: Observer, external_network: str | None = None
+) -> Project:
     """Create what the project lacks. `name` must match `NAME`. Raises NinesError if it is taken, else WaitError."""
-    routed = bool(cloud.having("network"))
-    if routed and cidr.overlaps(cloud.networks[EXTERNAL].cidr):
+    routed = cloud.having("network") and cloud.floating_network
+    uplink = external.choose(cloud, external_network) if routed else None
+    if uplink and cidr.overlaps(uplink.cidr):
         raise NinesError(
-            f"{cidr} overlaps the external network {cloud.networks[EXTERNAL].cidr}",
+            f"{cidr} overlaps the external network {uplink.cidr}",
             "choose another range with --cidr",
             code="PROJECT-CIDR-OVERLAP",
         )
@@ -56,7 +58,7 @@ def add(cloud: Cloud, state: State, name: str, cidr: IPv4Network, observer: Obse
     try:
         project, file = _account(at, state, name)
         observer(Event("note", _STAGE, "a project and a user"))
-        found = _network(at, project, name, cidr) if routed else None
+        found = _network(at, project, name, cidr, uplink.name) if uplink else None
     except failures() as error:
         text = " ".join(str(error).split())[:400]
         raise WaitError(
@@ -110,7 +112,7 @@ def _write_files(cloud: Cloud, state: State, file: Path, name: str, password: st
     write_private(file, clouds_yaml.render_customer(cloud, name, password, authority))
 
 
-def _network(at: Client, project: str, name: str, cidr: IPv4Network) -> str:
+def _network(at: Client, project: str, name: str, cidr: IPv4Network, uplink: str) -> str:
     """Returns the subnet's CIDR."""
     neutron = at.sdk.network
     own = {"name": name, "project_id": project}
@@ -119,7 +121,7 @@ def _network(at: Client, project: str, name: str, cidr: IPv4Network) -> str:
         **own, network_id=network.id, ip_version=4, cidr=str(cidr)
     )
     router: Any = next(neutron.routers(**own), None) or neutron.create_router(
-        **own, external_gateway_info={"network_id": external.ensure(at)}
+        **own, external_gateway_info={"network_id": external.ensure(at, name=uplink)}
     )
     if not list(neutron.ports(device_id=router.id, network_id=network.id)):
         neutron.add_interface_to_router(router, subnet_id=subnet.id)

@@ -11,7 +11,6 @@ from typing import Any
 from fournines.clients.tempest.features import Features, has_guests, has_volumes
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
-from fournines.model.names import EXTERNAL
 from fournines.services.render import ini
 
 Value = str | int | bool | tuple[str, ...]
@@ -39,7 +38,8 @@ class Fixtures:
 def private_ranges(cloud: Cloud) -> tuple[IPv4Network, IPv4Network]:
     """Two /16 ranges that overlap no network of the cloud: for the tests' subnets, and for the shared one."""
     candidates = [*(f"10.{n}.0.0/16" for n in range(100, 256)), *(f"172.{n}.0.0/16" for n in range(16, 32))]
-    used = [network.cidr for network in cloud.networks.values()]
+    used = [subnet.cidr for network in cloud.networks.values() for subnet in network.subnets]
+    used += [network.cidr for network in cloud.provider_networks.values()]
     free = [each for each in map(IPv4Network, candidates) if not any(map(each.overlaps, used))]
     if len(free) < 2:
         raise NinesError(
@@ -145,8 +145,8 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
     if "horizon" in services:
         # Django compares the Referer with the Host header, and a redirect drops the default port from the latter.
         found["dashboard"] = {"dashboard_url": cloud.url("horizon").removesuffix(":443") + "/"}
-    if fixtures.external_network:
-        found["network"]["floating_network_name"] = EXTERNAL
+    if fixtures.external_network and cloud.floating_network:
+        found["network"]["floating_network_name"] = cloud.floating_network.name
     if fixtures.shared_network:
         found["compute"]["fixed_network_name"] = fixtures.shared_network
     found["compute"].update(zip(("flavor_ref", "flavor_ref_alt"), fixtures.flavors, strict=False))

@@ -7,7 +7,6 @@ from typing import Any
 
 from fournines.clients.tempest.api import Api
 from fournines.model.cloud import Cloud
-from fournines.model.names import EXTERNAL
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,7 +23,7 @@ class Features:
 
 # These follow the cloud file and not the daemons' state: a service that is down must fail its tests, not skip them.
 def has_external_network(cloud: Cloud) -> bool:
-    return "neutron" in cloud.services and EXTERNAL in cloud.networks and bool(cloud.having("network"))
+    return "neutron" in cloud.services and cloud.floating_network is not None and bool(cloud.having("network"))
 
 
 def has_guests(cloud: Cloud) -> bool:

@@ -6,6 +6,10 @@ import sys
 from pathlib import Path
 
 INTERFACES = Path("/sys/class/net")
+OWN_PORTS = "nines-"
+"""Name prefix of the bridge ports that we create. They lead to no cable."""
+VXLAN_VETH = f"{OWN_PORTS}vxlan"
+"""The only port of a bridge that is beside its interface (`openvswitch_beside.py`)."""
 
 
 def interfaces(bridge: str, address: str) -> "list[str]":
@@ -14,14 +18,20 @@ def interfaces(bridge: str, address: str) -> "list[str]":
     Exits if OVSDB does not respond, because the address may then be on a bridge whose ports are unknown.
     """
     done = _run("ovs-vsctl", "--timeout=5", "list-ports", bridge)
+    if VXLAN_VETH in done.stdout.split():
+        return [holder for holder in _holders(address) if holder != bridge]
     if done.returncode == 0:
-        return [port for port in done.stdout.split() if (INTERFACES / port).exists()]
+        return [port for port in done.stdout.split() if (INTERFACES / port).exists() and not port.startswith(OWN_PORTS)]
     if "no bridge named" not in done.stderr:
         sys.exit(done.stderr.strip()[-300:] or "ovs-vsctl: no response")
-    output = _run("ip", "-json", "address", "show", "to", address).stdout
-    holders = [each["ifname"] for each in json.loads(output or "[]") if each]
+    holders = _holders(address) if address else []
     # When several networks share one interface, another bridge may hold all their addresses.
     return holders if bridge in holders else [port for holder in holders for port in interfaces(holder, address)]
+
+
+def _holders(address: str) -> "list[str]":
+    output = _run("ip", "-json", "address", "show", "to", address).stdout
+    return [each["ifname"] for each in json.loads(output or "[]") if each]
 
 
 def has_link(interface: str) -> bool:

@@ -17,8 +17,9 @@ from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Remark, Said, Service
+from fournines.services.openstack.neutron import physical, provider_networks
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
-from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, TUNNEL, TUNNEL_BRIDGE
+from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, TUNNEL_BRIDGE, tunnel_address
 from fournines.services.render import unit
 from fournines.state import Vault
 
@@ -51,28 +52,35 @@ class L3Uplink(Service):
         return Command(awaits="the uplink's state", argv=("python3", "-ISc", _GET, f"http://{host.management}:{PORT}/"))
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        levels = {host: status["level"] for host, status in facts[self.name].items() if "level" in status}
-        for host, level in sorted(levels.items()):
-            if level < HEALTHY:
-                fault = "the gateway does not respond" if level else "link down"
-                effect = "routers fail over to another host"
-                if level == max(levels.values()):
-                    effect = "no host has a better uplink, so floating IPs may be unreachable"
-                yield Remark(
-                    f"uplink of {host} to the network {EXTERNAL}: {fault}; {effect}",
-                    trouble=True,
-                    code="L3-GATEWAY-UNREACHABLE" if level else "L3-UPLINK-DOWN",
-                )
+        only = next(iter([EXTERNAL] if EXTERNAL in cloud.networks else _unnumbered(cloud)), EXTERNAL)
+        levels: dict[str, dict[str, int]] = {}
+        for host, status in sorted(facts[self.name].items()):
+            if "level" in status:
+                for network, level in status.get("levels", {only: status["level"]}).items():
+                    levels.setdefault(network, {})[host] = level
+        for network, hosts in levels.items():
+            for host, level in hosts.items():
+                if level < HEALTHY:
+                    fault = "the gateway does not respond" if level else "link down"
+                    effect = "routers fail over to another host"
+                    if level == max(hosts.values()):
+                        effect = "no host has a better uplink, so floating IPs may be unreachable"
+                    yield Remark(
+                        f"uplink of {host} to the network {network}: {fault}; {effect}",
+                        trouble=True,
+                        code="L3-GATEWAY-UNREACHABLE" if level else "L3-UPLINK-DOWN",
+                    )
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        gateway = cloud.networks[EXTERNAL].gateway
+        external, unnumbered = cloud.networks.get(EXTERNAL), _unnumbered(cloud)
         config = {
             "address": str(host.management),
             "port": PORT,
             "others": [str(other.management) for other in cloud.services[self.name].hosts if other is not host],
-            "external": [EXTERNAL_BRIDGE, str(host.addresses[EXTERNAL])],
-            "tunnel": [TUNNEL_BRIDGE, str(host.addresses[TUNNEL])],
-            "gateway": str(gateway) if gateway else None,
+            **({"external": [EXTERNAL_BRIDGE, str(host.addresses[EXTERNAL])]} if external else {}),
+            "tunnel": [TUNNEL_BRIDGE, str(tunnel_address(cloud, host))],
+            "gateway": str(external.gateway) if external and external.gateway else None,
+            **({"unnumbered": unnumbered} if unnumbered else {}),
         }
         yield Directory(path="/etc/fournines")
         yield Directory(path="/usr/local/lib/fournines")
@@ -81,6 +89,23 @@ class L3Uplink(Service):
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=path, content=_unit())
         yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
+
+
+def _unnumbered(cloud: Cloud) -> dict[str, dict[str, object]]:
+    """The networks that routers depend on, and on which the hosts have no address."""
+    found: dict[str, dict[str, object]] = {
+        name: {
+            "bridge": physical.bridge(each.physical),
+            "vlan": each.vlan,
+            "gateway": each.gateway and str(each.gateway),
+        }
+        for name, each in cloud.provider_networks.items()
+        if each.external and provider_networks.maintained(cloud, each)
+    }
+    for name, each in cloud.physical_networks.items():
+        if each.tenant_vlans:
+            found[f"{name} (tenant VLANs)"] = {"bridge": physical.bridge(name), "vlan": None, "gateway": None}
+    return found
 
 
 def _unit() -> str:

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
+from ipaddress import IPv4Address
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.columns import Letter
+from fournines.model.networks import EXTERNAL as EXTERNAL
 from fournines.model.offers import Complaint
 from fournines.model.ports import Port, Pulse
 from fournines.model.resources import Directory, File, Resource, Unit
@@ -18,18 +20,18 @@ from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Service
+from fournines.services.openstack.neutron import physical
+from fournines.services.openstack.neutron.onhost.openvswitch_beside import VXLAN_PORT
 from fournines.services.render import unit
 from fournines.state import Vault
 
-EXTERNAL = "external"
-EXTERNAL_BRIDGE = "br-external"
+EXTERNAL_BRIDGE = physical.bridge(EXTERNAL)
 TUNNEL = "tunnel"
 TUNNEL_BRIDGE = "br-underlay"
 """Exists only with the userspace datapath."""
 DETECTED_CONF = "/run/fournines-found/openvswitch.conf"
 """Options for Neutron's agents that depend on the detected datapath. Exists once ovs-vswitchd runs."""
 UNIT = "ovs-vswitchd.service"
-_VXLAN_PORT = 4789
 _PROGRAM = "/usr/local/lib/fournines/openvswitch.py"
 _CONFIGURATION = "/etc/fournines/openvswitch.json"
 _DATABASE_UNIT = "/etc/systemd/system/ovsdb-server.service"
@@ -43,7 +45,7 @@ class OpenVSwitch(Service):
     name = "openvswitch"
     roles = ("network", "compute")
     strategies = (LOCAL,)
-    ports = (Port(_VXLAN_PORT, "udp", "links"),)
+    ports = (Port(VXLAN_PORT, "udp", "links"),)
     packages = ("openvswitch-switch", "iproute2", "ethtool")
     masked = ("openvswitch-switch.service",)
     log_units = (UNIT, "ovsdb-server.service")
@@ -53,14 +55,16 @@ class OpenVSwitch(Service):
     primary = "router"
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        # Without any physical network, routers would lead nowhere.
+        external = EXTERNAL in cloud.networks or not cloud.physical_networks
         for host in cloud.services[self.name].hosts:
-            wanted = [TUNNEL, *([EXTERNAL] if "network" in host.roles else [])]
+            wanted = [cloud.network(TUNNEL).name, *([EXTERNAL] if external and "network" in host.roles else [])]
             if missing := [network for network in wanted if network not in host.addresses]:
                 roles = " and ".join(role for role in self.roles if role in host.roles)
-                yield Complaint(
-                    ("hosts", host.name),
-                    f"hosts.{host.name}: the role {roles} needs an address on the network {' and '.join(missing)}",
-                )
+                text = f"hosts.{host.name}: the role {roles} needs an address on the network {' and '.join(missing)}"
+                if EXTERNAL in missing and EXTERNAL not in cloud.networks:
+                    text += "; or declare an interface without an address under physical_networks"
+                yield Complaint(("hosts", host.name), text)
 
     def fault_class(self, unit: str) -> Letter:
         return "S" if unit == UNIT else "A"
@@ -88,21 +92,35 @@ def has_external_bridge(host: Host) -> bool:
     return EXTERNAL in host.addresses and not host.roles.isdisjoint(OpenVSwitch.roles)
 
 
+def tunnel_address(cloud: Cloud, host: Host) -> IPv4Address:
+    return host.addresses[cloud.network(TUNNEL).name]
+
+
+def _devices(cloud: Cloud, host: Host) -> dict[str, str]:
+    """Physical network -> the host's interface, where that has no address."""
+    return {each.name: device for each in physical.on(cloud, host) if (device := each.devices[host.name])}
+
+
 def _configuration(cloud: Cloud, host: Host) -> str:
-    bridges = {TUNNEL_BRIDGE: (TUNNEL, True)}
-    if has_external_bridge(host):
-        bridges[EXTERNAL_BRIDGE] = (EXTERNAL, False)
-    content = {
-        "host": host.name,
-        "bridges": {
-            name: {
-                "address": str(host.addresses[network]),
-                "prefix": cloud.networks[network].cidr.prefixlen,
-                "netdev_only": netdev_only,
-            }
-            for name, (network, netdev_only) in sorted(bridges.items())
-        },
+    def addressed(purpose: str, netdev_only: bool) -> dict[str, object]:
+        network = cloud.network(purpose)
+        address = host.addresses[network.name]
+        return {
+            "address": str(address),
+            "prefix": network.subnet_of(address).cidr.prefixlen,
+            "netdev_only": netdev_only,
+        }
+
+    bridges = {EXTERNAL_BRIDGE: addressed(EXTERNAL, netdev_only=False)} if has_external_bridge(host) else {}
+    bridges[TUNNEL_BRIDGE] = addressed(TUNNEL, netdev_only=True)
+    if TUNNEL not in cloud.networks:
+        gateway = cloud.network(TUNNEL).subnet_of(tunnel_address(cloud, host)).gateway
+        bridges[TUNNEL_BRIDGE] |= {"shared": True, "gateway": gateway and str(gateway)}
+    devices = {
+        physical.bridge(name): {"device": device, "mtu": cloud.physical_networks[name].mtu}
+        for name, device in sorted(_devices(cloud, host).items())
     }
+    content = {"host": host.name, "bridges": bridges, **({"devices": devices} if devices else {})}
     return json.dumps(content, indent=1) + "\n"
 
 

@@ -1,4 +1,4 @@
-"""Neutron's Open vSwitch agent on network and compute hosts: VXLAN networks and security groups.
+"""Neutron's Open vSwitch agent on network and compute hosts: VXLAN, VLAN and flat networks, and security groups.
 
 The switch keeps its flows, so a host keeps forwarding while the agent is down.
 """
@@ -12,7 +12,7 @@ from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.services import Remark, Said
 from fournines.services.openstack.common.oslo import Sections
-from fournines.services.openstack.neutron import openvswitch
+from fournines.services.openstack.neutron import openvswitch, physical
 from fournines.services.openstack.neutron.agent import OSLO, NeutronAgent
 from fournines.services.openstack.patches import digests
 from fournines.state import Vault
@@ -39,7 +39,7 @@ class NeutronOpenVSwitch(NeutronAgent):
         return digests.remarks(facts[self.name])
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
-        external = {"bridge_mappings": f"{openvswitch.EXTERNAL}:{openvswitch.EXTERNAL_BRIDGE}"}
+        mappings = [f"{each.name}:{physical.bridge(each.name)}" for each in physical.on(cloud, host)]
         return {
             "agent": {
                 "tunnel_types": "vxlan",
@@ -50,8 +50,8 @@ class NeutronOpenVSwitch(NeutronAgent):
                 "polling_interval": 1,
             },
             "ovs": {
-                "local_ip": str(host.addresses[openvswitch.TUNNEL]),
-                **(external if openvswitch.has_external_bridge(host) else {}),
+                "local_ip": str(openvswitch.tunnel_address(cloud, host)),
+                **({"bridge_mappings": mappings} if mappings else {}),
             },
             "securitygroup": {"firewall_driver": "openvswitch", "enable_security_group": True},
         }

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from pydantic import Field, IPvAnyAddress, NonNegativeInt, PositiveInt, field_validator
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.offers import Complaint
 from fournines.model.resources import Resource
 from fournines.model.steps import Command, Obstacle, Step
 from fournines.services import Options, Remark, Said
@@ -23,7 +24,9 @@ from fournines.services.openstack.common.base import (
 )
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
+from fournines.services.openstack.neutron import physical, provider_networks
 from fournines.services.openstack.neutron.agent import agents
+from fournines.services.openstack.neutron.pool import pool
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
@@ -90,6 +93,17 @@ class Neutron(OpenStack):
     log_units = ("neutron-api.service", "neutron-workers.service", f"{_PERIODIC}.service")
     helpers = (f"{_PERIODIC}.service",)
 
+    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        yield from super().complaints(cloud)
+        for name, network in cloud.provider_networks.items():
+            try:
+                pool(cloud, network)
+            except ValueError as error:
+                if provider_networks.maintained(cloud, network):
+                    yield Complaint(
+                        ("provider_networks", name), f"provider_networks.{name}: {error}; use a larger cidr"
+                    )
+
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         return database.facts(
             "Neutron's agent list",
@@ -140,6 +154,7 @@ class Neutron(OpenStack):
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
+        yield provider_networks.step(cloud, vault)
         yield _delete_removed_agents(cloud, vault)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
@@ -157,7 +172,8 @@ class Neutron(OpenStack):
             f"with nines maintain HOST, power it off, remove it from the file, and retry after {down} s. To remove "
             "only a role, see docs/operations.md",
         )
-        limit = _tunnel_mtu(cloud) - _VXLAN_OVERHEAD
+        yield from provider_networks.obstacles(cloud)
+        limit = cloud.network("tunnel").mtu - _VXLAN_OVERHEAD
         yield from database.obstacles(
             cloud,
             "SELECT CONCAT(COUNT(*), ' networks have an MTU of up to ', MAX(n.mtu), ', but the tunnels would carry"
@@ -169,7 +185,7 @@ class Neutron(OpenStack):
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         options = NeutronOptions.model_validate(cloud.services[self.name].options)
-        tunnel = _tunnel_mtu(cloud)
+        vlans = physical.has_tenant_vlans(cloud)
         rpc_workers, report_workers = _rpc_workers(cloud)
         return {
             _CONF: {
@@ -187,12 +203,14 @@ class Neutron(OpenStack):
                     "rpc_state_report_workers": report_workers,
                     "dhcp_agents_per_network": options.dhcp_agents_per_network,
                     "l3_ha": True,
+                    # VRRP stays on the tunnels, which the uplink monitor assumes, and takes no VLAN from the projects.
+                    **({"l3_ha_network_type": "vxlan"} if vlans else {}),
                     "max_l3_agents_per_router": options.max_l3_agents_per_router,
                     # HA routers already have standbys. With this option, Neutron 26.0 unschedules a router from a dead
                     # agent, fails to reschedule it and retries forever: a VRRP failover of 3 s becomes a minute's
                     # outage.
                     "allow_automatic_l3agent_failover": False,
-                    "global_physnet_mtu": tunnel,
+                    "global_physnet_mtu": physical.largest_mtu(cloud),
                     "rpc_response_timeout": cloud.timers.rpc_response,
                     "agent_down_time": cloud.timers.agent_down,
                     "notify_nova_on_port_status_changes": True,
@@ -210,16 +228,14 @@ class Neutron(OpenStack):
             _ML2: {
                 "ml2": {
                     "type_drivers": ["flat", "vlan", "vxlan"],
-                    "tenant_network_types": "vxlan",
+                    "tenant_network_types": ["vlan", "vxlan"] if vlans else "vxlan",
                     "mechanism_drivers": ["openvswitch", "l2population"],
                     "extension_drivers": ["port_security", "qos", "dns"],
-                    "path_mtu": tunnel,
-                    "physical_network_mtus": f"external:{cloud.networks['external'].mtu}"
-                    if "external" in cloud.networks
-                    else "",
+                    "path_mtu": cloud.network("tunnel").mtu,
+                    "physical_network_mtus": [f"{each.name}:{each.mtu}" for each in cloud.physical_networks.values()],
                 },
                 "ml2_type_flat": {"flat_networks": "*"},
-                "ml2_type_vlan": {"network_vlan_ranges": "external"},
+                "ml2_type_vlan": {"network_vlan_ranges": list(physical.vlan_ranges(cloud))},
                 # Each process reads all VNIs at start: a range four times as large costs 20 MB more per process.
                 "ml2_type_vxlan": {"vni_ranges": "1:16384"},
                 "securitygroup": {"firewall_driver": "openvswitch"},
@@ -237,10 +253,6 @@ def _rpc_workers(cloud: Cloud) -> tuple[int, int]:
 def _single_process(cloud: Cloud) -> bool:
     """Whether one process replaces upstream's RPC server and periodic workers."""
     return cloud.profile.resource_patches and _rpc_workers(cloud) == (1, 0)
-
-
-def _tunnel_mtu(cloud: Cloud) -> int:
-    return cloud.networks["tunnel" if "tunnel" in cloud.networks else "management"].mtu
 
 
 def _delete_removed_agents(cloud: Cloud, vault: Vault) -> Step:

@@ -9,7 +9,7 @@ import pytest
 
 from fournines.model import Cloud
 from fournines.services.openstack.neutron.l3_uplink import L3Uplink
-from fournines.services.openstack.neutron.onhost import l3_uplink
+from fournines.services.openstack.neutron.onhost import l3_gateway, l3_uplink
 from fournines.services.openstack.neutron.onhost.l3_uplink import Uplink
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import (
     DEAD,
@@ -250,7 +250,7 @@ def test_the_gateway_probe_survives_a_failed_fork(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(l3_uplink.time, "sleep", calls.append)
     monkeypatch.setattr(l3_uplink.threading.Thread, "start", l3_uplink.threading.Thread.run)
     with pytest.raises(SystemExit):
-        l3_uplink.Gateway("br-external", "203.0.113.1")
+        l3_gateway.Gateway("br-external", "203.0.113.1")
 
 
 @pytest.mark.parametrize(
@@ -290,3 +290,39 @@ def test_reconnecting_restores_keepaliveds_routes(tmp_path: Path, monkeypatch: p
     monkeypatch.setattr(l3_uplink, "_ip", ip)
     l3_uplink._reconnect("a")  # pyright: ignore[reportPrivateUsage]
     assert ran[1:] == ["link set qg-1 up", "route replace 0.0.0.0/0 via 203.0.113.1 dev qg-1 proto static"]
+
+
+@pytest.mark.parametrize(
+    ("peer", "expected"),
+    [({"blue": HEALTHY, "green": LINK_ONLY}, ["a"]), ({"blue": HEALTHY, "green": DEAD}, []), (None, [])],
+    ids=["better on one", "better on one and worse on the other", "the same"],
+)
+def test_a_gateway_that_is_dead_for_all_hides_no_other_fault(peer: dict[str, int] | None, expected: list[str]) -> None:
+    own = {"blue": LINK_ONLY, "green": LINK_ONLY}
+    levels = peer or own
+    other = {"level": min(levels.values()), "levels": levels, "tunnels": True, "ready": ["a"]}
+    assert to_fail_over(["a"], LINK_ONLY, [other], own) == expected
+
+
+@pytest.mark.parametrize("active", [True, False])
+def test_reconnecting_restores_ipv6_addresses_of_an_active_router(
+    active: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "a").mkdir()
+    addresses = (
+        "203.0.113.9/24 dev qg-1",
+        "2001:db8::9/64 dev qg-1",
+        "fe80::9/64 dev qg-1 scope link",
+        "fd00::1/64 dev qr-1",
+    )
+    (tmp_path / "a/keepalived.conf").write_text("".join(f"        {each} no_track\n" for each in addresses))
+    added: list[str] = []
+
+    def ip(router: str, *words: str) -> list[dict[str, Any]]:
+        added.extend(words[2:3] if words[:2] == ("address", "replace") else ())
+        return [{"ifname": "qg-1", "addr_info": [{"local": "203.0.113.9"}] * active}]
+
+    monkeypatch.setattr(l3_uplink, "CONFIGURATIONS", tmp_path)
+    monkeypatch.setattr(l3_uplink, "_ip", ip)
+    l3_uplink._reconnect("a")  # pyright: ignore[reportPrivateUsage]
+    assert added == (["2001:db8::9/64", "fe80::9/64"] if active else [])

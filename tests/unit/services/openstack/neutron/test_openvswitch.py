@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from fournines.programs import on_host
-from fournines.services.openstack.neutron.onhost import openvswitch
+from fournines.services.openstack.neutron.onhost import openvswitch, openvswitch_commands
 
 VSCTL = """#!/bin/sh
 case "$*" in
@@ -100,8 +100,9 @@ def test_all_addresses_and_routes_move_to_the_bridge(monkeypatch: pytest.MonkeyP
         ran.append(" ".join(argv))
         return '[{"dst": "default", "gateway": "10.20.0.1"}]' if "route show" in ran[-1] else ""
 
-    monkeypatch.setattr(openvswitch, "run", run)
-    monkeypatch.setattr(openvswitch, "links", lambda: next(polls, {"eno1": port, "br-external": {}}))
+    for module in (openvswitch, openvswitch_commands):
+        monkeypatch.setattr(module, "run", run)
+        monkeypatch.setattr(module, "links", lambda: next(polls, {"eno1": port, "br-external": {}}))
     openvswitch.ensure_bridge("br-external", OWN, 24, "system")
     assert ran[ran.index("ip address flush dev eno1 scope global") + 1 :] == [
         f"ip address replace {OWN}/24 brd + dev br-external",

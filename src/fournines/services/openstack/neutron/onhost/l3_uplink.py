@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from fournines.services.onhost.host_links import has_link, interfaces
+from fournines.services.openstack.neutron.onhost.l3_gateway import Gateway, UnnumberedGateway, remove_ports
 from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, keepalived, resign
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import (
     DEAD,
@@ -34,8 +35,6 @@ ISOLATED = Path("/run/fournines-routers-closed")
 """Exists while routers of this host are isolated from the external network, and lists their IDs."""
 POLL_S = 0.5
 """Seconds between polls of the links."""
-GATEWAY_TIMEOUT_S = 3.0
-"""Seconds without an ARP reply after which the gateway counts as unreachable."""
 
 
 class Links:
@@ -52,35 +51,35 @@ class Links:
         return any(map(has_link, self._interfaces))
 
 
-class Gateway:
-    """The external network's gateway, probed each second by ARP, which every gateway answers."""
+class Network:
+    """This host's uplink to one network."""
 
-    def __init__(self, bridge: str, address: str) -> None:
-        self._argv = ["arping", "-q", "-f", "-c", "2", "-w", "2", "-I", bridge, address]
-        self._last_reply = time.monotonic()
-        threading.Thread(target=self._probe, daemon=True).start()
+    def __init__(self, links: Links, gateway: "Gateway | None") -> None:
+        self._links, self.gateway, self.state = links, gateway, Debounced(HEALTHY)
 
-    def unreachable(self) -> bool:
-        return time.monotonic() - self._last_reply > GATEWAY_TIMEOUT_S
+    def poll(self, now: float) -> None:
+        silent = self.gateway and self.gateway.unreachable()
+        self.state.update(DEAD if not self._links.up() else LINK_ONLY if silent else HEALTHY, now)
 
-    def _probe(self) -> None:
-        while True:
-            begun = time.monotonic()
-            # A fork may fail temporarily for lack of memory.
-            with contextlib.suppress(OSError):
-                if subprocess.run(self._argv, capture_output=True, check=False).returncode == 0:
-                    self._last_reply = time.monotonic()
-            time.sleep(max(0.0, begun + 1 - time.monotonic()))
+
+def _networks(config: "dict[str, Any]") -> "dict[str, Network]":
+    found: dict[str, Network] = {}
+    if "external" in config:
+        gateway = Gateway(config["external"][0], config["gateway"]) if config["gateway"] else None
+        found["external"] = Network(Links(*config["external"]), gateway)
+    for name, each in config.get("unnumbered", {}).items():
+        gateway = UnnumberedGateway(each["bridge"], each["gateway"], each["vlan"]) if each["gateway"] else None
+        found[name] = Network(Links(each["bridge"], ""), gateway)
+    return found
 
 
 class Uplink:
     """The state of this host's links, and the reactions to it."""
 
     def __init__(self, config: "dict[str, Any]") -> None:
-        self._external, self._tunnels = Links(*config["external"]), Links(*config["tunnel"])
-        self._gateway = Gateway(config["external"][0], config["gateway"]) if config["gateway"] else None
+        self.networks, self._tunnels = _networks(config), Links(*config["tunnel"])
         self._others = [(address, config["port"]) for address in config["others"]]
-        self._level, self._tunneled = Debounced(HEALTHY), Debounced(DEAD if ISOLATED.exists() else HEALTHY)
+        self._tunneled = Debounced(DEAD if ISOLATED.exists() else HEALTHY)
         self._served_elsewhere: list[str] = []
         """Routers that a peer served while the tunnels were down. Remembered because VRRP may demote that peer as soon
         as the tunnels are back."""
@@ -88,14 +87,17 @@ class Uplink:
     def status(self) -> "dict[str, Any]":
         """What peers and `nines status` receive.
 
-        `level`: of the uplink. `tunnels`: whether they have a link. `ready`: IDs of the routers whose keepalived runs
-        here. `serves`: those of them that are active and not isolated.
+        `level`: of the worst uplink. `levels`: of each network, if there are several. `tunnels`: whether they have a
+        link. `ready`: IDs of the routers whose keepalived runs here. `serves`: those of them that are active and not
+        isolated.
         """
         routers = _routers()
         ready = [router for router in routers if keepalived(router)]
+        # The worse of both: when all hosts lose or regain a network, noticing it later must not look better.
+        levels = {name: min(each.state.level, each.state.seen) for name, each in self.networks.items()}
         return {
-            # The worse of both: when all hosts lose or regain a network, noticing it later must not look better.
-            "level": min(self._level.level, self._level.seen),
+            "level": min(levels.values(), default=HEALTHY),
+            **({"levels": levels} if len(levels) > 1 else {}),
             "tunnels": self._tunneled.level == self._tunneled.seen == HEALTHY,
             "ready": ready,
             "serves": [] if ISOLATED.exists() else [router for router in _active(routers) if router in ready],
@@ -103,17 +105,17 @@ class Uplink:
 
     def poll(self) -> None:
         """Reads the links once, and reacts."""
-        now, was = time.monotonic(), (self._level.level, self._tunneled.level)
+        now, was = time.monotonic(), (self._levels(), self._tunneled.level)
         tunnels = self._tunnels.up()
         tunneled = self._tunneled.update(HEALTHY if tunnels else DEAD, now)
-        seen = (
-            DEAD if not self._external.up() else LINK_ONLY if self._gateway and self._gateway.unreachable() else HEALTHY
-        )
-        level = self._level.update(seen, now)
-        if was != (level, tunneled):
-            uplink = ("link down", "link up, gateway unreachable", "healthy")[level]
-            print(f"uplink: {uplink}{'' if tunneled else '; tunnels: link down'}", flush=True)
-        if level == tunneled == HEALTHY and not ISOLATED.exists():
+        for network in self.networks.values():
+            network.poll(now)
+        levels = self._levels()
+        if was != (levels, tunneled):
+            words = ("link down", "link up, gateway unreachable", "healthy")
+            uplinks = "; ".join(f"{words[level]} ({name})" for name, level in levels.items())
+            print(f"uplink: {uplinks}{'' if tunneled else '; tunnels: link down'}", flush=True)
+        if min([tunneled, *levels.values()]) == HEALTHY and not ISOLATED.exists():
             return
         routers = _routers()
         active = _active(routers)
@@ -130,7 +132,8 @@ class Uplink:
                     _set_links(router, "down")
             self._served_elsewhere = served_elsewhere(active, others)
             return
-        outgoing = to_fail_over(active, max(level, seen), others)
+        best = {name: max(each.state.level, each.state.seen) for name, each in self.networks.items()}
+        outgoing = to_fail_over(active, min(best.values(), default=HEALTHY), others, best)
         if ISOLATED.exists():
             outgoing = served_elsewhere(active, [*others, {"serves": self._served_elsewhere}])
         self._served_elsewhere = []
@@ -140,6 +143,9 @@ class Uplink:
             for router in ISOLATED.read_text().split():
                 _reconnect(router)
             ISOLATED.unlink()
+
+    def _levels(self) -> "dict[str, int]":
+        return {name: each.state.level for name, each in self.networks.items()}
 
     def _query_peers(self) -> "list[dict[str, Any]]":
         """The status of each peer that responds."""
@@ -161,10 +167,14 @@ def _set_links(router: str, state: str) -> None:
 
 
 def _reconnect(router: str) -> None:
-    """Brings the gateway interfaces up, and restores the routes that were lost or rejected while they were down."""
+    """Brings the gateway interfaces up, and restores the IPv6 addresses and routes that went down with them."""
     _set_links(router, "up")
     with contextlib.suppress(FileNotFoundError):
         written = (CONFIGURATIONS / router / "keepalived.conf").read_text()
+        for address, interface in re.findall(r"^ +([\da-f:]+/\d+) dev (qg-\S+)", written, re.MULTILINE):
+            # The IPv4 addresses survive, and show whether the router is active here.
+            if any(each.get("addr_info") for each in _ip(router, "-4", "address", "show", "dev", interface)):
+                _ip(router, "address", "replace", address, "dev", interface, "nodad")
         for route in re.findall(r"^ +(\S.*) no_track protocol static$", written, re.MULTILINE):
             # Fails if the router is standby by now. keepalived then sets the routes along with the addresses.
             _ip(router, "route", "replace", *route.split(), "proto", "static")
@@ -217,6 +227,8 @@ def _serve(uplink: Uplink, address: str, port: int) -> None:
 def main() -> None:
     config = json.loads(CONFIG.read_text())
     uplink = Uplink(config)
+    gateways = (each.gateway for each in uplink.networks.values())
+    remove_ports(keep=[each.port for each in gateways if isinstance(each, UnnumberedGateway)])
     _serve(uplink, config["address"], config["port"])
     while True:
         uplink.poll()

@@ -3,7 +3,8 @@
 Each host reports the level of its uplink, whether its tunnels have a link, and which routers it has on standby.
 
 1. A router fails over only to a host that has it on standby, has tunnels and has a better uplink. Tenant networks also
-   reach each other through the router, so it must keep running even if no host reaches the external network.
+   reach each other through the router, so it must keep running even if no host reaches the external network. With
+   several uplinks, a better host is better on one and worse on none, so that routers never move back and forth.
 2. A host without tunnels reaches only its own guests. VRRP runs over the tunnels, so other hosts take over its routers
    without its noticing. That is a split-brain: both answer for the same addresses, and Neutron believes the last to
    report. The host therefore isolates its routers from the external network, unless no other host has tunnels either.
@@ -38,13 +39,21 @@ class Debounced:
         return self.level
 
 
-def to_fail_over(active: "Iterable[str]", own: int, others: "Iterable[Mapping[str, Any]]") -> "list[str]":
+def to_fail_over(
+    active: "Iterable[str]", own: int, others: "Iterable[Mapping[str, Any]]", levels: "Mapping[str, int] | None" = None
+) -> "list[str]":
     """The `active` routers that should fail over (rule 1).
 
-    `own` is the level of this host's uplink. `others` has the status {level, tunnels, ready, serves} of each peer that
-    responded.
+    `own` is the level of this host's worst uplink, and `levels` has that of each network. `others` has the status
+    {level, tunnels, ready, serves} of each peer that responded, with `levels` if it has several uplinks.
     """
-    better = [other for other in others if other["tunnels"] and other["level"] > own]
+
+    def is_better(other: "Mapping[str, Any]") -> bool:
+        if not levels or other.get("levels", {}).keys() != levels.keys():
+            return other["level"] > own
+        return other["levels"] != levels and all(other["levels"][name] >= level for name, level in levels.items())
+
+    better = [other for other in others if other["tunnels"] and is_better(other)]
     ready = {router for other in better for router in other["ready"]}
     return [router for router in active if router in ready]
 

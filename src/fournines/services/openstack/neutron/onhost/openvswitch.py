@@ -12,32 +12,35 @@ consequences:
   the tunnels, and both would answer for the same addresses (8 to 10 s of outage, up to 36 s, instead of 3.5 s). So this
   host gives up its routers when ovs-vswitchd starts.
 
-When an interface becomes a bridge port, its addresses and routes move to the bridge.
+When an interface becomes a bridge port, its addresses and routes move to the bridge. An interface that carries tunnels
+and other traffic, such as Corosync's or Ceph's, never becomes one: see `openvswitch_beside.py`.
 """
 
 import json
 import os
 import subprocess
 import sys
-import time
 from typing import Any
 
+from fournines.services.onhost.host_links import OWN_PORTS, VXLAN_VETH
 from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, resign
+from fournines.services.openstack.neutron.onhost.openvswitch_beside import attach_beside, detach_beside
+from fournines.services.openstack.neutron.onhost.openvswitch_commands import (
+    add_bridge,
+    await_interface_with,
+    await_link,
+    global_addresses,
+    links,
+    ports_of,
+    run,
+    vsctl,
+)
+from fournines.services.openstack.neutron.onhost.openvswitch_devices import attach_devices, release_devices
 
 CONFIGURATION = "/etc/fournines/openvswitch.json"
 DETECTED_CONF = "/run/fournines-found/openvswitch.conf"
+TUNNEL_BRIDGE = "br-underlay"
 _TEST_DATAPATH = "nines-trial"
-
-
-def run(*argv: str, check: bool = True) -> str:
-    done = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=60)
-    if check and done.returncode:
-        sys.exit(f"{' '.join(argv)}: {(done.stderr or done.stdout).strip()[-500:]}")
-    return done.stdout if done.returncode == 0 else ""
-
-
-def vsctl(*argv: str, wait: bool = True) -> str:
-    return run("ovs-vsctl", "--timeout=30", *(() if wait else ("--no-wait",)), *argv).strip()
 
 
 def has_kernel_datapath() -> bool:
@@ -73,70 +76,69 @@ def detected_datapath() -> str:
         return file.read().split("datapath_type = ")[1].strip()
 
 
-def links() -> "dict[str, dict[str, Any]]":
-    return {link["ifname"]: link for link in json.loads(run("ip", "-json", "address", "show"))}
+def interface_in(bridge: str) -> "str | None":
+    """The host's interface that is a port of the bridge."""
+    ports = [each for each in ports_of(bridge) if not each.startswith(OWN_PORTS)]
+    return next((each for each in ports if each in links()), None)
 
 
-def interface_with(address: str) -> "str | None":
-    """The interface that has that address."""
-    for name, link in links().items():
-        if any(each.get("local") == address for each in link["addr_info"]):
-            return name
-    return None
-
-
-def await_interface_with(address: str) -> str:
-    """Waits for an interface with the address: at boot it may not be configured yet."""
-    end = time.monotonic() + 30
-    while (name := interface_with(address)) is None:
-        if time.monotonic() > end:
-            sys.exit(f"no interface has the address {address}")
-        time.sleep(0.2)
-    return name
-
-
-def await_link(name: str) -> None:
-    end = time.monotonic() + 20
-    while name not in links():
-        if time.monotonic() > end:
-            sys.exit(f"ovs-vswitchd has not created {name} after 20 s: {vsctl('get', 'Bridge', name, 'status')}")
-        time.sleep(0.05)
+def move_addresses(link: "dict[str, Any]", target: str, first: str = "") -> None:
+    """Moves the link's addresses and routes to `target`, where `first` (with its prefix) precedes them."""
+    source = link["ifname"]
+    others = [each for each in global_addresses(link) if each["local"] != first.partition("/")[0]]
+    routes = [each for each in json.loads(run("ip", "-json", "route", "show", "dev", source)) if "gateway" in each]
+    run("ip", "address", "flush", "dev", source, "scope", "global")
+    if first:
+        run("ip", "address", "replace", first, "brd", "+", "dev", target)
+    for each in others:
+        run("ip", "address", "replace", f"{each['local']}/{each['prefixlen']}", "dev", target)
+    for route in routes:
+        run("ip", "route", "replace", route["dst"], "via", route["gateway"], "dev", target)
 
 
 def ensure_bridge(name: str, address: str, prefix: int, kind: str) -> None:
     """Ensures that the bridge has the address, and has the interface that held the address as a port."""
-    exists = name in vsctl("list-br").split()
-    ports = vsctl("list-ports", name).split() if exists else []
-    port = next((each for each in ports if each in links()), None) or await_interface_with(address)
+    port = interface_in(name) or await_interface_with(address)
     if port == name:
         sys.exit(f"{name} has the address {address}, but no interface of this host as a port")
     link = links()[port]
-    if not exists:
-        # Only on creation: Neutron's agent takes over the external bridge, and its settings must stay.
-        vsctl(
-            *("add-br", name, "--", "set", "Bridge", name, f"datapath_type={kind}", "fail_mode=standalone"),
-            # A stable MAC address, so that neighbours need not relearn it whenever the bridge is recreated.
-            f'other-config:hwaddr="{link["address"]}"',
-        )
+    add_bridge(name, kind, link["address"])
     vsctl("--may-exist", "add-port", name, port)
     await_link(name)
-    others = [each for each in link["addr_info"] if each["scope"] == "global" and each["local"] != address]
-    routes = [each for each in json.loads(run("ip", "-json", "route", "show", "dev", port)) if "gateway" in each]
     run("ip", "link", "set", name, "mtu", str(link["mtu"]), "up")
     run("ip", "link", "set", port, "up")
-    run("ip", "address", "flush", "dev", port, "scope", "global")
-    run("ip", "address", "replace", f"{address}/{prefix}", "brd", "+", "dev", name)
-    for each in others:
-        run("ip", "address", "replace", f"{each['local']}/{each['prefixlen']}", "dev", name)
-    for route in routes:
-        run("ip", "route", "replace", route["dst"], "via", route["gateway"], "dev", name)
+    move_addresses(link, name, f"{address}/{prefix}")
+
+
+def ensure_tunnel_bridge(address: str, prefix: int, shared: bool, gateway: "str | None") -> None:
+    """For the userspace datapath. `shared`: the address serves other traffic too."""
+    if shared and (port := interface_in(TUNNEL_BRIDGE)):
+        # The cloud had a tunnel network.
+        if TUNNEL_BRIDGE in links():
+            move_addresses(links()[TUNNEL_BRIDGE], port)
+        vsctl("del-br", TUNNEL_BRIDGE)
+    if VXLAN_VETH in ports_of(TUNNEL_BRIDGE):
+        # The address or its interface may have changed. The switch has just started, so no traffic is lost.
+        detach_beside(TUNNEL_BRIDGE)
+    if not interface_in(TUNNEL_BRIDGE):
+        interface = await_interface_with(address, besides=TUNNEL_BRIDGE)
+        if shared or sum(each["family"] == "inet" for each in global_addresses(links()[interface])) > 1:
+            attach_beside(TUNNEL_BRIDGE, interface, address, prefix, gateway)
+            return
+    ensure_bridge(TUNNEL_BRIDGE, address, prefix, "netdev")
 
 
 def bridges(wanted: "dict[str, Any]") -> None:
-    kind = detected_datapath()
+    kind, devices = detected_datapath(), wanted.get("devices", {})
+    release_devices(devices)
     for name, bridge in sorted(wanted["bridges"].items()):
-        if kind == "netdev" or not bridge["netdev_only"]:
+        if not bridge["netdev_only"]:
             ensure_bridge(name, bridge["address"], bridge["prefix"], kind)
+        elif kind == "netdev":
+            ensure_tunnel_bridge(
+                bridge["address"], bridge["prefix"], bridge.get("shared", False), bridge.get("gateway")
+            )
+    attach_devices(wanted["host"], devices, kind)
     if kind == "netdev":
         # The default is 15 minutes, for which a peer that returns with another MAC address would be unreachable.
         run("ovs-appctl", "tnl/neigh/aging", "30", check=False)

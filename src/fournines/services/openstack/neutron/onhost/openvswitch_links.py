@@ -1,4 +1,4 @@
-"""Exits 0 when ovs-vswitchd responds and this host's tunnel and external interfaces have a link.
+"""Exits 0 when ovs-vswitchd responds and this host's interfaces for tunnels and physical networks have a link.
 
 Neither Neutron nor VRRP notices a lost link.
 """
@@ -7,9 +7,10 @@ import json
 import subprocess
 import sys
 
-from fournines.services.onhost.host_links import has_link, interfaces
+from fournines.services.onhost.host_links import INTERFACES, has_link, interfaces
 
 CONFIGURATION = "/etc/fournines/openvswitch.json"
+UNIT = "ovs-vswitchd.service"
 
 
 def main() -> None:
@@ -17,8 +18,15 @@ def main() -> None:
     if result.returncode:
         sys.exit(f"ovs-vswitchd: {result.stderr.strip()[-300:]}")
     with open(CONFIGURATION) as file:
-        bridges = json.load(file)["bridges"]
+        wanted = json.load(file)
+    bridges = wanted["bridges"]
     found = [name for bridge in bridges for name in interfaces(bridge, bridges[bridge]["address"])]
+    for bridge, each in wanted.get("devices", {}).items():
+        if each["device"] not in interfaces(bridge, ""):
+            sys.exit(f"{each['device']} is not in {bridge}: it is missing, or had an address when {UNIT} started")
+        if int((INTERFACES / each["device"] / "mtu").read_text()) < each["mtu"]:
+            sys.exit(f"{each['device']} does not have the MTU {each['mtu']}")
+        found.append(each["device"])
     if down := [name for name in found if not has_link(name)]:
         sys.exit(f"link down: {', '.join(down)}")
 

@@ -9,15 +9,20 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fournines.cli.clouds import load
-from fournines.clients.demo.pool import floating, free_range
+from fournines.services.openstack.neutron.pool import free_range, pool
 
 NETWORK = IPv4Network("10.72.3.0/28")
 HOSTS = tuple(NETWORK.hosts())
 
 
+def floating(name: str) -> tuple[IPv4Address, IPv4Address]:
+    cloud = load(name)
+    return pool(cloud, cloud.provider_networks["external"])
+
+
 def test_the_cloud_files_range_overrides_the_computed_one() -> None:
-    assert floating(load("metal-example")) == (IPv4Address("203.0.113.64"), IPv4Address("203.0.113.250"))
-    assert floating(load("racks")) == (IPv4Address("203.0.113.24"), IPv4Address("203.0.113.254"))
+    assert floating("metal-example") == (IPv4Address("203.0.113.64"), IPv4Address("203.0.113.250"))
+    assert floating("racks") == (IPv4Address("203.0.113.24"), IPv4Address("203.0.113.254"))
 
 
 def test_the_range_starts_after_the_last_host() -> None:
