@@ -127,7 +127,7 @@ class Rack:
         await_port(self.gateway, PROXY_PORT)
 
     def _personalise(self, upper, root, name):
-        """Write the host's identity, user and apt proxy, as an OS installer would."""
+        """Write the host's identity and user, as an OS installer would."""
 
         def write(path, text, mode=0o644):
             (upper / path).parent.mkdir(parents=True, exist_ok=True)
@@ -138,7 +138,6 @@ class Rack:
         write("etc/hosts", "127.0.0.1 localhost\n")
         write("etc/resolv.conf", "")
         write("etc/machine-id", f"{secrets.token_hex(16)}\n")
-        write("etc/apt/apt.conf.d/01proxy", f'Acquire::http::Proxy "http://{self.gateway}:{PROXY_PORT}";\n')
         for path, line in (
             ("etc/passwd", f"{USER}:x:1000:100::/home/{USER}:/bin/bash"),
             ("etc/shadow", f"{USER}:*:20000:0:99999:7:::"),

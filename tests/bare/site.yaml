@@ -3,6 +3,7 @@
 name: site
 sla: 99.9
 provider: {kind: ssh, user: deploy, key: SSH_KEY}
+site: {proxy: "http://10.78.0.1:3142"}  # the hosts' only way to packages
 
 feeds: [a, b]
 switches: [s1, s2]

@@ -57,6 +57,7 @@ LISTS = {
     "/v2.1/os-migrations": "migrations",
     "/v2.0/ports": "ports",
     "/v2.0/floatingips": "floatingips",
+    "/v2.0/routers": "routers",
     "/v2.1/flavors": "flavors",
     "/v2.0/security-groups": "security_groups",
     "/v3/attachments": "attachments",

@@ -78,6 +78,8 @@ class FakeGuests:
                 guest = self.servers.get(query["device_id"])
                 ready = guest is not None and time.monotonic() > guest.since + 0.1
                 return [{"id": f"port of {guest.id}"}] if guest and ready else []
+            case "/v2.0/routers" if "name" in query:
+                return [{"id": "r1", "external_gateway_info": {"network_id": "o1"}}]
             case "/v2.0/floatingips":
                 return [{"id": one.id, "description": one.description} for one in self.addresses.values()]
             case _:

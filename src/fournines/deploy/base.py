@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 
-from fournines.deploy import firewall
+from fournines.deploy import firewall, package_source
 from fournines.deploy.onhost.reach import REACHED
 from fournines.model.cloud import Cloud, Host
 from fournines.model.networks import Subnet
@@ -32,6 +32,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
     """The first stage, on every host."""
     certificate = vault.ca()
     resources: tuple[Resource, ...] = (
+        *package_source.resources(cloud),
         *(Package(name=name) for name in PACKAGES),
         Directory(path="/etc/fournines"),
         Directory(path="/var/lib/fournines"),

@@ -135,7 +135,7 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = 
     checks: dict[str, Check] = {"host": _host_check(cloud, host)} if thorough else {}
     here: list[str] = []
     for name, placement in cloud.services.items():
-        if placement.strategy.supervisor == "elsewhere" or host not in placement.hosts:
+        if host not in (placement.hosts or catalogue()[name].client_hosts(cloud)):
             continue
         here.append(name)
         service = catalogue()[name]

@@ -109,10 +109,18 @@ def _stage(cloud: Cloud, vault: Vault, placement: Placement) -> Stage:
     service = _service(placement)
     own = {other.name for other in _placements(cloud)}
     needed = [need.target for need in placement.needs if need.orders and need.target in own]
+    clients = tuple(
+        HostPart(
+            host=host.name,
+            resources=tuple(service.client_resources(cloud, host, vault)),
+            health=service.health(cloud, host),
+        )
+        for host in service.client_hosts(cloud)
+    )
     return Stage(
         name=service.name,
         after=(base.NAME, *dict.fromkeys(needed)),
-        parts=tuple(_part(cloud, vault, service, host) for host in service.rolling_order(placement)),
+        parts=tuple(_part(cloud, vault, service, host) for host in service.rolling_order(placement)) + clients,
         steps=tuple(_with_bound(cloud, step) for step in service.steps(cloud, vault)),
         obstacles=tuple(service.obstacles(cloud, vault)),
         bound=cloud.timers.member_start,

@@ -57,8 +57,9 @@ from fournines.errors import DrillError
 from fournines.events import Event, Observer, silent
 from fournines.hosts import Fleet, Host
 from fournines.model.cloud import Cloud
-from fournines.ops.facts import GALERA, Views
+from fournines.ops.facts import Views
 from fournines.parallel import parallel
+from fournines.services.openstack.common import database
 from fournines.state import State
 
 QUORUM_S = 600.0
@@ -218,7 +219,7 @@ class Run:
             leftovers = Leftovers(
                 probes=probes,
                 api=self.api,
-                members=[self.fleet[host.name] for host in self.cloud.services[GALERA].hosts],
+                members=[self.fleet[host.name] for host in database.hosts(self.cloud)],
                 client=assigned[0].host if assigned else None,
                 guests=possible(self.cloud),
                 note=lambda stage, text: self._emit("note", stage, text),

@@ -26,7 +26,7 @@ class Leftovers:
     api: Api
     """Used to remove objects and guests."""
     members: Sequence[Host]
-    """The database members. Rows are deleted through the first that responds."""
+    """The hosts with a privileged database client. Rows are deleted through the first that responds."""
     client: Host | None
     """The Ceph client that removes RBD images. None: no probe creates any."""
     guests: bool

@@ -40,6 +40,7 @@ from fournines.ops.facts import (
     writers,
 )
 from fournines.services import daemons
+from fournines.services.external import is_external
 from fournines.state import Vault
 
 NO_TARGET = "none"
@@ -129,6 +130,9 @@ def _hosting(views: Views, cloud: Cloud) -> list[str]:
 
 def _leader(word: str, views: Views, cloud: Cloud) -> str:
     leader = LEADERS[word]
+    if is_external(cloud, leader.service):
+        message = f"cannot target {leader.what}: {leader.service} is external"
+        raise DrillError(message, "choose another target", code="TARGET-UNRESOLVED")
     found = leader.find(views, cloud)
     if len(found) != 1:
         problem = f"{' and '.join(found)} are all reported" if found else "no host is reported"

@@ -19,6 +19,7 @@ from fournines.model.spec.explain import explain
 from fournines.model.spec.fields import StrategyName
 from fournines.model.spec.overrides import Overrides
 from fournines.model.spec.problems import Problem, show
+from fournines.model.spec.unknown_services import unknown_service
 from fournines.model.timers import Timers
 
 
@@ -143,7 +144,7 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
     for name, (key, node) in services.items():
         offer = offers.get(name)
         if offer is None:
-            yield Problem(key, f"services: unknown service {show(name)}", name, tuple(offers), code="FILE-UNKNOWN-NAME")
+            yield unknown_service(key, name, offers)
             continue
         for word, mark in words(at(node, "strategy")):
             try:
@@ -166,8 +167,7 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
         for name, (key, own) in entries(at(node, "services")).items():
             loc = ("hosts", host, "services", name)
             if name not in offers:
-                message = f"hosts.{host}.services: unknown service {show(name)}"
-                yield Problem(key, message, name, tuple(offers), code="FILE-UNKNOWN-NAME")
+                yield unknown_service(key, name, offers, f"hosts.{host}.services")
                 continue
             yield from _check_host_keys(root, loc, offers)
             try:

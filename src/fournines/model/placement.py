@@ -23,6 +23,7 @@ from fournines.model.offers import (
 from fournines.model.overrides import Overrides
 from fournines.model.profile import profile_of
 from fournines.model.spec import ServiceChoice, Spec
+from fournines.model.strategies import EXTERNAL
 
 
 def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[str, Placement]:
@@ -42,6 +43,14 @@ def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[
         and (profile_of(spec.provider.kind).resource_patches or not offer.resource_patch)
         and (placement := _place(offer, spec, hosts))
     }
+    external = [name for name, placement in placed.items() if placement.built and not placement.hosts]
+    for name, offer in sorted(offers.items()) if external else ():
+        hook = getattr(offer, "with_external", None)
+        members: tuple[Host, ...] | None = hook(external, hosts) if hook else None
+        if members == ():
+            placed[name] = Placement(name, EXTERNAL, (), (), ())
+        elif members and (placement := _place(offer, spec, hosts, members)):
+            placed[name] = placement
     placed = {
         name: replace(
             placement, needs=tuple(need for need in placement.needs if need.target in placed or not need.optional)
@@ -64,7 +73,7 @@ def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[
         raise SpecError(f"service dependency cycle: {' <- '.join(cycle)}", code="FILE-SERVICE-DEPENDENCY") from None
 
 
-def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...]) -> Placement | None:
+def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Host, ...] = ()) -> Placement | None:
     """Place the service on the hosts with its roles; None if there are none."""
     choice = spec.services.get(offer.name, ServiceChoice())
     strategy = choose_strategy(offer, choice.strategy)
@@ -96,7 +105,7 @@ def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...]) -> Placement | Non
             overrides=overrides,
         )
     role = spec.services.get(getattr(offer, "beside", None) or offer.name, ServiceChoice()).options.get("role")
-    members = tuple(host for host in hosts if role in host.roles) if role else offer.placed(hosts)
+    members = tuple(host for host in hosts if role in host.roles) if role else eligible or offer.placed(hosts)
     if not members:
         return None
     members = _spread_over_racks(members, offer.at_most, odd=strategy.alive == "majority")

@@ -19,7 +19,7 @@ Reach = Literal["host", "control", "cluster", "links", "management", "routed", "
     routed       any source, on the management address
     everybody    any source, on any address
     internal     this cloud's hosts, on the VIP
-    public       any source, on the VIP
+    public       any source, on the public VIPs; on the VIP too, for customers only if there is no public IPv4 one
 
 `control` matters because traffic between controllers accepts any certificate of the cloud's CA, and every compute host
 has one.

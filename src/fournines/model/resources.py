@@ -90,6 +90,8 @@ class Absent(Resource):
 
     kind = "absent"
     path: str
+    before_packages: bool = False
+    """Remove it before installing packages."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,8 +129,8 @@ class Disk(Resource):
     """Bytes."""
     serial: str | None
     """The drive's serial number; None: any."""
-    ours: str
-    """The signature at the start of a disk that the daemon has already initialised."""
+    ours: str | tuple[str, ...]
+    """The signature at the start of a disk that the daemon has already initialised, or each possible one."""
     called: str
     """The name by which the operator allows wiping the disk (`--wipe`)."""
     had: str
@@ -150,6 +152,10 @@ class Identity(Resource):
     """Each address with the minimum MTU of its interface."""
     bridged: tuple[str, str] | None = None
     """The address whose interface becomes a port of the external bridge, and that bridge's name."""
+    devices: tuple[tuple[str, int, str], ...] = ()
+    """Each interface without an address, with its minimum MTU and its physical network."""
+    routes: tuple[tuple[str, str, str, str], ...] = ()
+    """For each subnet behind a router: the host's address, a peer there, the subnet, and the host's gateway."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,6 +9,7 @@ from typing import Any
 from fournines.deploy.gather import one_line
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
+from fournines.services import catalogue
 
 Views = Mapping[str, HostView]
 """Host name -> result of its inspection."""
@@ -50,7 +51,7 @@ def health_problems(views: Views, cloud: Cloud, only: str | None = None) -> list
             found.append(HealthProblem(host.name, "", view.why if view else ""))
             continue
         for placement in cloud.services.values():
-            if placement.strategy.supervisor == "elsewhere" or host not in placement.hosts:
+            if host not in (placement.hosts or catalogue()[placement.name].client_hosts(cloud)):
                 continue
             service = view.services.get(placement.name)
             if service is None:

@@ -94,7 +94,7 @@ def _powers(cloud: Cloud, fleet: Fleet) -> dict[str, str]:
 
 
 def _host(host: Host, view: HostView, power: str | None) -> dict[str, Any]:
-    bmc = f"https://{host.bmc.address}:{host.bmc.port}{host.bmc.system}" if host.bmc else None
+    bmc = host.bmc.url if host.bmc else None
     return {
         "power": power,
         "reachable": view.reachable,

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any, ClassVar, Literal, Self
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import ConfigDict
 
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Placement, Role, Spread, Strategy
 from fournines.model.columns import Letter
@@ -22,12 +22,13 @@ from fournines.model.offers import Complaint
 from fournines.model.overrides import Objection
 from fournines.model.ports import Mesh, Port, Proxy, Pulse
 from fournines.model.resources import Resource
+from fournines.model.spec.shorthands import ScalarLists
 from fournines.model.steps import Check, Command, Obstacle, Spared, Step
 from fournines.registry import instances
 from fournines.state import Vault
 
 
-class Options(BaseModel):
+class Options(ScalarLists):
     """The keys that a service accepts under `services.NAME` in the cloud file, besides `strategy`."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
@@ -169,6 +170,11 @@ class Service(ABC):
         """The hosts eligible to run the service, in order. Empty: the cloud does not have the service."""
         return tuple(host for host in hosts if host.roles & {*self.roles})
 
+    def with_external(self, external: Collection[str], hosts: tuple[Host, ...]) -> tuple[Host, ...] | None:
+        """Its hosts in a cloud that connects to these external services. Empty: it is part of one of them. None: they
+        make no difference."""
+        return None
+
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         """Debian packages that only this cloud's options require."""
         return ()
@@ -180,6 +186,14 @@ class Service(ABC):
     def health(self, cloud: Cloud, host: Host) -> Check | None:
         """A check that passes when the member on that host is serving; a real round trip where possible."""
         return None
+
+    def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
+        """For an external service: the hosts that get `client_resources`, and that check its `health` from outside."""
+        return ()
+
+    def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        """What one of `client_hosts` needs to connect, including packages."""
+        return ()
 
     def spared(self, cloud: Cloud, host: Host) -> Spared | None:
         """A check that the member on that host is safe to restart, if the other members' health does not show that."""

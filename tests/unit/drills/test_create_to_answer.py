@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Callable, Coroutine
 from dataclasses import replace
+from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Any
 
@@ -30,6 +31,7 @@ from fournines.drills.fleet import ProbeFleet
 from fournines.drills.targets import NO_TARGET
 from fournines.errors import DrillError
 from fournines.model.cloud import Endpoint, Placement
+from fournines.model.networks import ProviderNetwork
 from fournines.model.strategies import ACTIVE_ACTIVE
 
 NAME = "create-to-answer"
@@ -158,7 +160,8 @@ def drilled(keystone: FakeCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     hosts = tuple(replace(host, roles=roles) for host in base.hosts)
     nova = Placement("nova", ACTIVE_ACTIVE, hosts, (), (Endpoint("nova", 8774),))
     kept = {name: replace(base.services[name], hosts=hosts) for name in ("pacemaker", "galera", "keystone")}
-    small = replace(base, hosts=hosts, services={**kept, "nova": nova})
+    external = ProviderNetwork("external", "external", IPv4Network("203.0.113.0/24"), None, None)
+    small = replace(base, hosts=hosts, services={**kept, "nova": nova}, provider_networks={"external": external})
 
     def seen() -> dict[str, HostView]:
         return {

@@ -42,7 +42,7 @@ def power(
     from fournines.cli.clouds import host as find_host
     from fournines.cli.progress import watch
     from fournines.events import silent
-    from fournines.hosts.fleet import redfish
+    from fournines.hosts.fleet import bmc_client
     from fournines.ops.maintain.power import power_off, power_on, switch
     from fournines.ops.maintain.site import Site
 
@@ -60,5 +60,5 @@ def power(
         now = action.value
     data = {"cloud": resolved.name, "host": name, "power": now, "changed": changed}
     typer.echo(json.dumps(data) if as_json else f"{name} is powered {now}")
-    if action == Action.STATUS and (bmc := redfish(resolved.host(name), state)):
+    if action == Action.STATUS and (bmc := bmc_client(resolved.host(name), state)):
         bmc.check_privileges()

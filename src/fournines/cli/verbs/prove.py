@@ -66,6 +66,7 @@ def prove(
     from fournines.drills.campaign.run import Limits
     from fournines.drills.campaign.tally import tallies
     from fournines.model import find_cloud
+    from fournines.model.site import without_url_passwords
 
     if resume and (time or drills or seed is not None or faults or classes or double or connections or probe):
         raise typer.BadParameter("a resumed campaign keeps its original options", param_hint="--resume")
@@ -73,7 +74,7 @@ def prove(
         raise typer.BadParameter("a limit is required, such as --for 8h or --drills 300", param_hint="--for")
     resolved, state, fleet = connect(cloud)
     file = find_cloud(cloud)
-    spec = file.read_text(encoding="utf-8")
+    spec = without_url_passwords(file.read_text(encoding="utf-8"))
     out = sys.stderr if as_json else sys.stdout
 
     with ticker(sys.stderr) as (observer, echo):
@@ -96,7 +97,7 @@ def prove(
 
         def changed() -> bool:
             try:
-                return file.read_text(encoding="utf-8") != spec
+                return without_url_passwords(file.read_text(encoding="utf-8")) != spec
             except (OSError, ValueError):
                 return False  # half written or deleted, so it cannot have been applied
 

@@ -48,7 +48,7 @@ def build(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND) 
             code="DEMO-UNSUPPORTED",
         )
     began = time.monotonic()
-    file = guest_image.ensure(observer)
+    file = guest_image.ensure(observer, cloud)
     observer(Event("start", _STAGE, "a guest with a volume, a network, a router and a floating IP"))
     at = clients(cloud, state.vault(), began + bound, ANSWER_S)()
     try:

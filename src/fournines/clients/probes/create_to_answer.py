@@ -19,14 +19,13 @@ from fournines.clients.probes import ApiProbe, ProbeError, Session
 from fournines.clients.probes._cleanup import name_of, until
 from fournines.clients.probes._guests import guest_status
 from fournines.clients.probes._rest import listed, shown
-from fournines.model.names import DEMO, EXTERNAL
+from fournines.model.names import DEMO
 
 _INPUTS = (
     ("nova", "/v2.1/flavors", "flavors", DEMO),
     ("glance", f"/v2/images?name={DEMO}&status=active&sort=created_at:desc", "images", DEMO),
     ("neutron", f"/v2.0/networks?name={DEMO}&fields=id&fields=name", "networks", DEMO),
     ("neutron", f"/v2.0/security-groups?name={DEMO}&fields=id&fields=name", "security_groups", DEMO),
-    ("neutron", f"/v2.0/networks?name={EXTERNAL}&fields=id&fields=name", "networks", EXTERNAL),
 )
 """The resources that a guest needs: (service, path, key of the list, name)."""
 _ANSWER_S = 2
@@ -44,7 +43,8 @@ class CreateToAnswer(ApiProbe):
     on_request = True
 
     async def once(self, session: Session, seq: int) -> str | None:
-        flavor, image, network, group, external = [await _find_id(session, *each) for each in _INPUTS]
+        flavor, image, network, group = [await _find_id(session, *each) for each in _INPUTS]
+        external = await _external_network(session)
         guest = {
             "name": name_of(session, seq),
             "flavorRef": flavor,
@@ -81,6 +81,14 @@ async def _find_id(session: Session, service: str, path: str, key: str, name: st
         if each["name"] == name:
             return str(each["id"])
     raise ProbeError("no demo", f"{name} not found in {key}: run nines demo")
+
+
+async def _external_network(session: Session) -> str:
+    """The id of the network that the demo's router has its gateway on."""
+    for router in await listed(session, "neutron", f"/v2.0/routers?name={DEMO}", "routers"):
+        if gateway := router.get("external_gateway_info"):
+            return str(gateway["network_id"])
+    raise ProbeError("no demo", f"{DEMO} not found in routers: run nines demo")
 
 
 async def _create(

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from fournines.clients.tempest.features import Features, has_guests, has_volumes
+from fournines.deploy.clouds_yaml import admin_interface
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
 from fournines.services.render import ini
@@ -69,8 +70,7 @@ def member_login(accounts: Path) -> dict[str, Value]:
 def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures) -> Sections:
     """The options that describe the cloud."""
     services = cloud.services
-    # With a public name, the public endpoints may present a certificate from another CA.
-    interface = "internal" if cloud.public else "public"
+    interface = admin_interface(cloud)
     ceph, barbican = "ceph-osd" in services, "barbican" in services
     imports: Any = services["glance"].options.get("import_methods", ()) if "glance" in services else ()
     found: Sections = {
@@ -136,6 +136,9 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
     }
     for section in ("compute", "image", "network", "volume", "object-storage"):
         found[section]["endpoint_type"] = f"{interface}URL"
+    # At Tempest's default of 1 s, polling is most of the APIs' load.
+    for section in ("compute", "network", "volume"):
+        found[section]["build_interval"] = 3
     # No minimum: a request without a microversion gets the API's lowest, which Tempest's oldest tests expect.
     for service, section in (("nova", "compute"), ("cinder", "volume"), ("placement", "placement")):
         if service in features.microversions:

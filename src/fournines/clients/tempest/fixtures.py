@@ -38,7 +38,7 @@ def create(at: Client, api: Api, ledger: Ledger, selection: Selection, members: 
     made = replace(made, accounts=tuple(maker.accounts(worker) for worker in range(members)))
     if not selection.has(_BOOTS) or not (has_guests(cloud) or has_volumes(cloud)):
         return made
-    file = guest_image.ensure(observer)
+    file = guest_image.ensure(observer, cloud)
     account_projects = sorted(ledger.projects())
     project = maker.project("fixtures")
     made = replace(

@@ -42,10 +42,10 @@ def write_locked(machine: Machine, resources: list[Data], channel: Channel) -> D
     interrupted = any(change["index"] is None and change["subject"] == POLICY for change in did)
     if missing or interrupted:
         for change in did:
-            if change["kind"] == "file" and change["index"] is not None:
+            if change["kind"] in ("file", "absent") and change["index"] is not None:
                 file = resources[int(change["index"])]
                 if file.get("before_packages"):
-                    APPLY["file"](machine, file)
+                    APPLY[change["kind"]](machine, file)
         install(machine, missing, channel)
     unmasked = any(change["action"] == "unmask" for change in changed)
     if unmasked:

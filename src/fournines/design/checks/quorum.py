@@ -106,6 +106,11 @@ class Quorum(Check):
         yield from _domains(design, groups)
 
 
+def _roles(design: Design, name: str) -> Sequence[str]:
+    chosen = design.cloud.services[name].options.get("role")
+    return (str(chosen),) if chosen else design.services[name].roles
+
+
 def _groups(design: Design) -> Sequence[_Voters]:
     """The quorum-based services, grouped by their voters."""
     groups: dict[tuple[str, ...], list[str]] = {}
@@ -116,7 +121,7 @@ def _groups(design: Design) -> Sequence[_Voters]:
         _Voters(
             hosts=_voters(design, design.cloud.services[services[0]]),
             services=tuple(services),
-            roles=tuple(dict.fromkeys(role for name in services for role in design.services[name].roles)),
+            roles=tuple(dict.fromkeys(role for name in services for role in _roles(design, name))),
         )
         for services in groups.values()
     ]

@@ -1,6 +1,7 @@
 """Every acknowledged database write is on every Galera member.
 
-Each member is queried directly: the APIs read from one member and would hide a loss on another.
+Each member is queried directly: the APIs read from one member and would hide a loss on another. An external
+database is queried at its one address, from each controller.
 """
 
 from __future__ import annotations
@@ -9,8 +10,8 @@ from fournines.clients.probes import catalogue
 from fournines.drills.audits import Audit, Evidence, Outcome
 from fournines.drills.rows import ids
 from fournines.errors import HostError
-from fournines.ops.facts import GALERA
 from fournines.parallel import parallel
+from fournines.services.openstack.common import database
 
 
 class AcknowledgedWrites(Audit):
@@ -20,7 +21,7 @@ class AcknowledgedWrites(Audit):
         wanted = {name: set(acks) for name, acks in evidence.acknowledged.items() if catalogue()[name].rows}
         count = sum(map(len, wanted.values()))
         probes = [catalogue()[name] for name in wanted]
-        members = [host.name for host in evidence.cloud.services[GALERA].hosts]
+        members = [host.name for host in database.hosts(evidence.cloud)]
         lost: list[str] = []
         unreachable: list[str] = []
 
@@ -46,4 +47,5 @@ class AcknowledgedWrites(Audit):
             return "unknown", f"nothing to check: no write of {', '.join(idle)} was acknowledged"
         if not wanted:
             return "unknown", "nothing to check: no write probe ran"
-        return "ok", f"all {count} writes of {len(wanted)} probes are on {', '.join(members)}"
+        where = "the external database" if database.external_server(evidence.cloud) else ", ".join(members)
+        return "ok", f"all {count} writes of {len(wanted)} probes are on {where}"

@@ -14,6 +14,8 @@ class OnePrimaryComponent(Audit):
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         members = [host.name for host in evidence.cloud.services[GALERA].hosts]
+        if not members:
+            return "unknown", "cannot check the members of an external database"
         reported = {name: facts(evidence.views, name, GALERA) for name in members}
         known = {name: fact for name, fact in reported.items() if fact and all(fact.get(k) is not None for k in _KEYS)}
         primary = {name: fact for name, fact in known.items() if fact["status"] == "Primary"}

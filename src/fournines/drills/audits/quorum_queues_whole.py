@@ -32,6 +32,8 @@ class QuorumQueuesWhole(Audit):
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         brokers = [host.name for host in evidence.cloud.services[_BROKER].hosts]
+        if not brokers:
+            return "unknown", "cannot check the queues of an external RabbitMQ"
         within_s = rabbitmq.RECONCILIATION_INTERVAL_S + _CATCH_UP_S
         return poll_until_ok(
             lambda: judge(_query(evidence.fleet, brokers), brokers),

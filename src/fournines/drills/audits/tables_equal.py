@@ -30,6 +30,8 @@ class TablesEqual(Audit):
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         members = [host.name for host in evidence.cloud.services[GALERA].hosts]
+        if not members:
+            return "unknown", "cannot check the members of an external database"
         checksums, unreachable = _read(evidence.fleet, members, 1)
         unchecked = f"could not check {'; '.join(f'{name} ({why})' for name, why in unreachable.items())}"
         if len(checksums) < 2:

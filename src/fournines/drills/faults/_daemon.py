@@ -77,7 +77,7 @@ class DaemonFault(Fault):
         for name, (service, unit) in daemons().items():
             placement = cloud.services.get(service.name)
             alias = name != unit.removesuffix(".service").removesuffix("@*")
-            if not alias and placement is not None and unit in service.units(cloud):
+            if not alias and placement is not None and placement.hosts and unit in service.units(cloud):
                 yield name, placement.hosts
 
     def letter_of(self, fault_class: Letter) -> Letter:

@@ -22,7 +22,7 @@ class FenceDeviceDead(Filter):
     service = "pacemaker"
     unfenced = True
     _members: Sequence[Host] = ()
-    _devices: Sequence[tuple[str, int]] = ()
+    _devices: Sequence[tuple[str, str, int]] = ()
 
     def equipped(self, means: Means, names: Sequence[str]) -> Self:
         """Raises DrillError for a host without a BMC."""
@@ -33,7 +33,7 @@ class FenceDeviceDead(Filter):
             )
         equipped = copy.copy(self)
         equipped._members = [means.fleet[host.name] for host in means.cloud.services[self.service].hosts]
-        equipped._devices = [(bmc.address, bmc.port) for _, bmc in found if bmc]
+        equipped._devices = [(bmc.address, bmc.transport, bmc.port) for _, bmc in found if bmc]
         return equipped
 
     def inject(self, targets: Sequence[Host]) -> None:
@@ -43,4 +43,4 @@ class FenceDeviceDead(Filter):
         super().heal(list({host.name: host for host in (*self._members, *targets)}.values()))
 
     def dropped(self, host: Host, targets: Sequence[Host]) -> Mapping[str, Sequence[str]]:
-        return {"output": [f"ip daddr {address} tcp dport {port} drop" for address, port in self._devices]}
+        return {"output": [f"ip daddr {address} {kind} dport {port} drop" for address, kind, port in self._devices]}

@@ -6,7 +6,6 @@ The host's heal timer is armed before the cut. The heal restores the links, or p
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import ClassVar
 
 from fournines.drills.faults import Fault, undo
 from fournines.drills.faults._timer import HEALED_AFTER_S
@@ -20,7 +19,7 @@ class HostIsolate(Fault):
     letter = "D"
     silences = True
     cuts = "apart"
-    networks: ClassVar[tuple[str, ...]] = ()
+    networks: tuple[str, ...] = ()
     """The networks to cut. Empty: all."""
 
     def possible(self, targets: Sequence[Host]) -> None:

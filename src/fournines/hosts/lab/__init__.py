@@ -73,7 +73,7 @@ def up(
     preflight.require(cloud, state, wanted, smaller)
     names = Names.of(state)
     _refuse_other_image(cloud, state, image.path_of(wanted))
-    root = image.ensure(wanted, observer)
+    root = image.ensure(wanted, observer, cloud.package_source)
     if existing and all(Path(layer).is_dir() for layer in existing.lower):
         lower = existing.lower
     else:
@@ -119,7 +119,7 @@ def extend(
         network.ensure_fabric(names, *wiring.networks_of(cloud))
     for host, machine, _ in on:
         _update_nics(machine, _nics(cloud, names, host), observer)
-    added_packages.supply(state, packages, observer, skip)
+    added_packages.supply(state, packages, observer, skip, cloud.package_source)
 
 
 def _moved(old: Definition, nics: Sequence[Nic], gateway: str | None) -> bool:

@@ -31,6 +31,7 @@ from fournines.errors import NinesError
 from fournines.events import Event, Observer
 from fournines.hosts import mmdebstrap
 from fournines.hosts.onhost import oslo_schema
+from fournines.model.site import PackageSource
 from fournines.programs import on_host
 from fournines.state import images_folder
 
@@ -119,7 +120,7 @@ def path_of(wanted: Recipe) -> Path:
     return images_folder() / wanted.digest / "root"
 
 
-def ensure(wanted: Recipe, observer: Observer) -> Path:
+def ensure(wanted: Recipe, observer: Observer, source: PackageSource = mmdebstrap.DEFAULT_SOURCE) -> Path:
     """The recipe's root file system, built if necessary. Raises NinesError with the tail of the log."""
     root = path_of(wanted)
     if root.is_dir():
@@ -128,7 +129,7 @@ def ensure(wanted: Recipe, observer: Observer) -> Path:
     with locked(observer):
         if not root.is_dir():
             mmdebstrap.clean(images_folder())
-            _build(wanted, observer)
+            _build(wanted, observer, source)
     return root
 
 
@@ -137,7 +138,7 @@ def locked(observer: Observer) -> AbstractContextManager[None]:
     return mmdebstrap.locked(images_folder(), _STAGE, observer)
 
 
-def command(wanted: Recipe, root: Path, debs: Path) -> list[str]:
+def command(wanted: Recipe, root: Path, debs: Path, source: PackageSource = mmdebstrap.DEFAULT_SOURCE) -> list[str]:
     """The mmdebstrap command that builds the image."""
     return mmdebstrap.command(
         wanted.suite,
@@ -152,10 +153,11 @@ def command(wanted: Recipe, root: Path, debs: Path) -> list[str]:
             f"--customize-hook={mmdebstrap.keep(debs)}",
             *(f"--customize-hook={hook}" for hook in wanted.hooks[1:]),
         ),
+        source,
     )
 
 
-def _build(wanted: Recipe, observer: Observer) -> None:
+def _build(wanted: Recipe, observer: Observer, source: PackageSource) -> None:
     start = time.monotonic()
     observer(Event("start", _STAGE, f"Debian {wanted.suite} with {len(wanted.packages)} packages and dependencies"))
     building = images_folder() / f".build-{wanted.digest}"
@@ -164,7 +166,7 @@ def _build(wanted: Recipe, observer: Observer) -> None:
     debs.mkdir(exist_ok=True)
     log = building / "build.log"
     (building / "recipe.json").write_text(wanted.text() + "\n")
-    status = mmdebstrap.run(command(wanted, building / "root", debs), log, _STAGE, observer)
+    status = mmdebstrap.run(command(wanted, building / "root", debs, source), log, _STAGE, observer, proxy=source.proxy)
     if status or not (building / "root/usr/lib/systemd/systemd").exists():
         raise mmdebstrap.failure("the image", status, log)
     building.rename(images_folder() / wanted.digest)

@@ -27,6 +27,7 @@ from fournines.events import Event, Observer
 from fournines.hosts import mmdebstrap
 from fournines.hosts.lab import image
 from fournines.hosts.lab.machine import Machine
+from fournines.model.site import PackageSource
 from fournines.parallel import parallel
 from fournines.state import State
 
@@ -61,7 +62,13 @@ def folder(state: State) -> Path:
     return state.lab / "packages"
 
 
-def supply(state: State, wanted: Mapping[str, Collection[str]], observer: Observer, skip: Collection[str] = ()) -> None:
+def supply(
+    state: State,
+    wanted: Mapping[str, Collection[str]],
+    observer: Observer,
+    skip: Collection[str] = (),
+    source: PackageSource = mmdebstrap.DEFAULT_SOURCE,
+) -> None:
     """Give the source to each running host that lacks one of its packages. `wanted`: host -> packages.
 
     Only reads files if no host lacks any. Idempotent; the caller holds the cloud's lock. Raises NinesError.
@@ -75,7 +82,7 @@ def supply(state: State, wanted: Mapping[str, Collection[str]], observer: Observ
     lacking = {name for names in wanted.values() for name in names} - installed(root)
     needy = [machine for machine in running if _lacks(machine, lacking.intersection(wanted[machine.name]))]
     if needy:
-        archive = repository(root, lacking, folder(state), observer)
+        archive = repository(root, lacking, folder(state), observer, source)
         parallel(lambda machine: _copy(archive, machine, observer), needy)
 
 
@@ -91,7 +98,13 @@ def _lacks(machine: Machine, names: set[str]) -> bool:
     return bool(names) and not names <= installed(machine.folder / "upper")
 
 
-def repository(root: Path, names: Collection[str], cache: Path, observer: Observer) -> Path:
+def repository(
+    root: Path,
+    names: Collection[str],
+    cache: Path,
+    observer: Observer,
+    source: PackageSource = mmdebstrap.DEFAULT_SOURCE,
+) -> Path:
     """The archive with these packages and every dependency that the image lacks, downloaded if necessary."""
     names = image.valid_names(names)
     archive = cache / f"{hashlib.sha256(' '.join([str(root), *names]).encode()).hexdigest()[:16]}.tar"
@@ -102,7 +115,7 @@ def repository(root: Path, names: Collection[str], cache: Path, observer: Observ
     shutil.rmtree(cache, ignore_errors=True)
     work = cache / "apt"
     try:
-        debs = _download(root, names, work, cache / "apt.log", observer)
+        debs = _download(root, names, work, cache / "apt.log", observer, source)
         _pack(debs, work).rename(archive)
     except (OSError, subprocess.SubprocessError) as error:
         message, remedy = f"cannot store packages in {cache}: {error}", "check its disk, then run it again"
@@ -129,19 +142,23 @@ class Downloads(mmdebstrap.Progress):
         return f"the download of package {self.started} of {self.total}" if self.total else "the package lists"
 
 
-def _download(root: Path, names: Sequence[str], work: Path, log: Path, observer: Observer) -> list[Path]:
+def _download(
+    root: Path, names: Sequence[str], work: Path, log: Path, observer: Observer, source: PackageSource
+) -> list[Path]:
     """Run this machine's apt with the image's configuration and status instead of its own, as mmdebstrap does."""
     archives = work / "var/cache/apt/archives"
     for path in (archives / "partial", work / "var/lib/apt/lists/partial", (work / _STATUS).parent):
         path.mkdir(parents=True)
     shutil.copytree(root / "etc/apt", work / "etc/apt", symlinks=True)
+    if source.mirror:
+        (work / "etc/apt/sources.list").write_text("\n".join([*source.sources(image.SUITE), ""]))
     shutil.copy(root / _STATUS, work / _STATUS)
     configuration = work / "apt.conf"
     configuration.write_text(f'Dir "{work}/";\nDir::State::status "{work / _STATUS}";\n')
     apt = ["setpriv", "--pdeathsig", "KILL", "env", f"APT_CONFIG={configuration}", "apt-get", "-q", "-y"]
     install = ["install", "--download-only", "--no-install-recommends", "--no-remove", "--", *names]
     for verb in (["update", "--error-on=any"], install):
-        if status := mmdebstrap.run([*apt, *verb], log, _STAGE, observer, Downloads()):
+        if status := mmdebstrap.run([*apt, *verb], log, _STAGE, observer, Downloads(), source.proxy):
             tail, remedy = mmdebstrap.explain(log)
             message = f"downloading {', '.join(names)} for the lab failed (exit {status}); {log} ends with:\n{tail}"
             raise NinesError(message, remedy, code="LAB-PACKAGES-FAILED")

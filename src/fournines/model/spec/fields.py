@@ -166,5 +166,5 @@ Port = Annotated[int, Field(ge=1, le=65535)]
 Cidr = Annotated[IPv4Network, AfterValidator(_network)]
 HostAddress = Annotated[
     IPv4Address,
-    WithJsonSchema({"type": "string", "pattern": r"^[0-9.]*(?:\[[0-9]+-[0-9]+\][0-9.]*)*$"}),
+    WithJsonSchema({"type": "string", "pattern": r"^[0-9.]*(?:\[[0-9]+-[0-9]+\][0-9.]*)*(?:/[0-9.]+)?$"}),
 ]

@@ -13,9 +13,10 @@ from fournines.model.spec.compose import compose
 from fournines.model.spec.document import Mapping, plain
 from fournines.model.spec.edits import Edit, applies_before_expansion, apply, parse
 from fournines.model.spec.explain import explain
-from fournines.model.spec.host_names import split_domains
+from fournines.model.spec.host_names import split_domains, with_host_key
 from fournines.model.spec.model import Spec, json_schema
 from fournines.model.spec.placeholders import unfilled
+from fournines.model.spec.prefixes import strip_prefixes
 from fournines.model.spec.problems import Problem, Problems, spec_error
 from fournines.model.spec.ranges import expand
 from fournines.model.spec.shorthands import without_extensions, without_percent_sign
@@ -42,6 +43,7 @@ def load_spec(path: Path, further: FurtherChecks | None = None, changes: Sequenc
 def _load(path: Path, further: FurtherChecks | None, changes: Sequence[Edit]) -> Spec:
     root, problems = compose(tokens(read(path)))
     root = without_extensions(root)
+    changes = [with_host_key(root, edit) for edit in changes]
     before_expansion = [edit for edit in changes if applies_before_expansion(root, edit)]
     try:
         root, range_problems = expand(apply(root, before_expansion))
@@ -52,6 +54,8 @@ def _load(path: Path, further: FurtherChecks | None, changes: Sequence[Edit]) ->
     root = without_percent_sign(root)
     placeholders = list(unfilled(root))
     problems += range_problems + name_problems + placeholders
+    root, prefix_problems = strip_prefixes(root)
+    problems += prefix_problems
     spec, invalid = None, list[Problem]()
     try:
         spec = Spec.model_validate(plain(root))

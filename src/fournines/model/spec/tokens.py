@@ -14,6 +14,7 @@ from ruamel.yaml.reader import ReaderError
 from ruamel.yaml.scanner import Scanner
 
 from fournines.model.spec.problems import Mark, Problem, Problems, show
+from fournines.model.spec.quoted import Quoted
 
 MAX_BYTES = 1 << 20
 
@@ -146,7 +147,8 @@ def _token(event: Any, mark: Mark) -> Token | None:
             return Token("mapping", mark, None, event.anchor or "", str(event.tag or ""))
         case "ScalarEvent":
             null = event.style is None and event.value in ("", "~", "null", "Null", "NULL")
-            return Token("scalar", mark, None if null else event.value, event.anchor or "", str(event.tag or ""))
+            text = Quoted(event.value) if event.style else event.value
+            return Token("scalar", mark, None if null else text, event.anchor or "", str(event.tag or ""))
         case _:
             return None
 

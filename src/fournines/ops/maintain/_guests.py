@@ -19,6 +19,8 @@ class Guest:
     task: str | None
     """Nova's task state."""
     power: int
+    pci: bool = False
+    """Its flavor asks for a PCI device."""
 
     @property
     def moving(self) -> bool:
@@ -27,11 +29,13 @@ class Guest:
     @property
     def movable(self) -> bool:
         """Whether it can be live-migrated. A paused guest migrates too, and stays paused."""
-        return self.status in ("ACTIVE", "PAUSED") and self.task is None
+        return self.status in ("ACTIVE", "PAUSED") and self.task is None and not self.pci
 
     @property
     def text(self) -> str:
-        return f"{self.name} ({self.id}, {self.status}{f', {self.task}' if self.task else ''})"
+        return (
+            f"{self.name} ({self.id}, {self.status}{f', {self.task}' if self.task else ''}{', PCI device' * self.pci})"
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +48,7 @@ class Guests:
     cold: tuple[Guest, ...]
     """Not running. Those that are stopped migrate afterwards."""
     stuck: tuple[Guest, ...]
-    """Running or about to, in a state that cannot migrate: building, rescued, resized or in error."""
+    """Running or about to, in a state that cannot migrate: building, rescued, resized, in error, or with a PCI device."""
 
 
 def sort(guests: Iterable[Guest]) -> Guests:

@@ -168,10 +168,14 @@ def _enable(sdk: Any, host: str, *, reason: str | None) -> None:
         api_write(lambda: sdk.compute.disable_service(found, disabled_reason=reason))
 
 
+def _has_pci(server: Any) -> bool:
+    return "pci_passthrough:alias" in (server.flavor.extra_specs or ())
+
+
 def _guests(sdk: Any, host: str) -> Guests:
     listed = sdk.compute.servers(all_projects=True, compute_host=host)
     return sort(
-        Guest(each.id, each.name or each.id, each.status, each.task_state, int(each.power_state or 0))
+        Guest(each.id, each.name or each.id, each.status, each.task_state, int(each.power_state or 0), _has_pci(each))
         for each in listed
         # Nova may still list a guest that has just migrated away.
         if each.compute_host == host

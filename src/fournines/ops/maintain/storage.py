@@ -32,7 +32,7 @@ class Storage(Duty):
         if reasons := _ceph(site, "spare", host):
             raise NinesError(
                 f"the Ceph daemons on {host} are not ok-to-stop: {'; '.join(reasons)}",
-                "see ceph status on a storage host; wait until all placement groups are active+clean",
+                "see ceph status on a monitor's host; wait until all placement groups are active+clean",
                 code="MAINTAIN-CEPH-UNSAFE",
             )
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from fournines.design.faulttree.cut_sets import CutSet
@@ -119,7 +119,7 @@ def _cut(found: CutSet, parts: Mapping[str, Part], cloud: Cloud, kinds: _Kinds) 
     )
 
 
-def _is_down(host: Host, lost: Iterable[Part], parts: Mapping[str, Part]) -> bool:
+def _is_down(host: Host, lost: Sequence[Part], parts: Mapping[str, Part]) -> bool:
     """Whether the host is down with these parts: itself, its rack, its whole group, or all its feeds or switches."""
     gone = {part.name for part in lost}
     groups = {(part.of, part.group) for part in lost if part.kind == "group"}
@@ -127,7 +127,7 @@ def _is_down(host: Host, lost: Iterable[Part], parts: Mapping[str, Part]) -> boo
     return (
         f"host {host.name}" in gone
         or f"rack {host.rack}" in gone
-        or (mine is not None and ("host", mine.group) in groups)
+        or (mine is not None and any(host.name in part.hosts for part in lost))
         or any(
             own and (all(f"{kind} {name}" in gone for name in own) or any(of == kind for of, _ in groups))
             for kind, own in (("feed", host.feeds), ("switch", host.switches))

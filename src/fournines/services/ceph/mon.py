@@ -48,6 +48,8 @@ class Ceph(Service):
     log_units = ("ceph-mon@*.service",)
     primary = "mon-leader"
     options = CephOptions
+    config_format = "ceph"
+    config_files = (CONF,)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.conf_files(cloud, host, vault)

@@ -73,6 +73,8 @@ class Radosgw(Service):
     )
     packages = ("radosgw", *ceph.CLIENT_PACKAGES)
     options = RadosgwOptions
+    config_format = "ceph"
+    config_files = (_CONF,)
     # Generated from a SysV init script on every host that has the package.
     masked = ("radosgw.service",)
     log_units = (UNIT,)

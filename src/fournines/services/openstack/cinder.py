@@ -152,7 +152,7 @@ class Cinder(OpenStack):
         forget = f'mariadb -N -B -e "$1" | while read -r daemon host; do {remove}; done'
         yield Step(
             name="remove Cinder services of undeclared hosts",
-            host=cloud.services["galera"].hosts[0].name,
+            host=database.hosts(cloud)[0].name,
             done=database.sql("stale Cinder services to be deleted", f"SELECT count(*) FROM ({gone}) gone", "0"),
             run=Command(awaits="", argv=("sh", "-ec", forget, "sh", gone), timeout=300),
         )

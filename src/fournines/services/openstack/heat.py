@@ -21,7 +21,8 @@ from fournines.state import Vault
 
 _CONF = "/etc/heat/heat.conf"
 _CFN_APPLICATION = "/usr/local/lib/fournines/heat_cfn.py"
-_DOMAIN, _DOMAIN_ADMIN, _STACK_ROLE = "heat", "heat_domain_admin", "heat_stack_user"
+_DOMAIN, _DOMAIN_ADMIN = admin_steps.STACK_ADMIN
+_STACK_ROLE = "heat_stack_user"
 """Guests signal wait conditions and deployments as users of this domain, whose role allows nothing else."""
 _DOMAIN_PASSWORD = "heat domain admin"  # noqa: S105 - its name in the vault
 

@@ -95,6 +95,9 @@ class Keystone(Service):
     endpoints = (Endpoint("keystone", PORT, "/v3", "identity", whole=True, http2=False),)
     packages = ("keystone", "uwsgi-core", "uwsgi-plugin-python3", "python3-memcache")
     options = KeystoneOptions
+    config_format = "oslo"
+    config_files = (_CONF,)
+    oslo = _OSLO
     database = Database(
         service="keystone",
         schemas=("keystone",),

@@ -12,6 +12,7 @@ from xml.etree.ElementTree import Element, SubElement
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.networks import PublicVip
+from fournines.services.pacemaker import ipmi
 
 PROPERTY_SET = "fournines"
 VIP_AGENT = "/usr/lib/ocf/resource.d/fournines/vip"
@@ -153,14 +154,15 @@ def configuration(
     monitor_interval = f"{max(60, 12 * len(fenced))}s"
     for host, bmc in fenced:
         fence = f"fence-{host.name}"
+        redfish = bmc.protocol == "redfish"
         device = _primitive(
             resources,
             fence,
-            {"class": "stonith", "type": FENCE_AGENT},
+            {"class": "stonith", "type": FENCE_AGENT if redfish else ipmi.FENCE_AGENT},
             {
                 "ip": bmc.address,
                 "ipport": str(bmc.port),
-                "systems_uri": bmc.system,
+                **({"systems_uri": bmc.system} if redfish else ipmi.parameters(bmc)),
                 "username": bmc.username,
                 # A script keeps the password out of the CIB, which crm_mon and cibadmin show.
                 "password_script": PASSWORD_SCRIPT.format(host=host.name),

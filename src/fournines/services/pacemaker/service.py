@@ -19,7 +19,7 @@ from fournines.model.steps import Check, Command, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Service, Trial, catalogue
-from fournines.services.pacemaker import cib
+from fournines.services.pacemaker import cib, ipmi
 from fournines.state import Vault
 
 _DROP_IN = "/etc/systemd/system/pacemaker.service.d/fournines.conf"
@@ -63,6 +63,9 @@ class Pacemaker(Service):
     leaves = ()
     primary = "vip"
 
+    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
+        return ipmi.packages(cloud)
+
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         hosts = cloud.services[self.name].hosts
         yield Directory(path="/etc/fournines")
@@ -81,6 +84,7 @@ class Pacemaker(Service):
         yield File(path=_DROP_IN, content=_drop_in())
         yield File(path=_FENCE_CHECKED, content=on_host("fence_checked.py"))
         yield File(path=_FENCE_AGENT, content=on_host("fence_bmc.sh"), mode=0o755)
+        yield from ipmi.resources(cloud)
         yield Directory(path=str(Path(cib.VIP_AGENT).parent))
         yield File(path=cib.VIP_AGENT, content=on_host("vip.sh"), mode=0o755)
         yield File(

@@ -37,6 +37,7 @@ class Nova:
         self.guests[name] = SimpleNamespace(
             id=name, name=name, status=status, task_state=None, power_state=power, compute_host="g1", polls=0
         )
+        self.guests[name].flavor = SimpleNamespace(extra_specs={})
 
     def services(self, **query: str) -> Iterator[Any]:
         own = SimpleNamespace(host="g1", status=self.status, state="up", disabled_reason=self.reason)

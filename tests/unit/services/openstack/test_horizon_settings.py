@@ -48,7 +48,7 @@ def test_backups_need_ceph_and_routers_need_network_hosts(cloud: Cloud, vault: V
 
 def test_flat_and_vlan_networks_need_an_external_network(cloud: Cloud, vault: Vault) -> None:
     assert settings(cloud, vault)["OPENSTACK_NEUTRON_NETWORK"]["physical_networks"] == ["external"]
-    isolated = replace(cloud, networks={name: each for name, each in cloud.networks.items() if name != "external"})
+    isolated = replace(cloud, physical_networks={})
     assert settings(isolated, vault)["OPENSTACK_NEUTRON_NETWORK"]["supported_provider_types"] == ["vxlan"]
 
 

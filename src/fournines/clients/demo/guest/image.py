@@ -29,6 +29,8 @@ from fournines.clients.demo.guest import cpio, disk, modules, usr
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
 from fournines.hosts import mmdebstrap
+from fournines.model.cloud import Cloud
+from fournines.model.site import PackageSource
 from fournines.state import images_folder
 
 SSH_USER = "nines"
@@ -167,7 +169,7 @@ def folder() -> Path:
     return images_folder() / "guest"
 
 
-def ensure(observer: Observer) -> Path:
+def ensure(observer: Observer, cloud: Cloud | None = None) -> Path:
     """The path of the raw guest image, built if it is not cached. Never write to it. Building needs root.
 
     Raises NinesError naming a missing prerequisite, or with the tail of the log.
@@ -186,11 +188,12 @@ def ensure(observer: Observer) -> Path:
     with mmdebstrap.locked(folder(), _STAGE, observer):
         if not built.is_file():
             mmdebstrap.clean(folder())
-            _build(wanted, observer)
+            # With real hosts, this machine may be outside the site.
+            _build(wanted, observer, cloud.package_source if cloud and cloud.provider == "lab" else PackageSource())
     return built
 
 
-def _build(wanted: Recipe, observer: Observer) -> None:
+def _build(wanted: Recipe, observer: Observer, source: PackageSource) -> None:
     start = time.monotonic()
     observer(Event("start", _STAGE, "building the guest image"))
     staging = folder() / f".build-{wanted.digest}"
@@ -202,7 +205,11 @@ def _build(wanted: Recipe, observer: Observer) -> None:
     options = (f"--extract-hook={mmdebstrap.keep(debs)}",)
     log = staging / "build.log"
     status = mmdebstrap.run(
-        mmdebstrap.command(wanted.suite, "extract", wanted.packages, root, debs, options), log, _STAGE, observer
+        mmdebstrap.command(wanted.suite, "extract", wanted.packages, root, debs, options, source),
+        log,
+        _STAGE,
+        observer,
+        proxy=source.proxy,
     )
     if status:
         raise mmdebstrap.failure("the guest image", status, log)

@@ -7,10 +7,10 @@ from pprint import pformat
 
 from fournines.model.cloud import Cloud, Host
 from fournines.services.ceph import cluster as ceph
+from fournines.services.openstack.common import database
 from fournines.services.openstack.common.oslo import MEMCACHED
 from fournines.services.openstack.horizon import plugins
 from fournines.services.openstack.horizon.uploads import public_names
-from fournines.services.openstack.neutron import openvswitch
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
@@ -82,14 +82,14 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
                 "NAME": "horizon",
                 "USER": "horizon",
                 "PASSWORD": vault.password("database horizon"),
-                "HOST": "127.0.0.1",
-                "PORT": 3306,
+                **database.django_server(cloud),
                 # One connection per request, so that none outlives a failover of the writer.
                 "CONN_MAX_AGE": 0,
                 "OPTIONS": {
                     "connect_timeout": int(timers.database_connect),
                     "read_timeout": read,
                     "write_timeout": read,
+                    **database.django_options(cloud),
                 },
             }
         },
@@ -135,15 +135,14 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
 
 def _features(cloud: Cloud) -> Mapping[str, object]:
     """What the dashboard offers. The panels for QoS, trunks and port forwarding follow Neutron's extensions."""
-    external = "external" in cloud.networks
     return {
         "OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT": True,
         "OPENSTACK_CINDER_FEATURES": {"enable_backup": ceph.used(cloud)},
         "OPENSTACK_NEUTRON_NETWORK": {
             "enable_router": "neutron-l3" in cloud.services,
             "enable_ha_router": True,
-            "supported_provider_types": ["flat", "vlan", "vxlan"] if external else ["vxlan"],
-            "physical_networks": [openvswitch.EXTERNAL] if external else [],
+            "supported_provider_types": ["flat", "vlan", "vxlan"] if cloud.physical_networks else ["vxlan"],
+            "physical_networks": list(cloud.physical_networks),
             # No SR-IOV, and no bare metal.
             "supported_vnic_types": ["normal"],
         },

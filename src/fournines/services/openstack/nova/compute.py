@@ -124,7 +124,7 @@ class NovaCompute(OpenStack):
                     "live_migration_permit_post_copy": False,
                     "live_migration_timeout_action": "abort",
                     **_cpu(options.cpu_model),
-                    **(_rbd(vault) if ceph.used(cloud) else {}),
+                    **(_rbd(cloud, vault) if ceph.used(cloud) else {}),
                 },
                 **pinning.sections(options),
                 **pci.sections(cloud, options.pci_devices),
@@ -188,12 +188,12 @@ def _program(cloud: Cloud) -> str:
     )
 
 
-def _rbd(vault: Vault) -> oslo.Options:
+def _rbd(cloud: Cloud, vault: Vault) -> oslo.Options:
     return {
         "images_type": "rbd",
-        "images_rbd_pool": "vms",
+        "images_rbd_pool": ceph.pool_name(cloud, "vms"),
         "images_rbd_ceph_conf": ceph.CONF,
-        "rbd_user": "nova",
+        "rbd_user": ceph.user_name(cloud, "nova"),
         "rbd_secret_uuid": ceph.secret_uuid(vault, "nova"),
         "disk_cachemodes": ["network=writeback"],
         "hw_disk_discard": "unmap",

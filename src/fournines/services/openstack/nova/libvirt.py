@@ -81,7 +81,7 @@ class Libvirt(Service):
             for backend in cinder_backends.in_own_ceph(cloud).values():
                 secrets[backend.secret_uuid or ceph.secret_uuid(vault, backend.user)] = backend.user
             for secret_id, user in secrets.items():
-                files = list(_secret(vault, user, secret_id))
+                files = list(_secret(cloud, vault, user, secret_id))
                 yield from files
                 reads += [file.path for file in files]
         yield File(path=_SYSTEM_UNIT, content=_unit(host))
@@ -115,7 +115,7 @@ def _certificate_name(host: str) -> str:
     return f"libvirt-{host}"
 
 
-def _secret(vault: Vault, user: str, secret_id: str) -> Iterable[File]:
+def _secret(cloud: Cloud, vault: Vault, user: str, secret_id: str) -> Iterable[File]:
     """A Ceph key as a libvirt secret, in the files that libvirtd loads at start."""
     # Each secret needs a unique usage name.
     usage = f"client.{user}" if secret_id == ceph.secret_uuid(vault, user) else f"client.{user} {secret_id}"
@@ -125,7 +125,7 @@ def _secret(vault: Vault, user: str, secret_id: str) -> Iterable[File]:
     )
     base = f"/etc/libvirt/secrets/{secret_id}"
     yield File(path=f"{base}.xml", content=definition, mode=0o600)
-    yield File(path=f"{base}.base64", content=ceph.cephx(vault, f"client.{user}"), mode=0o600, secret=True)
+    yield File(path=f"{base}.base64", content=ceph.client_key(cloud, vault, user), mode=0o600, secret=True)
 
 
 def _certificate_files(vault: Vault, libvirtd: Certificate, qemu: Certificate) -> Iterable[Resource]:

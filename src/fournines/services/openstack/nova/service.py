@@ -258,7 +258,7 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
 
 def _map_cells(cloud: Cloud) -> Step:
     """Maps cell0 and the one cell with URL templates. Daemons fill them from nova.conf, so no password is stored."""
-    brokers = len(cloud.services["rabbitmq"].hosts)
+    brokers = oslo.broker_count(cloud)
     numbers = [""] if brokers == 1 else [str(number) for number in range(1, brokers + 1)]
     members = ",".join(f"{{username{n}}}:{{password{n}}}@{{hostname{n}}}:{{port{n}}}" for n in numbers)
     server = "{scheme}://{username}:{password}@{hostname}:{port}"
@@ -280,7 +280,7 @@ def _map_cells(cloud: Cloud) -> Step:
     )
     return Step(
         name="map cell0 and the cell",
-        host=cloud.services["galera"].hosts[0].name,
+        host=database.hosts(cloud)[0].name,
         when="before",
         done=database.sql(
             "the cell mappings", f"USE nova_api; SELECT count(*) FROM cell_mappings WHERE {wanted}", str(len(cells))
