@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Generator
 from pathlib import Path
 from typing import Any
 
+import ldap_server
 import pytest
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
@@ -14,13 +16,18 @@ from running_lab import NUMBER, REPOSITORY, RunningLab, with_services, write_edi
 
 
 @pytest.fixture(scope="session")
-def file(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Path:
-    """clouds/lab.yaml with its own name and subnets.
+def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pytest.FixtureRequest) -> Path:
+    """clouds/lab.yaml with its own name and subnets, or for the files `test_site_*.py` tests/lab/clouds/site.yaml.
 
     It has network and compute hosts only if a selected test is marked `guests`, and Heat only if one is marked `heat`.
     """
     marks = {mark.name for item in request.session.items for mark in item.iter_markers()}
     text, path = (REPOSITORY / "clouds/lab.yaml").read_text(), tmp_path_factory.mktemp("cloud") / "test.yaml"
+    if any(item.path.name.startswith("test_site_") for item in request.session.items):
+        secrets = Path(os.environ["NINES_STATE"]) / "ldap"  # outlives the run, as a kept lab does
+        ldap_server.write_secrets(secrets)
+        site = (REPOSITORY / "tests/lab/clouds/site.yaml").read_text()
+        return write_edited(site, path, ("LDAP_FOLDER", str(secrets)), ("10.75.", f"10.{NUMBER}."))
     if "guests" not in marks:
         text, number = re.subn(r"  [ng]\[1-2\]:\n(?:    .*\n)+\n", "", text)
         assert number == 2

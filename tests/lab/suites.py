@@ -9,7 +9,7 @@ from pathlib import Path
 SUITES = {
     "lab": (
         "hosts, links, BMCs and the guest's image; apt; Ceph in racks",
-        ("lab", "lab_growth", "links", "bare_packages", "guest_image", "ceph_racks"),
+        ("lab", "lab_growth", "links", "fabric", "bare_packages", "guest_image", "ceph_racks", "shared_db"),
     ),
     "services": (
         "plan and apply, bad hosts, TLS, the firewall, each service's own checks",
@@ -46,6 +46,14 @@ SUITES = {
     "everyday": (
         "a customer's operations; encrypted volumes",
         ("everyday", "encrypted_volumes"),
+    ),
+    "site": (
+        "a site's networks, overrides, storage and identity",
+        ("site_fabric", "site_options", "site_ceph", "site_identity", "site_compute", "site_neutron", "site_vip"),
+    ),
+    "external": (
+        "an existing database, broker and Ceph",
+        ("external_preflight", "external_services", "external_ceph"),
     ),
     "tempest": (
         "Tempest's smoke tests with their scenarios",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from ipaddress import IPv4Address
 from pathlib import Path
 
@@ -142,7 +143,7 @@ def _bmc(spec: Spec, host: HostSpec, name: str, index: int, gateway: IPv4Address
         return Bmc(str(gateway), FIRST_BMC_PORT + index, f"/redfish/v1/Systems/{name}", "nines", None)
     if host.bmc is None:
         return None
-    return Bmc(**host.bmc.model_dump() | {"password_file": _home(host.bmc.password_file)})
+    return replace(Bmc(**host.bmc.model_dump()), password_file=_home(host.bmc.password_file))
 
 
 def _ssh(provider: SshProvider, host: HostSpec) -> Ssh:

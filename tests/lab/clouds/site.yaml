@@ -2,6 +2,7 @@
 # networks on a trunk.
 name: test
 provider: {kind: lab}
+site: {domain: dc1.example.net}
 
 feeds: [a, b]
 switches: [s1, s2]
@@ -36,7 +37,7 @@ hosts:
       external: 10.75.3.[11-13]
       replication: 10.75.4.[11-13]
       public: 10.75.5.[11-13]
-    disks: {a: {gigabytes: 8}}
+    disks: {a: {class: nvme}, b: {class: hdd}}
 
   g1:
     roles: [compute]
@@ -45,3 +46,46 @@ hosts:
       management: 10.75.1.41
       storage: 10.75.2.41
       external: 10.75.3.41
+    services:
+      nova-compute:
+        dedicated_cpus: "1"
+        shared_cpus: "0"
+        cpu_allocation_ratio: 8
+        config:
+          DEFAULT: {max_concurrent_builds: 4}
+
+services:
+  nova:
+    config:
+      DEFAULT: {max_concurrent_builds: 7}
+      quota: {key_pairs: 123}
+  neutron:
+    config:
+      quotas: {quota_router: 17}
+      DEFAULT: {dhcp_lease_duration: 43200}
+  cinder:
+    policy: {"volume:get_all_transfers": "!"}
+  horizon:
+    config:
+      SITE_BRANDING: "Zoe's $cloud"
+  ceph:
+    role: control
+    classes: [nvme, hdd]
+    pool_classes: {backups: hdd, objects: hdd}
+    config:
+      global: {osd_max_scrubs: 2}
+      client.rgw: {rgw_ldap_searchfilter: "a #b; \"c\""}
+  keystone:
+    policy: {"identity:get_limit_model": "!"}
+    lockout: {attempts: 3, seconds: 10}
+    domains:
+      partners: {}
+      staff:
+        ldap:
+          url: ["ldaps://10.75.0.1:6635", "ldaps://10.75.0.1:6636"]  # the tests start slapd on the second
+          suffix: dc=example,dc=net
+          user: cn=reader,dc=example,dc=net
+          password_file: LDAP_FOLDER/password
+          ca_file: LDAP_FOLDER/ca.pem
+          user_name_attribute: uid
+          group_name_attribute: cn

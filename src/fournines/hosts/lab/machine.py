@@ -173,7 +173,7 @@ class Machine:
             data = json.loads((self.folder / "machine.json").read_text())
         except FileNotFoundError:
             return None
-        nics = tuple(Nic(**{**nic, "routes": tuple(nic.get("routes", ()))}) for nic in data["nics"])
+        nics = tuple(replace(Nic(**nic), routes=tuple(nic.get("routes", ()))) for nic in data["nics"])
         disks = tuple(DiskFile(**disk) for disk in data["disks"])
         # Older machine.json files lack these keys.
         real_time = data.get("real_time_us", 2_500)

@@ -1,5 +1,8 @@
 """Turns bytes into YAML tokens with positions. This is the only module of the spec that uses the YAML library."""
 
+# The library's scanner has no type annotations.
+# pyright: reportUnknownMemberType=false, reportUnknownVariableType=false, reportUnknownArgumentType=false
+
 from __future__ import annotations
 
 import re

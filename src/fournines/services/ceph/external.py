@@ -41,7 +41,9 @@ class User(NamedTuple):
 
 def users(cloud: Cloud) -> Mapping[str, User]:
     """Our name for a user -> the user. Empty with the cloud's own Ceph."""
-    stated = options(cloud).users if is_external(cloud) else {}
+    if not is_external(cloud):
+        return {}
+    stated = options(cloud).users
     found = {str(entry): User(user.name or entry, user.key_file, entry) for entry, user in stated.items()}
     return dict.fromkeys(("cinder-backup", "nova"), found["cinder"]) | found if "cinder" in found else found
 

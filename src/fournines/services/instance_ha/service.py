@@ -132,7 +132,7 @@ class InstanceHa(Service):
         login, timers = oslo.login(cloud, vault, _NOVA), cloud.timers
         hosts = cloud.having("compute")
         # The route to an external Ceph may leave by either network.
-        networks = dict.fromkeys([ceph.network(cloud), *(["management"] if is_external(cloud) else [])])
+        networks = sorted({ceph.network(cloud), "management"}) if is_external(cloud) else [ceph.network(cloud)]
         # A host that also runs OSDs is not blocklisted, because that would block its OSDs too.
         blocklist = {
             host.name: [str(host.addresses[name]) for name in networks]

@@ -57,9 +57,8 @@ def failures(wanted: "dict[str, Any]", user: "dict[str, Any]") -> Iterator["tupl
 def main(mode: str) -> int:
     wanted = json.load(sys.stdin)
     with ThreadPoolExecutor() as threads:
-        found = [
-            one for each in threads.map(list, [failures(wanted, user) for user in wanted["users"]]) for one in each
-        ]
+        by_user = threads.map(lambda user: [*failures(wanted, user)], wanted["users"])
+        found = [failure for each in by_user for failure in each]
     lines = dict.fromkeys(text for refused, text in found if refused or mode == "works")
     print("\n".join(lines))
     return int(bool(lines) == (mode == "works"))
