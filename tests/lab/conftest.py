@@ -27,7 +27,7 @@ def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pyt
         secrets = Path(os.environ["NINES_STATE"]) / "ldap"  # outlives the run, as a kept lab does
         ldap_server.write_secrets(secrets)
         site = (REPOSITORY / "tests/lab/clouds/site.yaml").read_text()
-        return write_edited(site, path, ("LDAP_FOLDER", str(secrets)), ("10.75.", f"10.{NUMBER}."))
+        return write_edited(site, path, ("/LDAP_FOLDER", str(secrets)), ("10.75.", f"10.{NUMBER}."))
     if "guests" not in marks:
         text, number = re.subn(r"  [ng]\[1-2\]:\n(?:    .*\n)+\n", "", text)
         assert number == 2

@@ -15,7 +15,8 @@ from fournines.ops import maintain
 def draw(found: Mapping[str, Any], console: Console) -> None:
     """Print the result of `status.of`: the table, the summaries, then the problems with their codes."""
     console.print(_table(found, console.width))
-    if public := [f"{vip['address']} on {', '.join(vip['holders']) or 'no host'}" for vip in found["public_vips"]]:
+    vips = found.get("public_vips", ())
+    if public := [f"{vip['address']} on {', '.join(vip['holders']) or 'no host'}" for vip in vips]:
         console.print(f"public VIP: {'; '.join(public)}", markup=False)
     quorum = "; ".join(f"{name} {each['detail']}" for name, each in found["quorum"].items())
     if quorum:

@@ -85,7 +85,7 @@ services:
           url: ["ldaps://10.75.0.1:6635", "ldaps://10.75.0.1:6636"]  # the tests start slapd on the second
           suffix: dc=example,dc=net
           user: cn=reader,dc=example,dc=net
-          password_file: LDAP_FOLDER/password
-          ca_file: LDAP_FOLDER/ca.pem
+          password_file: /LDAP_FOLDER/password
+          ca_file: /LDAP_FOLDER/ca.pem
           user_name_attribute: uid
           group_name_attribute: cn

@@ -29,7 +29,7 @@ def test_every_code_is_explained_within_80_columns(
         assert out.split()[0].rstrip(":") == code
         for text in (known.title, known.why, known.fix):
             assert "".join(text.split()) in "".join(out.split())
-        assert ("\naccept:\n" in out) == (code in checks.codes()), "only findings can be accepted"
+        assert ("\naccept:\n" in out) == (code in checks.codes() and checks.codes()[code].builds), code
         assert max(map(len, out.splitlines())) <= 80, code
 
 

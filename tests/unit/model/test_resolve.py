@@ -166,7 +166,7 @@ def test_service_without_hosts_is_left_out(file: Path) -> None:
     ("text", "expected"),
     [
         ("services: {stor: {}}", [("FILE-UNKNOWN-NAME", ":12:12: services:", "'stor'", "store?")]),
-        ("services: {x: {}}", [("FILE-UNKNOWN-NAME", ":12:12: services:", "'x'", "worker, cache, api, store")]),
+        ("services: {x: {}}", [("FILE-UNKNOWN-NAME", ":12:12: services:", "'x'", "nines schema")]),
         (
             "services: {store: {strategy: quorom}}",
             [("FILE-UNKNOWN-NAME", ":12:30: services.store.strategy:", "'quorom'", "quorum?")],
@@ -284,14 +284,11 @@ def test_lab_with_the_real_services() -> None:
             assert need.soft or order.index(need.target) < order.index(name)
 
 
-def test_compute_hosts_need_the_tunnel_network_and_network_hosts_the_external(file: Path) -> None:
-    w1 = ("FILE-SERVICE-CONFIG", ":10:3: hosts.w1:", "compute", "tunnel")
-    w2 = ("FILE-SERVICE-CONFIG", ":11:3: hosts.w2:", "compute", "tunnel")
-    error = load_error(file, LAB, catalogue())
-    assert_problems(error, w1, w2)
-    assert not any("external" in failure.message.removeprefix(str(file)) for failure in error.failures)
+def test_tunnels_default_to_management_and_network_hosts_need_the_external(file: Path) -> None:
+    file.write_text(LAB)
+    assert load(file, catalogue()).network("tunnel").name == "management"
     both = LAB.replace("w2: {roles: [compute]", "w2: {roles: [network, compute]")
-    assert_problems(load_error(file, both, catalogue()), w1, (*w2, "network and compute", "external"))
+    assert_problems(load_error(file, both, catalogue()), ("FILE-SERVICE-CONFIG", ":11:3: hosts.w2:", "external"))
 
 
 STORAGE = """

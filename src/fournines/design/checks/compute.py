@@ -32,7 +32,7 @@ PCI = Code(
 MIXED = Code(
     "COMPUTE-CPU-MIXED",
     "warning",
-    "guests may not live-migrate between all compute hosts",
+    "compute hosts offer different CPUs",
     "A running guest can move only to a host that offers every feature of its CPU. With host-passthrough that means "
     "the same processor, microcode and kernel. Nova's scheduler ignores this, so `nines maintain` can fail although "
     "other hosts have room. Evacuation is not affected, since it reboots the guest.",

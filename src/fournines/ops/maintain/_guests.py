@@ -48,7 +48,7 @@ class Guests:
     cold: tuple[Guest, ...]
     """Not running. Those that are stopped migrate afterwards."""
     stuck: tuple[Guest, ...]
-    """Running or about to, in a state that cannot migrate: building, rescued, resized, in error, or with a PCI device."""
+    """Running or about to, and unable to migrate: building, rescued, resized, in error, or with a PCI device."""
 
 
 def sort(guests: Iterable[Guest]) -> Guests:

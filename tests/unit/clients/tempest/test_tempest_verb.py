@@ -56,7 +56,7 @@ def world(nines, monkeypatch, tmp_path):
     monkeypatch.setattr(run, "run_groups", run_groups)
     monkeypatch.setattr(run.shutil, "which", lambda name: name)
     monkeypatch.setattr(fixtures.external, "ensure", lambda at: "external-id")
-    monkeypatch.setattr(fixtures.guest_image, "ensure", lambda observer: tmp_path / "disk.raw")
+    monkeypatch.setattr(fixtures.guest_image, "ensure", lambda observer, cloud: tmp_path / "disk.raw")
     monkeypatch.setattr(cleanup.clean, "__defaults__", (0.2,))
     return world
 

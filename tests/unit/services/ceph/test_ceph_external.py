@@ -79,7 +79,7 @@ def test_a_shared_user_is_granted_all_that_its_services_need(site):
 def test_instance_ha_blocklists_only_with_a_user(site, vault, more):
     cloud = site(NO_STORAGE + CEPH + more)
     config = json.loads(files(cloud, vault, "c1")["/etc/fournines/instance-ha.json"])
-    assert config["refused"].get("g1") == (["10.71.2.41", "10.71.0.41"] if more else None)
+    assert config["refused"].get("g1") == (["10.71.0.41", "10.71.2.41"] if more else None)
     assert ("CEPH-NO-BLOCKLIST" in {each.code for each in run(Design(cloud))}) != bool(more)
 
 

@@ -40,7 +40,7 @@ def settings(cloud: Cloud, vault: Vault) -> dict[str, Any]:
 
 
 def test_backups_need_ceph_and_routers_need_network_hosts(cloud: Cloud, vault: Vault) -> None:
-    for each, offered in ((cloud, True), (without(cloud, "ceph-osd", "neutron-l3"), False)):
+    for each, offered in ((cloud, True), (without(cloud, "ceph", "ceph-osd", "neutron-l3"), False)):
         found = settings(each, vault)
         assert found["OPENSTACK_CINDER_FEATURES"]["enable_backup"] is offered
         assert found["OPENSTACK_NEUTRON_NETWORK"]["enable_router"] is offered

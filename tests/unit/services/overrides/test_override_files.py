@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import replace
-from ipaddress import ip_address
+from ipaddress import ip_address, ip_network
 from pathlib import Path
 
 import pytest
@@ -215,11 +215,13 @@ def test_horizon_settings_are_python_literals_and_mappings_merge(site, vault):
 
 
 def test_horizon_knows_the_public_vips(site, vault):
-    vips = tuple(PublicVip(ip_address(each), "public") for each in ("203.0.113.9", "2001:db8::9"))
-    cloud = replace(site(), public_vips=vips)
-    assert horizon(cloud, vault)["ALLOWED_HOSTS"][-2:] == ["203.0.113.9", "[2001:db8::9]"]
+    vips = tuple(PublicVip(ip_address(each), "management") for each in ("10.71.0.9", "2001:db8::9"))
+    cloud = site()
+    management = replace(cloud.networks["management"], cidr6=ip_network("2001:db8::/64"))
+    cloud = replace(cloud, public_vips=vips, networks={**cloud.networks, "management": management})
+    assert horizon(cloud, vault)["ALLOWED_HOSTS"][-2:] == ["10.71.0.9", "[2001:db8::9]"]
     origins = values(declared(cloud, vault)["a1", "/etc/glance/glance-api.conf"], "cors", "allowed_origin")
-    assert origins == ["https://10.71.0.10,https://203.0.113.9,https://[2001:db8::9]"]
+    assert origins == ["https://10.71.0.10,https://10.71.0.9,https://[2001:db8::9]"]
 
 
 KEY, VALUE, PLACE, NAME = "FILE-UNKNOWN-KEY", "FILE-BAD-VALUE", "FILE-MISPLACED-KEY", "FILE-UNKNOWN-NAME"

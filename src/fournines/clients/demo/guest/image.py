@@ -189,7 +189,8 @@ def ensure(observer: Observer, cloud: Cloud | None = None) -> Path:
         if not built.is_file():
             mmdebstrap.clean(folder())
             # With real hosts, this machine may be outside the site.
-            _build(wanted, observer, cloud.package_source if cloud and cloud.provider == "lab" else PackageSource())
+            inside = cloud.package_source if cloud and not cloud.profile.operator_hosts else PackageSource()
+            _build(wanted, observer, inside)
     return built
 
 
