@@ -16,8 +16,9 @@ AREAS = ("identity", "image", "compute", "network", "volume", "object storage", 
 _NEEDS_SSH = re.compile(
     r"\.scenario\.|\.test_attach_interfaces\.|\.test_device_tagging\.|\.test_create_server\.\w+\."
     r"test_(verify_created_server_|host_name_is_same|create_server_with_fqdn|verify_hostname)"
+    r"|\.ServerActionsV293TestJSON\."
 )
-"""The scenarios, and the API tests that are skipped without `run_validation`."""
+"""The scenarios, and the API tests that are skipped, or fail, without `run_validation`."""
 
 
 class SelectionError(NinesError):
