@@ -60,4 +60,4 @@ def test_swapping_the_classes_of_disks_is_refused(lab: RunningLab, tmp_path: Pat
     swap = ("class: nvme", "class: was"), ("class: hdd", "class: nvme"), ("class: was", "class: hdd")
     refused = lab.nines("plan", file=lab.edited_file(tmp_path, *swap), exits=(1,))
     assert error_codes(refused.stderr) == {"PREFLIGHT-BLOCKED"}
-    assert "osd.0" in refused.stderr
+    assert all(f"osd.{each} " in refused.stderr for each in on_monitor(lab, "ceph", "osd", "ls"))

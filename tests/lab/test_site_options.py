@@ -49,9 +49,8 @@ def test_policy_rules_are_enforced(sdk):
 
 
 def test_ceph_daemons_use_their_options(lab):
-    assert json.loads(lab.on("a1", "ceph", "tell", "osd.0", "config", "get", "osd_max_scrubs")) == {
-        "osd_max_scrubs": "2"
-    }
+    osd = "osd." + lab.on("a1", "ceph", "osd", "ls").split()[0]
+    assert json.loads(lab.on("a1", "ceph", "tell", osd, "config", "get", "osd_max_scrubs")) == {"osd_max_scrubs": "2"}
     gateway = ("ceph", "--admin-daemon", "/run/ceph/radosgw.asok", "config", "get", "rgw_ldap_searchfilter")
     assert json.loads(lab.on("a1", *gateway)) == {"rgw_ldap_searchfilter": 'a #b; "c"'}
 
