@@ -157,7 +157,10 @@ def _run_stages(
     fleet: Fleet,
     emit: Observer,
 ) -> list[Done]:
-    """Run each stage as soon as its dependencies are complete."""
+    """Run each stage as soon as its dependencies are complete.
+
+    Daemons that start in other stages can overload the database until a step fails. Such a step is retried alone.
+    """
     by_name = {stage.name: stage for stage in stages}
     idle = {stage.name for stage in stages if _converged(stage, stages, left, states)}
     with_health = {stage.name for stage in stages if any(part.health for part in stage.parts)}
@@ -166,10 +169,18 @@ def _run_stages(
     rechecks: dict[frozenset[str], Future[set[str]]] = {}
     """The stages that had made changes -> the idle stages that were still converged after those."""
     errors: list[NinesError] = []
+    rollouts: dict[str, Rollout] = {}
+    deferred: dict[str, NinesError] = {}
+    retrying = False
     with ThreadPoolExecutor(max(1, len(stages))) as pool:
         running: dict[Future[Done], str] = {}
         while order.is_active() and (running or not errors):
-            for name in () if errors else order.get_ready():
+            if not running and (retrying := bool(deferred)):
+                name = next(iter(deferred))
+                del deferred[name]
+                emit(Event("note", name, "retrying the failed step, now that no other stage runs"))
+                running[pool.submit(rollouts[name].run)] = name
+            for name in () if errors or deferred or retrying else order.get_ready():
                 stage = by_name[name]
                 # The first look is still valid if no dependency changed, or the stage has no health check.
                 if name in idle and not (name in with_health and any(done[before].acted for before in stage.after)):
@@ -177,7 +188,7 @@ def _run_stages(
                     order.done(name)
                     continue
                 mine = [change for change in left if change.service == name]
-                rollout = Rollout(stage, mine, fleet, emit, causes.needed_by(stage, stages), deployed)
+                rollout = rollouts[name] = Rollout(stage, mine, fleet, emit, causes.needed_by(stage, stages), deployed)
                 if name not in idle:
                     running[pool.submit(rollout.run)] = name
                     continue
@@ -194,12 +205,14 @@ def _run_stages(
                 if error is None:
                     done[name] = future.result()
                     order.done(name)
-                elif isinstance(error, NinesError):
-                    errors.append(error)
-                else:
+                elif not isinstance(error, NinesError):
                     raise error
+                elif rollouts[name].retryable and (running or deferred) and not retrying:
+                    deferred[name] = error
+                else:
+                    errors.append(error)
     if errors:
-        raise combine_errors(errors)
+        raise combine_errors([*deferred.values(), *errors])
     return list(done.values())
 
 

@@ -77,17 +77,24 @@ class Rollout:
         self._pending: dict[str, dict[str, str]] = {part.host: {} for part in stage.parts}
         for change in changes:
             self._pending[change.host][change.subject] = change.action
+        self._phases: list[Callable[[], None]] = [
+            lambda: self._steps("before"),
+            self._start,
+            lambda: self._steps("started"),
+            self._restart,
+            lambda: self._steps("after"),
+        ]
+        self.retryable = False
+        """It failed in a step that may be repeated."""
 
     def run(self) -> Done:
-        """Raises HostError and WaitError."""
+        """Raises HostError and WaitError. Another call then resumes with the phase that failed."""
         began = time.monotonic()
         self._emit("start")
         try:
-            self._steps("before")
-            self._start()
-            self._steps("started")
-            self._restart()
-            self._steps("after")
+            while self._phases:
+                self._phases[0]()
+                del self._phases[0]
         except (HostError, WaitError) as error:
             self._emit("fail", error.message, seconds=time.monotonic() - began)
             raise
@@ -301,6 +308,7 @@ class Rollout:
         if not response["done"]["ok"]:
             error = self._step_error(step, response)
             if not optional:
+                self.retryable = bool(step.again) and response["exit"] not in (0, None)
                 raise error
             self._emit("note", f"warning: {error.message}; {error.remedy}", step.host)
             return

@@ -1,6 +1,7 @@
 """A failed step shows its program's output, and no secret reaches the error, the events, the journal or JSON."""
 
 import json
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -60,3 +61,27 @@ def test_steps_wait_as_long_as_a_daemon_may_take_to_start(tmp_path):
     bounds = {step.name: step.bound for stage in all_stages(cloud, Vault(tmp_path)) for step in stage.steps}
     assert bounds["create the RGW zone"] == cloud.timers.member_start > 60
     assert bounds["load the firewall"] == 5
+
+
+@pytest.mark.parametrize("recovers", [True, False])
+def test_a_step_that_fails_beside_another_stage_is_retried_alone(host, tmp_path, recovers):
+    def stage(name, script, after=()):
+        done = Command(awaits=name, argv=("test", "-e", str(tmp_path / name)))
+        run = Command(awaits="", argv=("sh", "-ec", f"cd {tmp_path}; {script}; touch {name}"))
+        return Stage(
+            name=name, after=after, parts=(), steps=(Step(name=name, host="c1", done=done, run=run, again=(0,)),)
+        )
+
+    def observer(event):
+        if (event.kind, event.stage) == ("fail", "types"):
+            (tmp_path / "failed").touch()
+
+    stages = (
+        stage("busy", "until test -e failed; do sleep 0.05; done; sleep 1"),
+        stage("types", f"echo >>tries; test -e busy; {str(recovers).lower()}"),
+        stage("last", "true", after=("busy", "types")),
+    )
+    with nullcontext() if recovers else pytest.raises(HostError, match="types: exit 1"):
+        apply(stages, {"c1": host}, observer, tmp_path / "journal")
+    assert (tmp_path / "tries").read_text().count("\n") == (3 if recovers else 4)
+    assert (tmp_path / "last").exists() == recovers

@@ -128,7 +128,7 @@ class CephCheck(Check):
         yield from _spare(options, domains)
         yield from _racks(options, hosts)
         if options.stored_gigabytes:
-            name = options.classes[0]
+            name = next(iter(options.stored_gigabytes))
             yield from _capacity(
                 options, domains, options.stored_gigabytes[name], (*_OPTIONS, "stored_gigabytes", name)
             )

@@ -56,8 +56,12 @@ def failures(wanted: "dict[str, Any]", user: "dict[str, Any]") -> Iterator["tupl
 
 def main(mode: str) -> int:
     wanted = json.load(sys.stdin)
+
+    def of_user(user: "dict[str, Any]") -> "list[tuple[bool, str]]":
+        return list(failures(wanted, user))
+
     with ThreadPoolExecutor() as threads:
-        by_user = threads.map(lambda user: [*failures(wanted, user)], wanted["users"])
+        by_user = threads.map(of_user, wanted["users"])
         found = [failure for each in by_user for failure in each]
     lines = dict.fromkeys(text for refused, text in found if refused or mode == "works")
     print("\n".join(lines))
