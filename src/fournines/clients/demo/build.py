@@ -76,11 +76,11 @@ class _Builder:
         make("a keypair", self._key)
         flavor = make("a flavor", self._flavor)
         port = make("a port", lambda: self._port(network_id, group))
-        wait("the volume", lambda: self._volume_ready(volume))
-        server = make("a guest", lambda: self._server(flavor, volume, port))
-        # Set up external connectivity while the guest boots.
+        # The router comes first. A lease from before it points to the DHCP port's metadata proxy, which it replaces.
         external = make("the external network", lambda: external_network.ensure(self.at, DEMO))
         make("a router", lambda: self._router(external, subnet))
+        wait("the volume", lambda: self._volume_ready(volume))
+        server = make("a guest", lambda: self._server(flavor, volume, port))
         address, fixed = make("a floating IP", lambda: self._floating(external, port))
         bucket = make("a bucket", self._bucket)
         wait("the guest to be ACTIVE", lambda: self._active(server))
