@@ -101,7 +101,7 @@ def drill(
             equip=lambda aimed, names, views: aimed.equipped(means(cloud, fleet, vault, views), names),
             target=target,
             api=api_of(cloud, vault),
-            look=lambda: inspect(cloud, fleet, observer=observer, retry=False),
+            look=lambda: inspect(cloud, fleet, observer=observer),
             check_health=lambda hosts: check_health(cloud, fleet, hosts, observer),
             # Like every recovery timeout, this one grows on slow CPUs.
             verify=lambda: verify(cloud, vault, observer, BOUND / now(cloud)),
