@@ -54,3 +54,4 @@ timers: {member_start: 900}  # five hosts start their daemons on the cores of on
 
 services:
   nova-compute: {allow_emulation: true}  # a test machine seldom has KVM
+  keystone: {password_hash_rounds: 4}    # at 12, one login takes over half of the token probe's deadline on slow cores

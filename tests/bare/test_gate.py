@@ -147,9 +147,11 @@ def test_the_guest_resolves_names(site):
 
 
 def test_a_rolling_change_loses_no_request(site, tmp_path):
-    site.file.write_text(site.edited_file(tmp_path, services="  keystone: {threads: 15}\n").read_text())
+    site.file.write_text(site.edited_file(tmp_path, ("keystone: {", "keystone: {threads: 15, ")).read_text())
     applied = {}
-    assert failed_requests(probe_during(site, tmp_path, lambda: applied.update(site.json("apply", timeout=1800)))) == []
+    # No latency limit beyond HAProxy's own, which fails a request after 10 s in its queue or 60 s at a server.
+    seen = probe_during(site, tmp_path, lambda: applied.update(site.json("apply", timeout=1800)), deadline_s=75)
+    assert failed_requests(seen) == []
     # HAProxy is reloaded too: its connection limit for a server equals the server's threads.
     moves = (("haproxy.service", "reload"), ("keystone.service", "restart"))
     moved = sorted((move["host"], move["unit"], move["action"]) for move in applied["moved"])

@@ -23,7 +23,9 @@ slow cores during restarts.
 """
 
 
-def probe_during(lab: RunningLab, folder: Path, action: Callable[[], object]) -> list[Sample]:
+def probe_during(
+    lab: RunningLab, folder: Path, action: Callable[[], object], deadline_s: float = DEADLINE_S
+) -> list[Sample]:
     """Probe every API during the action, and for 4 s before and after it. Returns the samples."""
     every = [probe for probe in probes_of(lab.cloud) if isinstance(probe, ApiProbe)]
     probes = [probe for probe in every if not probe.guest_path]
@@ -31,7 +33,7 @@ def probe_during(lab: RunningLab, folder: Path, action: Callable[[], object]) ->
     # The names that probes create are unique only within a run.
     rows.remove(lab.fleet["c1"], probes)
     objects.ready(api, probes)
-    beats = tuple(replace(Beat.of(probe, SPEED), deadline_s=DEADLINE_S) for probe in probes)
+    beats = tuple(replace(Beat.of(probe, SPEED), deadline_s=deadline_s) for probe in probes)
     file = folder / f"samples-{time.monotonic_ns()}.jsonl"
     with ProbeFleet(Plan(api=api, beats=beats, samples=file)) as probing:
         time.sleep(4)
