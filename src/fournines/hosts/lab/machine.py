@@ -33,7 +33,7 @@ from typing import Literal
 
 from fournines.errors import HostError, NinesError
 from fournines.hosts import FENCE_SETTLE_S
-from fournines.hosts.lab import links, network, weights
+from fournines.hosts.lab import links, network, throttle, weights
 from fournines.hosts.lab.cgroups import BOOT, EXEC, JOIN, Group
 from fournines.hosts.lab.names import Names
 from fournines.hosts.lab.wiring import PHYSICAL, Nic
@@ -53,41 +53,6 @@ exec systemd-nspawn --quiet --register=no --keep-unit --directory="$root" --mach
     --network-namespace-path="/run/netns/$netns" --capability=CAP_NET_ADMIN,CAP_IPC_LOCK \
     --link-journal=no --resolv-conf=off --timezone=off "$@" --boot
 """
-# Lowers the CPU weight during boot. It runs in the host's cgroup and dies with the host; `$4` is the host's init. It
-# waits at most `$5` seconds for the boot, which may depend on another host, then at most `$6` more until the host has
-# used less than a tenth of a core for three seconds.
-_THROTTLE_BOOT = """
-file=$1 less=$2 usual=$3 init=$4 end=$(($(date +%s) + $5)) loads=$6 stat=$7
-shift 7
-echo "$less" >"$file"
-until "$@" | grep -qE '^(running|degraded)$' || [ "$(date +%s)" -ge "$end" ]; do
-    kill -0 "$init" 2>/dev/null || exit
-    sleep 1
-done
-calm=0 was=0 end=$(($(date +%s) + loads))
-until [ $calm -ge 3 ] || [ "$(date +%s)" -ge "$end" ]; do
-    kill -0 "$init" 2>/dev/null || exit
-    sleep 1
-    now=$(sed -n 's/^usage_usec //p' "$stat")
-    if [ $((now - was)) -lt 100000 ]; then calm=$((calm + 1)); else calm=0; fi
-    was=$now
-done
-echo "$usual" >"$file"
-"""
-# Lowers the CPU weight from `$5` seconds after the file `$4` appears until it is removed; waits at most `$6` for it.
-_THROTTLE_WHILE = """
-file=$1 less=$2 usual=$3 flag=$4 end=$(($(date +%s) + $6))
-until [ -e "$flag" ]; do
-    [ "$(date +%s)" -lt "$end" ] || exit
-    sleep 0.5
-done
-sleep "$5"
-echo "$less" >"$file"
-while [ -e "$flag" ]; do sleep 1; done
-echo "$usual" >"$file"
-"""
-_THROTTLE_TIMEOUT_S = 600
-_SETTLE_TIMEOUT_S = 90
 _NSPAWN = (
     "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1",
     # /proc/sys/net is the host's own; the rest of /proc/sys and /sys would be this machine's.
@@ -315,7 +280,9 @@ class Machine:
             group.grant_rt_runtime(definition.real_time_us)
             self._boot(definition)
             self._await_leader()
-            self._throttle_boot(definition)
+            with contextlib.suppress(HostError, subprocess.SubprocessError):
+                share, late = definition.cpu_weight, definition.loads_late
+                throttle.during_boot(group, share, self.leader(), self.argv, loads_late=late)
 
     def await_init(self, bound: float = 300) -> None:
         """Wait until init accepts commands and file systems and sockets are ready (`basic.target`).
@@ -346,6 +313,13 @@ class Machine:
                 return
             time.sleep(0.1)
         raise HostError(self.name, f"boot timed out after {bound:g} s, last state: {status}", code="LAB-BOOT-FAILED")
+
+    def give_way_while(self, path: str, after: float) -> None:
+        """Run at the boot weight from `after` seconds after the file appears (within ten minutes) until it is removed.
+        Returns immediately. Raises HostError if the host is off."""
+        flag = f"/proc/{self.leader()}/root{path}"
+        if definition := self.definition():
+            throttle.while_exists(self.group, definition.cpu_weight, flag, after)
 
     def usage(self) -> Usage:
         total, unreclaimable = self.group.memory_bytes()
@@ -419,30 +393,6 @@ class Machine:
                 message = f"power on: no init after {bound:g} s{self._console()}"
                 raise HostError(self.name, message, code="LAB-BOOT-FAILED")
             time.sleep(0.01)
-
-    def _throttle_boot(self, definition: Definition) -> None:
-        """Run at a quarter of the CPU weight during boot: a real host's boot takes no CPU from the serving hosts."""
-        if lowered := self._weights(definition):
-            with contextlib.suppress(HostError, subprocess.SubprocessError):
-                args = [*lowered, str(self.leader()), str(_THROTTLE_TIMEOUT_S)]
-                args += [str(_SETTLE_TIMEOUT_S if definition.loads_late else 0), str(self.group.unified / "cpu.stat")]
-                started = self.argv(["timeout", str(_THROTTLE_TIMEOUT_S), "systemctl", "is-system-running", "--wait"])
-                self.group.start(["sh", "-c", _THROTTLE_BOOT, "nines", *args, *started], EXEC)
-
-    def give_way_while(self, path: str, after: float) -> None:
-        """Run at the boot weight from `after` seconds after the file appears (within ten minutes) until it is removed.
-        Returns immediately. Raises HostError if the host is off."""
-        flag, definition = f"/proc/{self.leader()}/root{path}", self.definition()
-        if definition and (lowered := self._weights(definition)):
-            args = [*lowered, flag, str(after), str(_THROTTLE_TIMEOUT_S)]
-            self.group.start(["sh", "-c", _THROTTLE_WHILE, "nines", *args], EXEC)
-
-    def _weights(self, definition: Definition) -> list[str]:
-        """The CPU weight file, the lowered value and the normal value; empty without the cpu controller."""
-        if not (weight := self.group.weight()):
-            return []
-        full = weight[1] * definition.cpu_weight
-        return [str(weight[0]), str(full // 4), str(full)]
 
     def _console(self) -> str:
         """The tail of the console log, for an error message."""

@@ -4,7 +4,7 @@ this machine
 ├── any process, including kernel threads            1
 └── a lab                                            `of_lab`
     ├── a host                                       `of_host`
-    ├── a booting host                               a quarter of that (`machine.py`)
+    ├── a booting host                               a quarter of that (`throttle.py`)
     ├── a host that a drill took out of service      the same
     └── inspection of hosts during measurements      `SPARING`
 """
