@@ -43,7 +43,8 @@ class BareHost:
     number: int
     """The last byte of its addresses."""
     networks: tuple[str, ...]
-    disk: bool = False
+    disks: tuple[str, ...] = ()
+    """The paths of its empty block devices."""
 
 
 @dataclass(frozen=True)
@@ -76,17 +77,17 @@ class Rack:
     def machine(self, host):
         return Machine.of(self.state, host)
 
-    def install(self):
-        """Create and boot the hosts. Idempotent."""
+    def install(self, networks=None, physical=(), providers=()):
+        """Create and boot the hosts. The arguments describe other cabling than the default. Idempotent."""
         root, names = image.ensure(MINIMAL, silent), Names.of(self.state)
-        networks = {
+        networks = networks or {
             name: Network(
                 name, IPv4Network(f"10.{self.number}.{i}.0/24"), None, IPv4Address(f"10.{self.number}.{i}.1"), 1500
             )
             for i, name in enumerate(NETWORKS)
         }
-        assert not network.conflicts(names, networks.values())
-        network.ensure_fabric(names, networks.values())
+        assert not network.conflicts(names, networks.values(), physical, providers)
+        network.ensure_fabric(names, networks.values(), physical, providers)
         lab.raise_inotify(len(self.hosts), silent)
         self._start_package_cache(Group(f"{names.scope}/packages"))
         for host in self.hosts:
@@ -94,8 +95,8 @@ class Rack:
             if machine.definition() is None:
                 addresses = {name: networks[name].cidr[host.number] for name in host.networks}
                 self._personalise(machine.folder / "upper", root, host.name)
-                devices = ("/dev/net/tun", *([self._disk(machine)] if host.disk else []))
-                nics = network.nics(names, networks, host.name, addresses)
+                devices = ("/dev/net/tun", *(self._disk(machine, path) for path in host.disks))
+                nics = network.nics(names, networks, host.name, addresses, physical)
                 machine.define(Definition((str(root),), nics, self.gateway, (), devices, LAB_RT_US // len(self.hosts)))
             machine.start()
         Group(names.scope).weigh(weights.of_lab(os.uname().release))
@@ -114,7 +115,7 @@ class Rack:
     def remove(self):
         """Remove the hosts and their disks. The base image and downloaded packages stay."""
         lab.down(self.name, self.state, silent, keep_data=True)
-        for file in self.state.lab.glob("hosts/*/disk"):
+        for file in self.state.lab.glob("hosts/*/disk-*.img"):
             for loop in _output("losetup", "--noheadings", "--output", "NAME", "--associated", file).split():
                 _output("losetup", "--detach", loop)
         lab.down(self.name, self.state, silent)
@@ -154,14 +155,14 @@ class Rack:
         (upper / "etc/systemd/system").mkdir(parents=True)
         (upper / "etc/systemd/system/console-getty.service").symlink_to("/dev/null")
 
-    def _disk(self, machine):
+    def _disk(self, machine, path):
         """A loop device with a private device node, so that the host's chown and chmod do not affect this machine."""
-        file, node = machine.folder / "disk", machine.folder / "disk-node"
+        file, node = (machine.folder / f"disk-{Path(path).name}.{suffix}" for suffix in ("img", "node"))
         with open(file, "wb") as empty:
             empty.truncate(DISK_BYTES)
         loop = _output("losetup", "--find", "--show", file).strip()
         os.mknod(node, stat.S_IFBLK | 0o660, os.stat(loop).st_rdev)
-        return f"{node}:{DISK}"
+        return f"{node}:{path}"
 
 
 def await_port(address, port, timeout=300):

@@ -4,7 +4,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from bare_hosts import NETWORKS, BareHost, Rack
+from bare_hosts import DISK, NETWORKS, BareHost, Rack
 
 from fournines.state import State
 
@@ -12,7 +12,7 @@ RACK = Rack(
     "rack",
     78,
     (
-        *(BareHost(f"c{number}", 10 + number, NETWORKS, disk=True) for number in (1, 2, 3)),
+        *(BareHost(f"c{number}", 10 + number, NETWORKS, (DISK,)) for number in (1, 2, 3)),
         *(BareHost(f"g{number}", 40 + number, NETWORKS[:3]) for number in (1, 2)),
     ),
 )

@@ -51,6 +51,10 @@ SUITES = {
         "a site's networks, overrides, storage and identity",
         ("site_fabric", "site_options", "site_ceph", "site_identity", "site_compute", "site_neutron", "site_vip"),
     ),
+    "community": (
+        "clouds/community.yaml on bare hosts",
+        ("community",),
+    ),
     "external": (
         "an existing database, broker and Ceph",
         ("external_preflight", "external_services", "external_ceph"),

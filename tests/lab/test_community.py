@@ -1,0 +1,190 @@
+"""The example clouds/community.yaml, built on bare hosts over SSH. The tests run in order."""
+
+import json
+import os
+import re
+import shutil
+import socket
+import ssl
+from contextlib import closing
+from ipaddress import IPv4Address
+
+import pytest
+from bare_hosts import BMC_PORTS, PROXY_PORT, BareHost, Rack
+from everyday_support import connect, new_customer, ssh
+from running_lab import REPOSITORY, RunningLab, wait_available, write_edited
+from shared_install import shared_install
+
+from fournines.clients.demo.ask import ask
+from fournines.state import State
+
+pytestmark = [
+    pytest.mark.lab,
+    pytest.mark.timeout(3600),
+    pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
+]
+
+DISKS = ("/dev/vdb", "/dev/vdc")
+STORAGE = ("management", "storage", "replication")
+RACK = Rack(
+    "hall",
+    80,
+    (
+        *(BareHost(f"node{number}", 10 + number, (*STORAGE, "tunnel", "public"), DISKS) for number in (1, 2, 3)),
+        BareHost("node4", 14, (*STORAGE, "tunnel"), DISKS),
+        BareHost("node5", 15, STORAGE, DISKS),
+    ),
+)
+TENANT_VLANS = (300, 399)
+
+
+def write_cloud_file(file):
+    """The example with this machine's addresses, and without what containers lack: KVM, a GPU, cores for 20 OSDs."""
+    text = (REPOSITORY / "clouds/community.yaml").read_text()
+    for pattern, new, times in (
+        (r"  (nvme2|sata2): .*\n", "", 2),
+        (r"/dev/disk/by-path/\S*-nvme-1,", f"{DISKS[0]},", 1),
+        (r"/dev/disk/by-path/\S*-ata-3,", f"{DISKS[1]},", 1),
+        (r'address: "?10\.40\.9\.(\[11-13\]|\d+)"?', rf'address: {RACK.gateway}, port: "{BMC_PORTS // 100}\1"', 3),
+        (r"    services:\n      nova-compute:.*\n.*pci_devices.*\n", "", 1),
+        (r"(    roles: .*\n)", r"\1    memory_gigabytes: 24\n", 3),
+    ):
+        text, count = re.subn(pattern, new, text)
+        assert count == times, pattern
+    return write_edited(
+        text,
+        file,
+        ("user: root, key: ~/.ssh/id_ed25519}", f"user: deploy, key: {RACK.ssh_key}}}\ntimers: {{member_start: 900}}"),
+        ("/etc/fournines/bmc-password", f"{RACK.bmc_password_file}, verify: false"),
+        ("site:\n", f'site:\n  proxy: "http://{RACK.gateway}:{PROXY_PORT}"\n'),
+        ("public: {name: cloud.example.net}\n", ""),
+        ("device: bond1,", f"device: bond1, tenant_vlans: [{list(TENANT_VLANS)}],"),
+        ("cpu_model: host-passthrough", "allow_emulation: true"),
+        ("10.40.", "10.80."),
+        ("198.51.100.", "10.80.4."),
+        ("203.0.113.", "10.80.100."),
+        ("10.41.0.", "10.80.200."),
+    )
+
+
+def remove():
+    RACK.remove()
+    for state in (RACK.state, State("community")):
+        shutil.rmtree(state.folder, ignore_errors=True)
+
+
+@pytest.fixture(scope="module")
+def site(lab_state, request):
+    keep = request.config.getoption("--keep")
+    if not keep:
+        remove()
+    try:
+        RACK.state.lab.mkdir(parents=True, exist_ok=True)
+        RACK.bmc_password_file.write_text(RACK.state.vault().password("bmc"))
+        found = RunningLab(write_cloud_file(RACK.state.folder / "community.yaml"))
+        cloud = found.cloud
+        RACK.install(cloud.networks, cloud.physical_networks.values(), cloud.provider_networks.values())
+        yield found
+    finally:
+        if not keep:
+            remove()
+
+
+@pytest.fixture(scope="module")
+def admin(site):
+    with closing(connect(site.state.clouds_yaml, site.cloud.name)) as sdk:
+        yield sdk
+
+
+@pytest.fixture(scope="module")
+def customer(site, tmp_path_factory):
+    found = new_customer(site, "members", tmp_path_factory.mktemp("members"))
+    yield found
+    found.delete_guests()
+    found.sdk.close()
+
+
+def ceph(site, *command):
+    return json.loads(site.on("node1", *command, "--format", "json"))
+
+
+def test_up(site):
+    with shared_install(RACK, {"node3": ("node1", "node2")}):
+        up = site.json("up", timeout=3500)
+    assert [trip["ok"] for trip in up["verified"]] == [True] * 9
+    site.wait_healthy(900)
+    applied = site.json("apply")
+    assert (applied["changes"], applied["moved"], applied["steps"]) == ([], [], [])
+
+
+def test_customers_use_the_public_vip(site, customer):
+    assert {url.split("/")[2].split(":")[0] for url in public_urls(customer)} == {"10.80.4.10"}
+    context = ssl.create_default_context(cafile=site.state.vault().ca_file)
+    context.wrap_socket(socket.create_connection(("10.80.4.10", 443), 30), server_hostname="10.80.4.10").close()
+
+
+def public_urls(customer):
+    catalogue = customer.sdk.service_catalog
+    return [each["url"] for service in catalogue for each in service["endpoints"] if each["interface"] == "public"]
+
+
+def test_the_demo_guest_responds_on_a_tagged_external_network(site):
+    address = IPv4Address(site.json("demo", timeout=1800)["address"])
+    assert address in site.cloud.provider_networks["internet"].cidr
+    assert ask(address, timeout=60).boot_id
+
+
+def test_a_guest_directly_on_the_second_external_network_and_a_policy_override(site, customer):
+    server = customer.boot("direct", networks=[{"uuid": customer.sdk.network.find_network("campus").id}])
+    (address,) = server.addresses["campus"]
+    assert ssh(address["addr"], customer.key, "hostname").startswith("direct")
+    assert server.compute_host in {host.name for host in site.cloud.having("compute")}
+    customer.delete_guests()
+
+
+def test_a_guest_on_a_tenant_vlan(site, admin, customer):
+    network = admin.network.find_network(customer.name)
+    assert network.provider_network_type == "vlan"
+    assert TENANT_VLANS[0] <= network.provider_segmentation_id <= TENANT_VLANS[1]
+    port = next(customer.sdk.network.ports(device_id=customer.boot("tagged").id))
+    floating = customer.sdk.network.create_ip(
+        floating_network_id=admin.network.find_network("internet").id, port_id=port.id
+    )
+    assert ssh(floating.floating_ip_address, customer.key, "hostname").startswith("tagged")
+    customer.delete_guests()
+
+
+def test_tunnels_use_jumbo_frames(admin):
+    network = admin.network.create_network(name="jumbo", provider_network_type="vxlan")
+    admin.network.delete_network(network)
+    assert network.mtu == 8950
+
+
+def test_each_device_class_has_a_pool_and_a_volume_type(site, customer):
+    cinder = customer.sdk.block_storage
+    for kind in ("nvme", "hdd"):
+        volume = cinder.create_volume(size=1, volume_type=kind)
+        wait_available(cinder.get_volume, volume.id)
+        assert f"volume-{volume.id}" in ceph(site, "rbd", "ls", f"volumes-{kind}")
+        cinder.delete_volume(volume)
+        own = ceph(site, "ceph", "osd", "crush", "class", "ls-osd", kind)
+        groups = ceph(site, "ceph", "pg", "ls-by-pool", f"volumes-{kind}")["pg_stats"]
+        assert len(own) == len(RACK.hosts)
+        assert {osd for group in groups for osd in group["acting"]} <= {*own}
+
+
+def test_osds_replicate_over_their_own_network(site):
+    osds = ceph(site, "ceph", "osd", "dump")["osds"]
+    used = {each["addr"].split(":")[0] for osd in osds for each in osd["cluster_addrs"]["addrvec"]}
+    assert used == {f"10.80.3.{host.number}" for host in RACK.hosts}
+
+
+def test_an_option_is_added_and_removed_on_the_running_cloud(site, admin, tmp_path):
+    def default_quota():
+        return admin.block_storage.get_quota_set_defaults(admin.current_project_id).volumes
+
+    changed = site.edited_file(tmp_path, services="  cinder: {config: {DEFAULT: {quota_volumes: 33}}}\n")
+    site.nines("apply", file=changed, timeout=1800)
+    assert default_quota() == 33
+    site.nines("apply", timeout=1800)
+    assert default_quota() == 10
