@@ -2,6 +2,8 @@
 
 They are containers, built with the lab's code under a separate name. Nothing is prepared for the cloud: no package,
 unit, mask or name. A host does not even resolve its own name.
+
+As a program, `RACK HOST 1` powers a host on and `RACK HOST 0` off, for the IPMI simulator.
 """
 
 import os
@@ -14,6 +16,8 @@ import time
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
+
+import ipmi_simulator
 
 from fournines.events import silent
 from fournines.hosts import lab
@@ -35,6 +39,12 @@ BMC_USER = "fence"
 BMC_PORTS = 7000
 """A host's BMC listens on this port plus the host's number."""
 PROXY_PORT = 3142
+_CHASSIS = """#!/bin/sh
+case "$1 $2" in
+"get power") if grep -qs 'populated 1' {events}; then echo power:1; else echo power:0; fi ;;
+"set power") {python} {program} {rack} {host} "$3" >&2 & ;;
+esac
+"""
 
 
 @dataclass(frozen=True)
@@ -45,6 +55,8 @@ class BareHost:
     networks: tuple[str, ...]
     disks: tuple[str, ...] = ()
     """The paths of its empty block devices."""
+    ipmi: bool = False
+    """Its BMC speaks IPMI besides Redfish, on the same port number."""
 
 
 @dataclass(frozen=True)
@@ -74,6 +86,17 @@ class Rack:
     def bmc_password_file(self):
         return self.state.lab / "bmc-password"
 
+    @property
+    def ipmi_password_file(self):
+        return self.state.lab / "ipmi-password"
+
+    def write_passwords(self):
+        self.state.lab.mkdir(parents=True, exist_ok=True)
+        password = self.state.vault().password("bmc")
+        for file, text in ((self.bmc_password_file, password), (self.ipmi_password_file, password[:16])):
+            file.write_text(text + "\n")
+            file.chmod(0o600)
+
     def machine(self, host):
         return Machine.of(self.state, host)
 
@@ -100,8 +123,7 @@ class Rack:
                 machine.define(Definition((str(root),), nics, self.gateway, (), devices, LAB_RT_US // len(self.hosts)))
             machine.start()
         Group(names.scope).weigh(weights.of_lab(os.uname().release))
-        self.bmc_password_file.write_text(self.state.vault().password("bmc") + "\n")
-        self.bmc_password_file.chmod(0o600)
+        self.write_passwords()
         bmc.ensure(
             self.state,
             [
@@ -110,6 +132,8 @@ class Rack:
             ],
         )
         for host in self.hosts:
+            if host.ipmi:
+                self._start_ipmi(host, Group(f"{names.scope}/ipmi-{host.name}"))
             await_port(f"10.{self.number}.0.{host.number}", 22)
 
     def remove(self):
@@ -126,6 +150,20 @@ class Rack:
             with open(self.state.folder / "package-cache.log", "ab") as log:
                 group.start([sys.executable, str(program), self.gateway, str(PROXY_PORT), str(folder)], output=log)
         await_port(self.gateway, PROXY_PORT)
+
+    def _start_ipmi(self, host, group):
+        if group.populated():
+            return
+        machine, password = self.machine(host.name), self.ipmi_password_file.read_text().strip()
+        folder, events = machine.folder / "ipmi", machine.group.unified / "cgroup.events"
+        folder.mkdir(exist_ok=True)
+        chassis = _CHASSIS.format(
+            events=events, python=sys.executable, program=__file__, rack=self.name, host=host.name
+        )
+        arguments = ipmi_simulator.configure(folder, self.gateway, BMC_PORTS + host.number, password, chassis)
+        environment = (f"NINES_STATE={self.state.folder.parent}", f"PYTHONPATH={Path(ipmi_simulator.__file__).parent}")
+        with open(folder / "log", "ab") as log:
+            group.start(["env", *environment, "ipmi_sim", *arguments], output=log)
 
     def _personalise(self, upper, root, name):
         """Write the host's identity and user, as an OS installer would."""
@@ -178,3 +216,8 @@ def await_port(address, port, timeout=300):
 
 def _output(*argv):
     return subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout
+
+
+if __name__ == "__main__":
+    switched = Machine.of(State(sys.argv[1]), sys.argv[2])
+    {"0": switched.power_off, "1": switched.start}[sys.argv[3]]()

@@ -1,4 +1,4 @@
-"""A caching HTTP proxy for Debian's archives: `python package_cache.py ADDRESS PORT FOLDER`.
+"""A caching HTTP proxy and mirror of Debian's archives: `python package_cache.py ADDRESS PORT FOLDER`.
 
 Test hosts can reach only this machine. Packages are cached permanently. Indexes are cached for one run, so that all
 hosts see the same versions.
@@ -45,10 +45,11 @@ def serve(address, port, folder):
         disable_nagle_algorithm = True
 
         def do_GET(self):
-            if urlsplit(self.path).netloc not in ARCHIVES:
+            url = f"http://{ARCHIVES[0]}{self.path}" if self.path.startswith("/") else self.path
+            if urlsplit(url).netloc not in ARCHIVES:
                 return self.send_error(403, "not a Debian archive")
             try:
-                file = cached(self.path)
+                file = cached(url)
             except urllib.error.HTTPError as error:
                 return self.send_error(error.code)
             except OSError as error:

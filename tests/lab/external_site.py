@@ -24,7 +24,7 @@ provider: {{kind: lab}}
 networks:
   management: {{cidr: 10.{NUMBER}.0.0/24, vip: 10.{NUMBER}.0.10}}
   tunnel: {{cidr: 10.{NUMBER}.1.0/24}}
-  external: {{cidr: 10.{NUMBER}.3.0/24}}
+  external: {{cidr: 10.{NUMBER}.3.0/24, vip: 10.{NUMBER}.3.10}}
 hosts:
   c1:
     roles: [control, network]

@@ -12,7 +12,7 @@ from ipaddress import IPv4Address
 import pytest
 from bare_hosts import BMC_PORTS, PROXY_PORT, BareHost, Rack
 from everyday_support import connect, new_customer, ssh
-from running_lab import REPOSITORY, RunningLab, wait_available, write_edited
+from running_lab import REPOSITORY, RunningLab, wait_available, wait_until, write_edited
 from shared_install import shared_install
 
 from fournines.clients.demo.ask import ask
@@ -30,16 +30,20 @@ RACK = Rack(
     "hall",
     80,
     (
-        *(BareHost(f"node{number}", 10 + number, (*STORAGE, "tunnel", "public"), DISKS) for number in (1, 2, 3)),
+        *(BareHost(f"node{number}", 10 + number, (*STORAGE, "tunnel", "public"), DISKS, True) for number in (1, 2, 3)),
         BareHost("node4", 14, (*STORAGE, "tunnel"), DISKS),
         BareHost("node5", 15, STORAGE, DISKS),
     ),
 )
 TENANT_VLANS = (300, 399)
+MIRROR = f"http://{RACK.gateway}:{PROXY_PORT}/debian"
 
 
 def write_cloud_file(file):
-    """The example with this machine's addresses, and without what containers lack: KVM, a GPU, cores for 20 OSDs."""
+    """The example with this machine's addresses, and without what containers lack: KVM, a GPU, cores for 20 OSDs.
+
+    It gains a mirror, tenant VLANs and IPMI, which other sites need.
+    """
     text = (REPOSITORY / "clouds/community.yaml").read_text()
     for pattern, new, times in (
         (r"  (nvme2|sata2): .*\n", "", 2),
@@ -51,12 +55,14 @@ def write_cloud_file(file):
     ):
         text, count = re.subn(pattern, new, text)
         assert count == times, pattern
+    ipmi = f"protocol: ipmi, username: fence, password_file: {RACK.ipmi_password_file}"
     return write_edited(
         text,
         file,
         ("user: root, key: ~/.ssh/id_ed25519}", f"user: deploy, key: {RACK.ssh_key}}}\ntimers: {{member_start: 900}}"),
         ("/etc/fournines/bmc-password", f"{RACK.bmc_password_file}, verify: false"),
-        ("site:\n", f'site:\n  proxy: "http://{RACK.gateway}:{PROXY_PORT}"\n'),
+        ("site:\n", f'site:\n  mirror: "{MIRROR}"\n  security_mirror: "{MIRROR}-security"\n'),
+        (f'{{<<: *bmc, address: {RACK.gateway}, port: "70[', f'{{{ipmi}, address: {RACK.gateway}, port: "70['),
         ("public: {name: cloud.example.net}\n", ""),
         ("device: bond1,", f"device: bond1, tenant_vlans: [{list(TENANT_VLANS)}],"),
         ("cpu_model: host-passthrough", "allow_emulation: true"),
@@ -79,8 +85,7 @@ def site(lab_state, request):
     if not keep:
         remove()
     try:
-        RACK.state.lab.mkdir(parents=True, exist_ok=True)
-        RACK.bmc_password_file.write_text(RACK.state.vault().password("bmc"))
+        RACK.write_passwords()
         found = RunningLab(write_cloud_file(RACK.state.folder / "community.yaml"))
         cloud = found.cloud
         RACK.install(cloud.networks, cloud.physical_networks.values(), cloud.provider_networks.values())
@@ -188,3 +193,14 @@ def test_an_option_is_added_and_removed_on_the_running_cloud(site, admin, tmp_pa
     assert default_quota() == 33
     site.nines("apply", timeout=1800)
     assert default_quota() == 10
+
+
+def test_pacemaker_fences_a_host_over_ipmi(site):
+    machine = RACK.machine("node3")
+    before = machine.leader()
+    site.on("node1", "systemd-run", "stonith_admin", "--fence", "node3")
+    wait_until(lambda: machine.group.leader() != before, "the fencing", 300)
+    wait_until(lambda: "node3" in site.on("node1", "stonith_admin", "--last", "node3"), "Pacemaker's record", 300)
+    assert "fence_ipmilan" in site.on("node1", "cibadmin", "--query", "--scope", "resources")
+    site.nines("power", "on", "node3")
+    site.wait_healthy(1200)

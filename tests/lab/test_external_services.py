@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import ssl
+from contextlib import closing
+from http.client import HTTPSConnection
 from pathlib import Path
 
 import pytest
@@ -27,6 +30,15 @@ def test_the_guest_runs_on_the_external_servers(site: ExternalLab) -> None:
     states = site.on("c1", "systemctl", "show", "-P", "ActiveState", "mariadb", "rabbitmq-server")
     assert states.split() == ["inactive", "inactive"]
     assert site.json("plan")["empty"]
+
+
+def test_the_public_vip_is_on_the_external_networks_bridge(site: ExternalLab) -> None:
+    (vip,) = site.cloud.public_vips
+    assert "br-ex" in site.on("c1", "ip", "-o", "address", "show", "to", str(vip.address)).split()
+    context = ssl.create_default_context(cafile=site.state.vault().ca_file)
+    with closing(HTTPSConnection(str(vip.address), 5000, timeout=30, context=context)) as client:
+        client.request("GET", "/v3")
+        assert str(vip.address) in client.getresponse().read().decode()
 
 
 def test_status_checks_them_from_their_clients(site: ExternalLab) -> None:

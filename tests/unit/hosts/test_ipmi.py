@@ -10,6 +10,7 @@ import time
 from dataclasses import replace
 from pathlib import Path
 
+import ipmi_simulator
 import pytest
 from edited_cloud import edited
 
@@ -29,17 +30,6 @@ case "$1 $2" in
 "set power") echo "$3" >>switched; [ -e stuck ] || echo "$3" >power ;;
 esac
 """
-LAN = """name "bmc"
-set_working_mc 0x20
-startlan 1
-addr 127.0.0.1 {port}
-priv_limit operator
-guid a123456789abcdefa123456789abcdef
-endlan
-chassis_control "{chassis}"
-user 2 true "fence" "{password}" operator 10 md5
-"""
-MACHINE = "mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n"
 
 
 def installed(name: str) -> str:
@@ -64,14 +54,13 @@ def simulator(tmp_path, monkeypatch):
     with socket.socket(type=socket.SOCK_DGRAM) as free:
         free.bind(("127.0.0.1", 0))
         port = free.getsockname()[1]
-    lan = LAN.format(port=port, chassis=script(tmp_path / "chassis", CHASSIS), password=PASSWORD)
-    for name, text in {"lan": lan, "machine": MACHINE, "power": "1", "switched": "", "password": PASSWORD}.items():
+    for name, text in {"power": "1", "switched": "", "password": PASSWORD}.items():
         (tmp_path / name).write_text(f"{text}\n")
     (tmp_path / "bin").mkdir()
     script(tmp_path / "bin/ipmitool", f'#!/bin/sh\necho "$@" >>{tmp_path}/argv\nexec {installed("ipmitool")} "$@"\n')
     monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
     monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
-    argv = [installed("ipmi_sim"), "-c", "lan", "-f", "machine", "-s", ".", "-n"]
+    argv = [installed("ipmi_sim"), *ipmi_simulator.configure(tmp_path, "127.0.0.1", port, PASSWORD, CHASSIS)]
     with subprocess.Popen(argv, cwd=tmp_path, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as process:
         try:
             while f"0100007F:{port:04X}" not in Path("/proc/net/udp").read_text():
