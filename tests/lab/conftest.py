@@ -10,6 +10,7 @@ from typing import Any
 
 import ldap_server
 import pytest
+from external_site import external_lab  # noqa: F401 - a fixture that two files share
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
 from running_lab import NUMBER, REPOSITORY, RunningLab, with_services, write_edited

@@ -8,7 +8,7 @@ from http.client import HTTPSConnection
 from pathlib import Path
 
 import pytest
-from external_site import ExternalLab, external_lab  # noqa: F401 - a fixture
+from external_site import ExternalLab
 from running_lab import error_codes, status_lines
 
 from fournines.clients.probes import catalogue
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.lab
 
 
 @pytest.fixture
-def site(external_lab: ExternalLab) -> ExternalLab:  # noqa: F811
+def site(external_lab: ExternalLab) -> ExternalLab:
     return external_lab
 
 
@@ -34,7 +34,7 @@ def test_the_guest_runs_on_the_external_servers(site: ExternalLab) -> None:
 
 def test_the_public_vip_is_on_the_external_networks_bridge(site: ExternalLab) -> None:
     (vip,) = site.cloud.public_vips
-    assert "br-ex" in site.on("c1", "ip", "-o", "address", "show", "to", str(vip.address)).split()
+    assert "br-external" in site.on("c1", "ip", "-o", "address", "show", "to", str(vip.address)).split()
     context = ssl.create_default_context(cafile=site.state.vault().ca_file)
     with closing(HTTPSConnection(str(vip.address), 5000, timeout=30, context=context)) as client:
         client.request("GET", "/v3")
