@@ -68,6 +68,7 @@ hosts:
     bmc: {<<: *bmc, address: 10.40.9.15}
 
 services:
+  backup: {recipients_file: /etc/fournines/backup-recipients}  # the databases, nightly
   ceph: {classes: [nvme, hdd], failure_domain: rack}  # the first class is the default
   nova-compute: {cpu_model: host-passthrough}  # live migration then needs identical CPUs
   neutron: {resolvers: [198.51.100.53, 198.51.100.54]}  # for guests; QoS is always on

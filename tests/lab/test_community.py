@@ -6,13 +6,14 @@ import re
 import shutil
 import socket
 import ssl
+import subprocess
 from contextlib import closing
 from ipaddress import IPv4Address
 
 import pytest
 from bare_hosts import BMC_PORTS, PROXY_PORT, BareHost, Rack
 from everyday_support import connect, new_customer, ssh
-from running_lab import REPOSITORY, RunningLab, wait_available, wait_until, write_edited
+from running_lab import NINES, REPOSITORY, RunningLab, status_lines, wait_available, wait_until, write_edited
 from shared_install import shared_install
 
 from fournines.clients.demo.ask import ask
@@ -60,6 +61,7 @@ def write_cloud_file(file):
         text,
         file,
         ("user: root, key: ~/.ssh/id_ed25519}", f"user: deploy, key: {RACK.ssh_key}}}\ntimers: {{member_start: 900}}"),
+        ("/etc/fournines/backup-recipients", f"{RACK.ssh_key}.pub"),
         ("/etc/fournines/bmc-password", f"{RACK.bmc_password_file}, verify: false"),
         ("site:\n", f'site:\n  mirror: "{MIRROR}"\n  security_mirror: "{MIRROR}-security"\n'),
         (f'{{<<: *bmc, address: {RACK.gateway}, port: "70[', f'{{{ipmi}, address: {RACK.gateway}, port: "70['),
@@ -182,6 +184,24 @@ def test_osds_replicate_over_their_own_network(site):
     osds = ceph(site, "ceph", "osd", "dump")["osds"]
     used = {each["addr"].split(":")[0] for osd in osds for each in osd["cluster_addrs"]["addrvec"]}
     assert used == {f"10.80.3.{host.number}" for host in RACK.hosts}
+
+
+def test_a_deleted_flavor_returns_from_the_backup(site, admin, tmp_path):
+    """Follows docs/backup.md."""
+    assert len(status_lines(site.wait_healthy(), "BACKUP-AGE")) == 1
+    flavor = admin.compute.create_flavor(name=f"é-{tmp_path.parent.name}", ram=64, vcpus=1, disk=1)
+    site.on("node2", "systemctl", "start", "fournines-backup")
+    admin.compute.delete_flavor(flavor)
+    archive = max(site.on("node2", "find", "/var/backups/fournines", "-name", "*.age").split())
+    restore = (
+        'nines() { "$0" ssh --cloud "$FILE" "$@"; }; nines node2 -- cat "$1" | age --decrypt --identity "$2" | tar -x;'
+        " gunzip < databases.sql.gz | nines node1 -- mariadb --one-database nova_api"
+    )
+    argv = ["bash", "-eo", "pipefail", "-c", restore, NINES, archive, RACK.ssh_key]
+    subprocess.run(argv, cwd=tmp_path, env={**os.environ, "FILE": str(site.file)}, check=True)
+    assert admin.compute.get_flavor(flavor.id).name == flavor.name
+    for host in site.cloud.having("control"):
+        assert flavor.id in site.on(host.name, "mariadb", "-NBe", "SELECT flavorid FROM nova_api.flavors").split()
 
 
 def test_an_option_is_added_and_removed_on_the_running_cloud(site, admin, tmp_path):

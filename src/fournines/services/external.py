@@ -43,7 +43,7 @@ def stray_options(cloud: Cloud, service: str, keys: Iterable[str]) -> Iterable[C
 
 def read_password(path: str, key: str) -> str:
     """The one line of a password file on this machine. `key`: where the cloud file names it. Raises NinesError."""
-    password = _read(path, key).removesuffix("\n")
+    password = read_text(path, key).removesuffix("\n")
     if not password or not password.isprintable():
         raise unusable(path, key, "it must hold the password, on one line")
     return password
@@ -53,7 +53,7 @@ def read_authority(path: str, key: str) -> str:
     """Only the certificates of a PEM file on this machine, since hosts get a world-readable copy. Raises NinesError."""
     import ssl
 
-    pem = "".join(f"{each}\n" for each in _CERTIFICATE.findall(_read(path, key)))
+    pem = "".join(f"{each}\n" for each in _CERTIFICATE.findall(read_text(path, key)))
     try:
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=pem)
     except (OSError, ValueError, TypeError):
@@ -61,7 +61,8 @@ def read_authority(path: str, key: str) -> str:
     return pem
 
 
-def _read(path: str, key: str) -> str:
+def read_text(path: str, key: str) -> str:
+    """A file on this machine that the cloud file names at `key`. Raises NinesError."""
     try:
         return Path(path).expanduser().read_text(encoding="utf-8")
     except (OSError, ValueError) as error:

@@ -13,7 +13,6 @@ from fournines.model.cloud import Cloud
 from fournines.model.resources import Absent, File, Package, Resource
 from fournines.model.steps import Command, Obstacle, Step
 from fournines.programs import on_host
-from fournines.services import catalogue
 from fournines.services.external import read_authority, read_password
 from fournines.services.galera import connections
 from fournines.services.galera.options import GaleraOptions
@@ -61,8 +60,7 @@ def steps(cloud: Cloud, vault: Vault) -> Iterable[Step]:
 
 def _command(cloud: Cloud, vault: Vault, verb: str) -> Command:
     server, needed = _server(cloud), connections.total(cloud)
-    declared = (getattr(catalogue()[name], "database", None) for name in cloud.services)
-    databases = [each for each in declared if isinstance(each, database.Database)]
+    databases = database.declared(cloud)
     request = {
         "address": server.address,
         "port": server.port,

@@ -10,6 +10,7 @@ from typing import Any
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.steps import CachedResult, Command, Obstacle, Step
 from fournines.programs import on_host
+from fournines.services import catalogue
 from fournines.services.external import is_external
 from fournines.services.galera.options import GaleraOptions
 from fournines.state import Vault
@@ -46,6 +47,12 @@ class Database:
     purge: str | None = None
     """Shell command, run daily as the service's Unix user, that removes rows soft-deleted more than `RETENTION_DAYS`
     ago. OpenStack itself never removes them."""
+
+
+def declared(cloud: Cloud) -> list[Database]:
+    """The databases of all the cloud's services."""
+    found = (getattr(catalogue()[name], "database", None) for name in cloud.services)
+    return [each for each in found if isinstance(each, Database)]
 
 
 def hosts(cloud: Cloud) -> tuple[Host, ...]:

@@ -1,0 +1,1 @@
+"""Nightly backups of the databases."""
