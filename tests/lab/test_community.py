@@ -206,13 +206,14 @@ def test_a_deleted_flavor_returns_from_the_backup(site, admin, tmp_path):
 
 def test_an_option_is_added_and_removed_on_the_running_cloud(site, admin, tmp_path):
     def default_quota():
-        return admin.block_storage.get_quota_set_defaults(admin.current_project_id).volumes
+        return admin.key_manager.get("/quotas").json()["quotas"]["containers"]
 
-    changed = site.edited_file(tmp_path, services="  cinder: {config: {DEFAULT: {quota_volumes: 33}}}\n")
+    before = default_quota()
+    changed = site.edited_file(tmp_path, services="  barbican: {config: {quotas: {quota_containers: 33}}}\n")
     site.nines("apply", file=changed, timeout=1800)
     assert default_quota() == 33
     site.nines("apply", timeout=1800)
-    assert default_quota() == 10
+    assert default_quota() == before != 33
 
 
 def test_pacemaker_fences_a_host_over_ipmi(site):

@@ -19,7 +19,7 @@ from fournines.services.tls import authority_file
 from fournines.state import Vault
 
 NAME = "base"
-PACKAGES = ("ca-certificates", "iputils-ping", "openssl", "python3", *firewall.PACKAGES)
+PACKAGES = ("ca-certificates", "iproute2", "iputils-ping", "openssl", "python3", *firewall.PACKAGES)
 
 _NTP = (
     "set site.ntp in the cloud file to NTP servers that the hosts reach on UDP port 123, or fix the host's NTP client"

@@ -208,7 +208,11 @@ def _host_check(cloud: Cloud, host: Host) -> Command:
 
 def _host_problems(result: CheckResult) -> tuple[str, ...]:
     """A failed check is itself a problem: a hung disk blocks it."""
-    return tuple(json.loads(result.seen)) if result.ok else (f"cannot check disks and links: {result.seen}",)
+    if result.ok:
+        return tuple(json.loads(result.seen))
+    # The last line of a traceback has the cause.
+    cause = result.seen.strip().rpartition("\n")[2]
+    return (f"cannot check disks and links: {cause}",)
 
 
 def _service_view(health: CheckResult | None, facts: CheckResult | None) -> ServiceView:
