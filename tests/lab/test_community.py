@@ -204,24 +204,17 @@ def test_a_deleted_flavor_returns_from_the_backup(site, admin, tmp_path):
         assert flavor.id in site.on(host.name, "mariadb", "-NBe", "SELECT flavorid FROM nova_api.flavors").split()
 
 
-def test_an_option_is_added_and_removed_on_the_running_cloud(site, admin, tmp_path):
-    def default_quota():
-        return admin.key_manager.get("/quotas").json()["quotas"]["containers"]
-
-    before = default_quota()
-    changed = site.edited_file(tmp_path, services="  barbican: {config: {quotas: {quota_containers: 33}}}\n")
-    site.nines("apply", file=changed, timeout=1800)
-    assert default_quota() == 33
-    site.nines("apply", timeout=1800)
-    assert default_quota() == before != 33
-
-
 def test_pacemaker_fences_a_host_over_ipmi(site):
+    assert "fence_bmc_ipmi" in site.on("node1", "cibadmin", "--query", "--xpath", "//primitive[@id='fence-node3']")
     machine = RACK.machine("node3")
     before = machine.leader()
     site.on("node1", "systemd-run", "stonith_admin", "--fence", "node3")
     wait_until(lambda: machine.group.leader() != before, "the fencing", 300)
-    wait_until(lambda: "node3" in site.on("node1", "stonith_admin", "--last", "node3"), "Pacemaker's record", 300)
-    assert "fence_ipmilan" in site.on("node1", "cibadmin", "--query", "--scope", "resources")
+    wait_until(
+        lambda: "successful" in site.on("node1", "stonith_admin", "--history", "node3"), "Pacemaker's record", 300
+    )
     site.nines("power", "on", "node3")
+    booted = machine.leader()
     site.wait_healthy(1200)
+    assert machine.leader() == booted, "fenced again while it rejoined"
+    assert not [line for line in site.unit_log("node3", "pacemaker") if "Failed to get metadata" in line]

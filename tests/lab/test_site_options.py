@@ -58,3 +58,16 @@ def test_ceph_daemons_use_their_options(lab):
 def test_horizon_shows_its_setting(lab):
     url = f"http://{lab.cloud.host('a1').management}:8088/auth/login/"
     assert "Zoe's $cloud" in lab.on("a1", "python3", "-", url, stdin=FETCH)
+
+
+@pytest.mark.timeout(1800)
+def test_an_option_is_added_and_removed_on_the_running_cloud(lab, sdk, tmp_path):
+    def quota():
+        return sdk.key_manager.get("/quotas").json()["quotas"]["containers"]
+
+    before = quota()
+    changed = lab.edited_file(tmp_path, services="  barbican: {config: {quotas: {quota_containers: 33}}}\n")
+    lab.nines("apply", file=changed)
+    assert quota() == 33
+    lab.nines("apply")
+    assert quota() == before != 33

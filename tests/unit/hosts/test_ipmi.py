@@ -190,7 +190,11 @@ def test_the_agent_fails_unless_the_host_is_off(fence, tmp_path):
 
 def test_the_agent_knows_every_parameter_and_caches_its_metadata(fence, cloud, tmp_path):
     metadata = fence("metadata").stdout
-    assert metadata == (tmp_path / "fence_ipmilan.xml").read_text()
+    subprocess.run([tmp_path / ipmi.FENCE_AGENT, "remember"], umask=0o027, check=True)
+    cache = tmp_path / "fence_ipmilan.xml"
+    assert (cache.read_text(), cache.stat().st_mode & 0o777) == (metadata, 0o644), "hacluster reads it"
+    cache.write_text("cached")
+    assert fence("metadata").stdout == "cached"
     assert [name for name in fence.options if f'<parameter name="{name}"' not in metadata] == ["pcmk_host_list"]
     assert "fence-agents-ipmilan" in catalogue()["pacemaker"].extra_packages(cloud)
     assert not catalogue()["pacemaker"].extra_packages(edited())

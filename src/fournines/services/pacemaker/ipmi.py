@@ -24,6 +24,10 @@ def packages(cloud: Cloud) -> Iterable[str]:
     return ("fence-agents-ipmilan",) if _used(cloud) else ()
 
 
+def agents(cloud: Cloud) -> Iterable[str]:
+    return (f"/usr/sbin/{FENCE_AGENT}",) if _used(cloud) else ()
+
+
 def resources(cloud: Cloud) -> Iterable[Resource]:
     """The agent, on every member of Pacemaker."""
     for path, program in _PROGRAMS.items():

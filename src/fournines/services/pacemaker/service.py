@@ -81,7 +81,7 @@ class Pacemaker(Service):
         yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_CIB_PROGRAM, content=on_host("cib.py"))
         yield Directory(path="/etc/systemd/system/pacemaker.service.d")
-        yield File(path=_DROP_IN, content=_drop_in())
+        yield File(path=_DROP_IN, content=_drop_in(cloud))
         yield File(path=_FENCE_CHECKED, content=on_host("fence_checked.py"))
         yield File(path=_FENCE_AGENT, content=on_host("fence_bmc.sh"), mode=0o755)
         yield from ipmi.resources(cloud)
@@ -218,13 +218,14 @@ def _managed_units(cloud: Cloud) -> tuple[str, ...]:
     return tuple(unit for name in sorted(supervised) for unit in catalogue()[name].moved)
 
 
-def _drop_in() -> str:
+def _drop_in(cloud: Cloud) -> str:
+    metadata = "".join(f"ExecStartPre=-{agent} remember\n" for agent in (_FENCE_AGENT, *ipmi.agents(cloud)))
     return (
         # At shutdown, the VIP moves before its HAProxy stops.
         "[Unit]\nAfter=haproxy.service\n\n"
         # Higher priority than the services it protects: when CPU contention delays a reply, Pacemaker sleeps for whole
         # seconds. Debian's stop timeout is half an hour.
-        f"[Service]\nNice=-10\nExecStartPre=-{_FENCE_AGENT} remember\nTimeoutStopSec=90\n"
+        f"[Service]\nNice=-10\n{metadata}TimeoutStopSec=90\n"
     )
 
 

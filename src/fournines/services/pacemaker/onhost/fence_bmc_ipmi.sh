@@ -4,13 +4,15 @@
 cache=/var/lib/fournines/fence_ipmilan.xml
 agent=/usr/sbin/fence_ipmilan
 ipmitool=/usr/local/lib/fournines/ipmitool
+if [ "$1" = remember ]; then
+    # Pacemaker's controller reads it as hacluster.
+    [ "$cache" -nt "$agent" ] || { "$agent" -o metadata >"$cache.new" && mv "$cache.new" "$cache"; }
+    exec chmod 644 "$cache"
+fi
 [ $# -gt 0 ] && exec "$agent" "$@"
 options=$(cat)
 case "$options" in
-*action=metadata*)
-    [ "$cache" -nt "$agent" ] || { "$agent" -o metadata >"$cache.$$" && mv "$cache.$$" "$cache"; }
-    exec cat "$cache"
-    ;;
+*action=metadata*) [ -s "$cache" ] && exec cat "$cache" ;;
 *action=monitor*) set -- nice -n 10 ;;
 esac
 script=$(printf '%s\n' "$options" | sed -n 's/^password_script=//p')
