@@ -9,11 +9,13 @@ from __future__ import annotations
 from typing import Final
 
 from fournines.model.cloud import Cloud, Role
+from fournines.services.ceph import options as ceph
 
 ROLES: Final[tuple[Role, ...]] = ("compute", "network", "storage")
-"""The host roles that a guest needs."""
+"""The host roles that a guest needs. An external Ceph replaces the storage hosts."""
 
 
 def possible(cloud: Cloud) -> bool:
     """Whether the cloud can run the demo guest."""
-    return all(cloud.having(role) for role in ROLES) and cloud.floating_network is not None
+    hosts = all(cloud.having(role) or (role == "storage" and ceph.used(cloud)) for role in ROLES)
+    return hosts and cloud.floating_network is not None

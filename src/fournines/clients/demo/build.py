@@ -42,8 +42,8 @@ def build(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND) 
     """Raises NinesError if the cloud cannot run guests, and WaitError on an API error or a timeout."""
     if not possible(cloud):
         raise NinesError(
-            f"the cloud {cloud.name} cannot run guests: that needs hosts with the roles {', '.join(ROLES)}, "
-            "and an external network",
+            f"the cloud {cloud.name} cannot run guests: that needs hosts with the roles {', '.join(ROLES)} "
+            "(or an external Ceph), and an external network",
             "use a cloud file that has them, such as clouds/lab.yaml",
             code="DEMO-UNSUPPORTED",
         )
@@ -82,7 +82,7 @@ class _Builder:
         wait("the volume", lambda: self._volume_ready(volume))
         server = make("a guest", lambda: self._server(flavor, volume, port))
         address, fixed = make("a floating IP", lambda: self._floating(external, port))
-        bucket = make("a bucket", self._bucket)
+        bucket = make("a bucket", self._bucket) if "radosgw" in self.at.cloud.services else ""
         wait("the guest to be ACTIVE", lambda: self._active(server))
         status = wait(f"a response from http://{address}/", lambda: answer(address, server))
         shown = sdk.compute.get_server(server)
@@ -183,8 +183,6 @@ class _Builder:
         return found.floating_ip_address, found.fixed_ip_address
 
     def _bucket(self) -> str:
-        if "radosgw" not in self.at.cloud.services:
-            return ""
         _, access, secret = next(iter(keys(self.at, DEMO)), None) or new_key(self.at, DEMO)
         s3(self.at, "radosgw", access, secret).create_bucket(Bucket=DEMO)
         return DEMO

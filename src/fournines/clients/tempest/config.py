@@ -12,6 +12,7 @@ from fournines.clients.tempest.features import Features, has_guests, has_volumes
 from fournines.deploy.clouds_yaml import admin_interface
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
+from fournines.services.ceph import options as ceph
 from fournines.services.render import ini
 
 Value = str | int | bool | tuple[str, ...]
@@ -71,7 +72,7 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
     """The options that describe the cloud."""
     services = cloud.services
     interface = admin_interface(cloud)
-    ceph, barbican = "ceph-osd" in services, "barbican" in services
+    rbd, barbican = ceph.used(cloud), "barbican" in services
     imports: Any = services["glance"].options.get("import_methods", ()) if "glance" in services else ()
     found: Sections = {
         "identity": {
@@ -93,7 +94,7 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
             "resize": True,
             "cold_migration": True,
             "live_migration": True,
-            "block_migration_for_live_migration": not ceph,
+            "block_migration_for_live_migration": not rbd,
             "volume_backed_live_migration": has_volumes(cloud),
             "shelve": True,
             "shelve_migrate": True,
@@ -123,7 +124,7 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
         "volume": {"storage_protocol": features.storage_protocol, "vendor_name": features.vendor_name},
         "volume-feature-enabled": {
             "api_extensions": features.volume_extensions,
-            "backup": ceph,
+            "backup": rbd,
             "snapshot": True,
             "multi_backend": len(features.volume_backends) > 1,
             "extend_attached_volume": True,

@@ -7,6 +7,7 @@ from typing import Any
 
 from fournines.clients.tempest.api import Api
 from fournines.model.cloud import Cloud
+from fournines.services.ceph import options as ceph
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +33,7 @@ def has_guests(cloud: Cloud) -> bool:
 
 def has_volumes(cloud: Cloud) -> bool:
     cinder = cloud.services.get("cinder")
-    return cinder is not None and ("ceph-osd" in cloud.services or bool(cinder.options.get("backends")))
+    return cinder is not None and (ceph.used(cloud) or bool(cinder.options.get("backends")))
 
 
 def discover(api: Api) -> Features:

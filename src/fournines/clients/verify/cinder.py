@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import all_up, want
+from fournines.services.ceph import options as ceph
 
 
 class Cinder(Trip):
@@ -20,7 +21,7 @@ class Cinder(Trip):
 
     def go(self, at: Client) -> str:
         cinder, placement = at.sdk.block_storage, at.cloud.services[self.name]
-        shared = "ceph-osd" in at.cloud.services
+        shared = ceph.used(at.cloud)
         everywhere = ("cinder-scheduler", *(("cinder-backup",) if shared else ()))
         expected = [(daemon, host.name) for daemon in everywhere for host in placement.hosts]
         if shared:
