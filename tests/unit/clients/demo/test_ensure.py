@@ -65,3 +65,9 @@ def test_the_demo_needs_compute_network_and_storage_hosts() -> None:
     assert possible(lab)
     for role in ("compute", "network", "storage"):
         assert not possible(replace(lab, hosts=tuple(host for host in lab.hosts if role not in host.roles)))
+
+
+def test_an_external_ceph_replaces_the_storage_hosts():
+    cloud = load("research")
+    assert not cloud.having("storage")
+    assert possible(cloud)
