@@ -17,5 +17,5 @@ ROLES: Final[tuple[Role, ...]] = ("compute", "network", "storage")
 
 def possible(cloud: Cloud) -> bool:
     """Whether the cloud can run the demo guest."""
-    hosts = all(cloud.having(role) or (role == "storage" and ceph.used(cloud)) for role in ROLES)
+    hosts = all(cloud.having(role) or (role == "storage" and ceph.is_external(cloud)) for role in ROLES)
     return hosts and cloud.floating_network is not None

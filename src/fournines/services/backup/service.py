@@ -63,7 +63,6 @@ class Backup(Service):
     options = BackupOptions
     log_units = (f"{_UNIT}.service",)
     jobs = log_units
-    leaves = ()
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         if self._options(cloud).recipients_file is None:
