@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import threading
 from collections.abc import Iterable, Iterator
 from functools import partial
@@ -9,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from fake_openstack import There
-from real_hosts import Metal, metal_cloud
+from real_hosts import Metal, metal_cloud, optional_services
 
 from fournines.model import Cloud, load
 from fournines.services import catalogue
@@ -39,10 +40,8 @@ class NamedVault(Vault):
 @pytest.fixture(scope="session")
 def cloud(tmp_path_factory: pytest.TempPathFactory) -> Cloud:
     """The lab cloud with every service enabled."""
-    more = [name for name, service in catalogue().items() if not service.by_default]
     path = tmp_path_factory.mktemp("cloud") / "lab.yaml"
-    named = "".join(f"  {name}: {{}}\n" for name in more)
-    services = f"services:\n{named}" if named else ""
+    services = f"services: {json.dumps(optional_services(path.parent))}\n"
     path.write_text((REPOSITORY / "clouds/lab.yaml").read_text() + services)
     return load(path, catalogue())
 

@@ -16,6 +16,13 @@ Metal = Callable[..., Cloud]
 EXAMPLE = Path(__file__).parents[3] / "clouds/metal-example.yaml"
 
 
+def optional_services(folder: Path) -> dict[str, dict]:
+    """The services that a cloud file must name, with their required options."""
+    (folder / "recipients").write_text("ssh-ed25519 PUBLICKEY\n")
+    optional = {name: {} for name, service in catalogue().items() if not service.by_default}
+    return optional | {"backup": {"recipients_file": str(folder / "recipients")}}
+
+
 def metal_cloud(folder: Path, cores: int | None = None, memory: int | None = None, **options: dict) -> Cloud:
     """`options`: by service name. The example's explicit database size is dropped."""
     yaml = YAML(typ="safe")
@@ -23,8 +30,7 @@ def metal_cloud(folder: Path, cores: int | None = None, memory: int | None = Non
     spec = yaml.load(EXAMPLE)
     for host in spec["hosts"].values():
         host.update(cores=cores, memory_gigabytes=memory)
-    optional = {name: {} for name, service in catalogue().items() if not service.by_default}
-    spec["services"] |= {"galera": {}, **optional, **options}
+    spec["services"] |= {"galera": {}, **optional_services(folder), **options}
     password = folder / "bmc-password"
     password.write_text("PASSWORD(bmc)\n")
     password.chmod(0o600)
