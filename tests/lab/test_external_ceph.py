@@ -15,6 +15,8 @@ from openstack.config import OpenStackConfig
 from openstack.connection import Connection
 from running_lab import RunningLab, error_codes, status_lines, wait_available, wait_until
 
+from fournines.model.names import DEMO
+
 pytestmark = [
     pytest.mark.lab,
     pytest.mark.timeout(1800),
@@ -34,8 +36,14 @@ def rbd(lab: RunningLab, *arguments: str) -> Any:
 
 
 def test_a_guests_disk_is_a_clone_of_its_image(external_lab: RunningLab, admin: Any) -> None:
-    server = next(admin.compute.servers(all_projects=True, status="ACTIVE"))
-    assert rbd(external_lab, "info", f"{POOLS['vms']}/{server.id}_disk")["parent"]["pool"] == POOLS["images"]
+    image, flavor = admin.image.find_image(DEMO), admin.compute.find_flavor(DEMO)
+    server = admin.compute.create_server(name="cloned", image_id=image.id, flavor_id=flavor.id, networks="none")
+    try:
+        admin.compute.wait_for_server(server, wait=300)
+        assert rbd(external_lab, "info", f"{POOLS['vms']}/{server.id}_disk")["parent"]["pool"] == POOLS["images"]
+    finally:
+        admin.compute.delete_server(server)
+        admin.compute.wait_for_delete(server)
 
 
 def test_a_volume_is_cloned_backed_up_and_attached(external_lab: RunningLab, admin: Any, tmp_path: Path) -> None:
