@@ -163,6 +163,10 @@ class Customer:
             self.sdk.compute.delete_server(server)
         wait_until(lambda: not list(self.sdk.compute.servers()), "the guests to be deleted")
 
+    def close(self) -> None:
+        self.delete_guests()
+        self.sdk.close()
+
 
 def qcow2_guest(folder: Path) -> Path:
     file = folder / f"{IMAGE}.qcow2"

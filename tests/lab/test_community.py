@@ -105,10 +105,8 @@ def admin(site):
 
 @pytest.fixture(scope="module")
 def customer(site, tmp_path_factory):
-    found = new_customer(site, "members", tmp_path_factory.mktemp("members"))
-    yield found
-    found.delete_guests()
-    found.sdk.close()
+    with closing(new_customer(site, "members", tmp_path_factory.mktemp("members"))) as found:
+        yield found
 
 
 def ceph(site, *command):
@@ -187,7 +185,7 @@ def test_osds_replicate_over_their_own_network(site):
 
 
 def test_a_deleted_flavor_returns_from_the_backup(site, admin, tmp_path):
-    """Follows docs/backup.md."""
+    """Uses the commands of docs/backup.md, without stopping Nova."""
     assert len(status_lines(site.wait_healthy(), "BACKUP-AGE")) == 1
     flavor = admin.compute.create_flavor(name=f"é-{tmp_path.parent.name}", ram=64, vcpus=1, disk=1)
     site.on("node2", "systemctl", "start", "fournines-backup")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from contextlib import closing
 
 import pytest
 from everyday_support import IMAGE, new_customer, ssh
@@ -22,10 +23,8 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def customer(built_lab, tmp_path_factory):
-    found = new_customer(built_lab, "vault-co", tmp_path_factory.mktemp("vault-co"))
-    yield found
-    found.delete_guests()
-    found.sdk.close()
+    with closing(new_customer(built_lab, "vault-co", tmp_path_factory.mktemp("vault-co"))) as found:
+        yield found
 
 
 @pytest.fixture(scope="module")

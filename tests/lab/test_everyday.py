@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -31,10 +32,8 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def customer(built_lab, tmp_path_factory):
-    found = new_customer(built_lab, "acme", tmp_path_factory.mktemp("acme"))
-    yield found
-    found.delete_guests()
-    found.sdk.close()
+    with closing(new_customer(built_lab, "acme", tmp_path_factory.mktemp("acme"))) as found:
+        yield found
 
 
 @pytest.fixture(scope="module")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+from contextlib import closing
 from ipaddress import IPv6Address
 
 import pytest
@@ -20,10 +21,8 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def customer(built_lab, tmp_path_factory):
-    found = new_customer(built_lab, "direct", tmp_path_factory.mktemp("direct"))
-    yield found
-    found.delete_guests()
-    found.sdk.close()
+    with closing(new_customer(built_lab, "direct", tmp_path_factory.mktemp("direct"))) as found:
+        yield found
 
 
 def wait_for_ping(address):
