@@ -92,7 +92,8 @@ class Glance(OpenStack):
             threads=options.threads,
             # An image that does not exist: the service user may not list images.
             warm_up=f"GET /v2/images/{UUID(int=0)}",
-            options={"wsgi-manage-chunked-input": True},
+            # Cinder and Nova upload in chunks of 1 MiB, just over uWSGI's default limit.
+            options={"wsgi-manage-chunked-input": True, "chunked-input-limit": 32 << 20},
         )
 
     def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:

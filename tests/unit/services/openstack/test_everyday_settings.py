@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import configparser
+import re
 
 import pytest
 from real_hosts import files
@@ -42,6 +43,23 @@ def test_barbicans_key_is_the_same_on_all_controllers_and_on_no_other_host(cloud
     kek = dict(configurations(cloud, vault, "c1"))["/etc/barbican/barbican.conf"]["simple_crypto_plugin"]["kek"]
     having = [host.name for host in cloud.hosts if any(kek in text for text in files(cloud, vault, host.name).values())]
     assert having == ["c1", "c2", "c3"]
+
+
+def test_glance_accepts_the_chunks_in_which_cinder_and_nova_upload(cloud, vault):
+    uwsgi = files(cloud, vault, "c1")["/etc/glance/fournines-glance-api-uwsgi.ini"]
+    assert int(re.search(r"^chunked-input-limit = (\d+)$", uwsgi, re.M)[1]) > 1 << 20
+
+
+def test_compute_hosts_can_read_the_header_of_an_encrypted_volume(cloud, vault):
+    keyring = "/etc/ceph/ceph.client.cinder.keyring"
+    compute = files(cloud, vault, "g1")
+    assert compute[keyring] == files(cloud, vault, "c1")[keyring]
+    assert "MALLOC_ARENA_MAX" in compute[compute["/etc/sudoers.d/fournines-nova"].partition("env_file=")[2].strip()]
+
+
+def test_a_rebuild_waits_minutes_for_cinder_to_reimage_the_volume(cloud, vault):
+    nova = dict(configurations(cloud, vault, "g1"))["/etc/nova/fournines-compute.conf"]
+    assert nova["DEFAULT"].getint("reimage_timeout_per_gb") >= 120
 
 
 def dhcp(cloud, vault):

@@ -17,6 +17,7 @@ from fournines.services.openstack import barbican, cinder_backends
 from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
+from fournines.services.openstack.common.uwsgi import ARENAS
 from fournines.services.openstack.neutron import openvswitch
 from fournines.services.openstack.nova import huge_pages, libvirt, pci, pinning
 from fournines.services.openstack.nova import service as nova
@@ -25,6 +26,7 @@ from fournines.services.openstack.nova.options import CPU_MODES, PER_HOST, NovaC
 from fournines.state import Vault
 
 _CONF = "/etc/nova/fournines-compute.conf"
+_SUDO_ENV = "/etc/nova/fournines-sudo.env"
 _USER = "nova"
 _PROGRAM = "/usr/local/lib/fournines/nova-compute"
 
@@ -93,6 +95,16 @@ class NovaCompute(OpenStack):
         yield User(name=_USER, groups=("libvirt",))
         if ceph.used(cloud):
             yield from ceph.client_files(cloud, host, vault, "nova", _USER)
+            # To extend an attached, encrypted volume, Nova runs qemu-img as root with that volume's Ceph user, and in
+            # 1 GiB of address space, which a malloc arena for each of librbd's threads would exceed.
+            # glibc removes the variable from the environment of sudo, so `env_keep` would not do.
+            yield File(path=_SUDO_ENV, content=f"{ARENAS}\n")
+            yield File(
+                path="/etc/sudoers.d/fournines-nova", content=f"Defaults:nova env_file={_SUDO_ENV}\n", mode=0o440
+            )
+            if "cinder" in cloud.services and host not in cloud.services["cinder"].hosts:
+                for user in sorted({each.user for each in cinder_backends.in_own_ceph(cloud).values()}):
+                    yield from ceph.client_files(cloud, host, vault, user, "root")
         yield from huge_pages.resources(cloud, host)
         yield from super().resources(cloud, host, vault)
 
@@ -106,6 +118,8 @@ class NovaCompute(OpenStack):
                     "compute_driver": "libvirt.LibvirtDriver",
                     # Restart the guests that were running when the host lost power.
                     "resume_guests_state_on_host_boot": True,
+                    # The default of 20 s is too short for a small image: most of Cinder's time is a fixed cost.
+                    "reimage_timeout_per_gb": 120,
                     "cpu_allocation_ratio": options.cpu_allocation_ratio,
                     "ram_allocation_ratio": options.ram_allocation_ratio,
                     "reserved_host_memory_mb": reserved_memory(cloud, host),
