@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import time
 from pathlib import Path
 
 import pytest
 from running_lab import NUMBER, RunningLab
 
+from fournines.deploy import shared_state
+from fournines.deploy.lock import cloud_lock
 from fournines.hosts.lab import ssh_key
 
 pytestmark = [
@@ -47,6 +50,20 @@ def test_a_change_rolls_through_hosts_driven_by_ssh(lab: RunningLab, by_ssh: Pat
         settled = lab.nines("plan", "--json", file=file).stdout
         assert json.loads(settled)["changes"] == []
         lab.wait_healthy()
+
+
+def test_a_second_operator_is_locked_out_and_gets_the_newer_vault(lab: RunningLab, by_ssh: Path, tmp_path, monkeypatch):
+    site, vault = RunningLab(by_ssh), lab.state.vault_folder
+    for name in ("ann", "bob"):
+        shutil.copytree(vault, tmp_path / name / "test/vault")
+    monkeypatch.setenv("NINES_STATE", str(tmp_path / "ann"))
+    with cloud_lock(site.cloud, site.state, site.fleet, "apply"):
+        added = site.state.vault().password("added")
+        shared_state.publish(site.cloud, site.state, site.fleet)
+        monkeypatch.setenv("NINES_STATE", str(tmp_path / "bob"))
+        assert f"nines apply (pid {os.getpid()})" in site.nines("plan", exits=(4,)).stderr
+    site.nines("power", "on", "c1")
+    assert site.state.vault().password("added") == added
 
 
 def test_power_is_switched_by_the_bmc(lab: RunningLab, by_ssh: Path):

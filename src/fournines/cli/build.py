@@ -6,6 +6,7 @@ import contextlib
 import json
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from fournines.clients.verify.run import Verified
@@ -90,7 +91,7 @@ def build(
 ) -> Built:
     """`without`: hosts to skip. The caller holds the lock. Raises HostError, WaitError, NinesError."""
     from fournines.clients.verify.run import require_verified, verify
-    from fournines.deploy import clouds_yaml, skip_hosts
+    from fournines.deploy import clouds_yaml, shared_state, skip_hosts
     from fournines.deploy import stages as deploy
     from fournines.deploy.apply import apply
     from fournines.deploy.inspect import inspect
@@ -105,7 +106,8 @@ def build(
         stages = deploy.stages(replace(cloud, away=frozenset(without)), vault)
         prepare_hosts(cloud, _packages_by_host(stages), state, observer, without)
         stages = skip_hosts.stages_without(stages, without)
-        outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without))
+        publish = partial(shared_state.publish, cloud, state, fleet, without)
+        outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without), publish)
     except HostError as error:
         if {*error.hosts} <= {host.name for host in cloud.hosts if skip_hosts.skippable(host)}:
             flags = "".join(f" --without {name}" for name in (*without, *error.hosts))

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import graphlib
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -58,9 +58,14 @@ class _Written:
 
 
 def apply(
-    stages: tuple[Stage, ...], fleet: Fleet, observer: Observer, journal: Path, bmcs: BmcChecks | None = None
+    stages: tuple[Stage, ...],
+    fleet: Fleet,
+    observer: Observer,
+    journal: Path,
+    bmcs: BmcChecks | None = None,
+    checked: Callable[[], None] = lambda: None,
 ) -> Outcome:
-    """Converge every host. The caller holds the cloud's lock.
+    """Converge every host. The caller holds the cloud's lock. `checked` is called after preflight, before any change.
 
     Raises HostError (unreachable host, failed program), WaitError (timeout) or NinesError (invalid stage order).
     After a failure, running stages finish and no new stage starts.
@@ -69,7 +74,7 @@ def apply(
     with journaled(observer, journal) as emit:
         emit(Event("start", "apply"))
         try:
-            outcome = _apply(stages, fleet, bmcs, emit, began)
+            outcome = _apply(stages, fleet, bmcs, emit, began, checked)
         except NinesError as error:
             emit(Event("fail", "apply", error.message, seconds=time.monotonic() - began))
             raise
@@ -78,9 +83,17 @@ def apply(
         return outcome
 
 
-def _apply(stages: tuple[Stage, ...], fleet: Fleet, bmcs: BmcChecks | None, emit: Observer, began: float) -> Outcome:
+def _apply(
+    stages: tuple[Stage, ...],
+    fleet: Fleet,
+    bmcs: BmcChecks | None,
+    emit: Observer,
+    began: float,
+    checked: Callable[[], None],
+) -> Outcome:
     order = _order(stages)
     states, warnings = preflight(stages, fleet, bmcs)
+    checked()
     for warning in warnings:
         emit(Event("note", "look", f"warning: {warning}"))
     plan = plan_from(stages, states)

@@ -33,6 +33,7 @@ from fournines.clients.prober.selection import api_of, probes_of, supported_by_g
 from fournines.clients.probes import GUEST, Api, Connections, HostProbe, Probe
 from fournines.clients.verify.run import BOUND, Verified, verify
 from fournines.deploy.inspect import check_health, inspect
+from fournines.deploy.lock import cloud_lock
 from fournines.drills import logs, minority
 from fournines.drills.audits import Evidence, Verdict, audit_all
 from fournines.drills.bounds import bound, floor
@@ -92,7 +93,10 @@ def drill(
     could not be injected or healed). The fault is healed in every case.
     """
     folder = results.folder if results else None
-    with state.lock(f"drill {fault.name}"), logs.collecting(cloud, fleet, observer, folder) as on_target:
+    with (
+        cloud_lock(cloud, state, fleet, f"drill {fault.name}"),
+        logs.collecting(cloud, fleet, observer, folder) as on_target,
+    ):
         vault = state.vault()
         run = Run(
             cloud=cloud,

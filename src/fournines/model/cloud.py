@@ -6,7 +6,7 @@ or knows a particular service.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address
 from pathlib import Path
@@ -284,6 +284,8 @@ class Cloud:
     physical_networks: Mapping[str, PhysicalNetwork] = field(default_factory=dict[str, PhysicalNetwork])
     provider_networks: Mapping[str, ProviderNetwork] = field(default_factory=dict[str, ProviderNetwork])
     package_source: PackageSource = field(default_factory=PackageSource)
+    source: bytes = field(default=b"", compare=False, repr=False)
+    """The cloud file, for backups."""
 
     def network(self, purpose: str) -> Network:
         """The network that carries this traffic: `tunnel`, `storage` and `replication` have defaults."""
@@ -342,12 +344,19 @@ class Cloud:
 
     def secret_files(self) -> list[Path]:
         """The operator's files that hold secrets: BMC passwords, the public certificate, and services' options."""
+        return [Path(name).expanduser() for name in self._files(("file", "password_file", "key_file"))]
+
+    def named_files(self) -> list[str]:
+        """All the operator's files that a deployment reads, except the SSH key, as the cloud file writes them."""
+        return self._files(("file", "password_file", "key_file", "ca_file", "recipients_file"))
+
+    def _files(self, keys: Collection[str]) -> list[str]:
         named = [host.bmc.password_file for host in self.hosts if host.bmc]
         named.append(self.public.certificate if self.public else None)
         for placement in self.services.values():
-            named += _secret_files((placement.options, placement.host_options))
+            named += _values((placement.options, placement.host_options), keys)
             named += files_in([value for each in placement.overrides.values() for value in each.config.values()])
-        return [Path(name).expanduser() for name in dict.fromkeys(named) if name]
+        return [name for name in dict.fromkeys(named) if name]
 
     def having(self, role: Role) -> tuple[Host, ...]:
         """Hosts with that role, in the spec's order."""
@@ -371,12 +380,11 @@ class Cloud:
         return f"https://{name}:{found.vip_port}{found.path}"
 
 
-def _secret_files(options: object) -> Iterable[str]:
-    """The values of `file`, `password_file` and `key_file`, at any depth."""
+def _values(options: object, keys: Collection[str]) -> Iterable[str]:
+    """The texts under these keys, at any depth."""
     if isinstance(options, Mapping):
         for key, value in cast("Mapping[str, object]", options).items():
-            secret = key in ("file", "password_file", "key_file") and isinstance(value, str)
-            yield from [str(value)] if secret else _secret_files(value)
+            yield from [value] if key in keys and isinstance(value, str) else _values(value, keys)
     elif isinstance(options, list | tuple):
         for value in cast("Iterable[object]", options):
-            yield from _secret_files(value)
+            yield from _values(value, keys)

@@ -54,7 +54,7 @@ def load_with_places(path: Path, offers: Offers, changes: Sequence[str] = ()) ->
     cloud = resolve(load_spec(path, further, changes), offers)
     if problems := list(check_cloud(read[0], cloud, offers)):
         raise spec_error(path, problems)
-    return cloud, read[0]
+    return replace(cloud, source=path.read_bytes()), read[0]
 
 
 def resolve(spec: Spec, offers: Offers) -> Cloud:

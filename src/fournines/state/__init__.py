@@ -7,6 +7,9 @@ $NINES_STATE, else /var/lib/fournines (root), else ~/.local/state/fournines
     ├── lock              held by the one run that may change this cloud
     ├── journal.jsonl     events of past runs, one per line
     ├── vault/            secrets and the certificate authority, mode 0700
+    ├── vault.SERIAL/     an earlier vault, replaced by another operator's newer one
+    ├── cloud.yaml        the cloud file of the last apply, by any operator
+    ├── update.json       the hosts that an unfinished `nines update` is working on
     ├── clouds.yaml       for OpenStack clients, mode 0600
     ├── hardware.json     cores, memory and virtualization of real hosts, as last gathered
     ├── lab/              the lab's hosts (only provider lab)
@@ -70,9 +73,17 @@ class State:
     def results(self) -> Path:
         return self.folder / "results"
 
+    @property
+    def vault_folder(self) -> Path:
+        return self.folder / "vault"
+
+    @property
+    def cloud_file(self) -> Path:
+        return self.folder / "cloud.yaml"
+
     def vault(self) -> Vault:
         """This cloud's secrets and certificates, created on first use."""
-        return Vault(self.folder / "vault")
+        return Vault(self.vault_folder)
 
     def secret_files(self, named: Iterable[Path]) -> list[Path]:
         """The paths that hold this cloud's secrets: the vault, and the files that the cloud file names."""

@@ -2,6 +2,7 @@
 
     vault/secrets.json          name -> text
     vault/numbers.json          kind -> name -> number, such as OSD ids
+    vault/version.json          the version among the states that operators share; see `snapshot.py`
     vault/ca.pem, ca.key        valid for ten years, path length 0
     vault/NAME.pem, NAME.key    one certificate per name, for server and client use, renewed before it expires
 
@@ -114,7 +115,8 @@ class Vault:
 
     def _get_or_create(self, name: str, make: Callable[[], str]) -> str:
         path = self._folder / "secrets.json"
-        if self._secrets is None:
+        # Read again before writing: the folder may have been updated from another operator's vault.
+        if self._secrets is None or name not in self._secrets:
             self._secrets = dict(json.loads(path.read_text())) if path.exists() else {}
         if name not in self._secrets:
             self._ensure_folder()

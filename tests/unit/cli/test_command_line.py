@@ -294,7 +294,7 @@ def test_certs_rotate_skips_an_unreachable_host(
 ) -> None:
     renewed: list[set[str]] = []
 
-    def applied(stages: tuple[Stage, ...], *rest: object) -> None:
+    def applied(stages: tuple[Stage, ...], *rest: object, **more: object) -> None:
         renewed.append({part.host for stage in stages for part in stage.parts})
 
     monkeypatch.setattr(apply, "apply", applied)

@@ -266,7 +266,9 @@ def plain(value: object) -> object:
 
 def test_lab_is_golden() -> None:
     """After an intended change, run with NINES_UPDATE_GOLDEN=1 and review the diff."""
-    found = json.dumps(asdict(load(ROOT / "clouds/lab.yaml", FOUR)), indent=1, default=plain) + "\n"
+    resolved = asdict(load(ROOT / "clouds/lab.yaml", FOUR))
+    assert resolved.pop("source") == (ROOT / "clouds/lab.yaml").read_bytes()
+    found = json.dumps(resolved, indent=1, default=plain) + "\n"
     if os.environ.get("NINES_UPDATE_GOLDEN"):
         GOLDEN.write_text(found)
     assert found == GOLDEN.read_text()

@@ -18,7 +18,7 @@ EXAMPLE = Path(__file__).parents[3] / "clouds/metal-example.yaml"
 
 def optional_services(folder: Path) -> dict[str, dict]:
     """The services that a cloud file must name, with their required options."""
-    (folder / "recipients").write_text("ssh-ed25519 PUBLICKEY\n")
+    (folder / "recipients").write_text("age14gtfp3p0v3vhdaqg6td8vlu5x6dntjc0sg2wn4t6cmsqgfcdsefq20xqvm\n")
     optional = {name: {} for name, service in catalogue().items() if not service.by_default}
     return optional | {"backup": {"recipients_file": str(folder / "recipients")}}
 

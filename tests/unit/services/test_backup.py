@@ -1,94 +1,80 @@
-"""The backup job with the real age and a stand-in for MariaDB's clients. The suite `community` uses a real database."""
+"""The backup job. The suite `restore` runs it with a real database and bucket."""
 
 import gzip
 import hashlib
 import io
 import json
-import os
 import subprocess
-import sys
 import tarfile
-from pathlib import Path
 
 import pytest
+from backup_job import BackupJob
 from edited_cloud import edited
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from fournines.errors import NinesError
-from fournines.model.resources import File
 from fournines.services import catalogue
-from fournines.state import Vault
-
-BACKUP = catalogue()["backup"]
-
-
-def rendered(cloud, tmp_path, index=0):
-    resources = BACKUP.resources(cloud, cloud.having("control")[index], Vault(tmp_path / "vault"))
-    return {Path(each.path).name: each.content for each in resources if isinstance(each, File)}
+from fournines.services.backup.onhost.backup_dump import summary
+from fournines.services.backup.onhost.database_backup import DAY_S, expired
 
 
 @pytest.fixture
-def cloud(tmp_path):
-    subprocess.run(["age-keygen", "-o", tmp_path / "key"], check=True, capture_output=True)
-    (tmp_path / "public").write_bytes(subprocess.check_output(["age-keygen", "-y", tmp_path / "key"]))
-    return edited(f"services.backup={{recipients_file: {tmp_path}/public, folder: {tmp_path}/out, keep: 2, hour: 23}}")
+def job(tmp_path):
+    return BackupJob(tmp_path)
 
 
-@pytest.fixture
-def job(cloud, tmp_path):
-    """Runs the program. `dump` is the script behind mariadb-dump; other keywords replace settings."""
-    files = rendered(cloud, tmp_path)
-    (tmp_path / "program.py").write_text(files["database_backup.py"])
-
-    def run(verb, dump='echo "$@"', **changed):
-        (tmp_path / "settings").write_text(json.dumps(json.loads(files["backup.json"]) | changed))
-        for name, script in {"mariadb": "echo 11.8", "mariadb-dump": dump}.items():
-            (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
-            (tmp_path / name).chmod(0o755)
-        argv = [sys.executable, "-IS", tmp_path / "program.py", tmp_path / "settings", verb]
-        env = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
-        return subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
-
-    return run
-
-
-def old_archives(cloud, tmp_path, *years, host=None):
-    (tmp_path / "out").mkdir(exist_ok=True)
-    host = host or cloud.having("control")[0].name
-    paths = {tmp_path / f"out/{cloud.name}-{year}0101T020000Z-{host}.tar.age" for year in years}
+def old_archives(job, *years, cloud=None):
+    job.out.mkdir(exist_ok=True)
+    paths = {job.out / f"{cloud or job.cloud.name}-{year}0101T020000Z-removed-host.tar.age" for year in years}
     for path in paths:
         path.touch()
     return paths
 
 
-def test_the_archive_has_every_database_and_opens_with_the_key(job, tmp_path):
+def test_the_archive_has_every_database_and_opens_with_the_key(job):
     before = job("age")
-    assert (before.returncode, json.loads(before.stdout)) == (1, {"age": None})
-    assert job("take").returncode == 0
-    (archive,) = (tmp_path / "out").iterdir()
+    assert (before.returncode, json.loads(before.stdout)["age"]) == (1, None)
+    (job.home / "state.tar.age").write_bytes(b"sealed")
+    taken = json.loads(job("take").stdout)
+    (archive,) = job.out.iterdir()
     assert archive.stat().st_mode & 0o777 == 0o600
-    with tarfile.open(
-        fileobj=io.BytesIO(subprocess.check_output(["age", "-d", "-i", tmp_path / "key", archive]))
-    ) as tar:
-        manifest, dump = json.load(tar.extractfile("manifest.json")), tar.extractfile("databases.sql.gz").read()
-    assert (manifest["format"], manifest["server"]) == (1, "11.8")
-    assert manifest["sha256"] == {"databases.sql.gz": hashlib.sha256(dump).hexdigest()}
+    assert (taken["place"], taken["sha256"]) == (str(archive), hashlib.sha256(archive.read_bytes()).hexdigest())
+    with tarfile.open(fileobj=io.BytesIO(subprocess.check_output(["age", "-d", "-i", job.key, archive]))) as tar:
+        members = {name: tar.extractfile(name).read() for name in tar.getnames()}
+    manifest = json.loads(members.pop("manifest.json"))
+    assert (manifest["format"], manifest["server"], members["state.tar.age"]) == (1, "11.8", b"sealed")
+    assert manifest["sha256"] == {name: hashlib.sha256(data).hexdigest() for name, data in members.items()}
     assert {*manifest["databases"]} >= {"fournines", "keystone", "nova", "nova_api", "nova_cell0", "barbican"}
-    assert {*gzip.decompress(dump).decode().split()} >= {"--single-transaction", *manifest["databases"]}
+    arguments = gzip.decompress(members["databases.sql.gz"]).decode().split()
+    assert {*arguments} >= {"--single-transaction", *manifest["databases"]}
     assert 0 <= json.loads(job("age").stdout)["age"] < 3600
+    assert [job(f"age {place}").returncode for place in (job.out, "/mnt/new")] == [0, 1]
 
 
-def test_retention_deletes_only_this_hosts_oldest(cloud, job, tmp_path):
-    others = old_archives(cloud, tmp_path, 2001, host="other")
-    oldest, newest = old_archives(cloud, tmp_path, 2001, 2002), old_archives(cloud, tmp_path, 2003)
+def test_retention_deletes_only_this_clouds_oldest(job):
+    others = old_archives(job, 2001, cloud=f"{job.cloud.name}-2")
+    oldest, newest = old_archives(job, 2001, 2002), old_archives(job, 2003)
     job("take")
-    left = {*(tmp_path / "out").iterdir()}
+    left = {*job.out.iterdir()}
     assert (len(left), left & (others | oldest | newest)) == (3, others | newest)
 
 
-def test_the_new_archive_survives_a_clock_that_was_set_back(cloud, job, tmp_path):
-    future = old_archives(cloud, tmp_path, 2998, 2999)
-    job("take")
-    assert len({*(tmp_path / "out").iterdir()} - future) == 1
+@settings(derandomize=True, max_examples=100, deadline=None)
+@given(st.sets(st.integers(0, 20 * DAY_S)), st.integers(0, 20 * DAY_S), st.integers(1, 5))
+def test_retention_keeps_whole_days_and_today_even_if_the_clock_was_set_back(times, now, keep):
+    gone = {*expired([{"name": each, "time": each} for each in times], now, keep)}
+    kept_days, gone_days = ({each // DAY_S for each in some} for some in ((times - gone) | {now}, gone))
+    assert kept_days.isdisjoint(gone_days)
+    assert len(kept_days) == min(keep, len(kept_days | gone_days))
+    assert all(day > old for day in kept_days - {now // DAY_S} for old in gone_days)
+
+
+def test_only_the_first_controller_that_lives_takes_the_nightly_backup(job):
+    old = old_archives(job, 2001, 2999)
+    assert job("nightly", host="second", keep=9).returncode == job("nightly", host="third", keep=9).returncode == 0
+    (new,) = {*job.out.iterdir()} - old
+    assert new.name.endswith("-second.tar.age")
 
 
 @pytest.mark.parametrize(
@@ -96,47 +82,76 @@ def test_the_new_archive_survives_a_clock_that_was_set_back(cloud, job, tmp_path
     [
         ({"dump": "echo half; echo 'Lost connection' >&2; exit 2"}, "Lost connection"),
         ({"dump": "head -c 1M /dev/urandom", "recipients": ["age1" + "q" * 58]}, "recipient"),
+        ({}, "restore"),
     ],
 )
-def test_a_failed_run_leaves_no_archive_and_deletes_none(cloud, job, tmp_path, fault, cause):
-    old = old_archives(cloud, tmp_path, 2001, 2002, 2003)
+def test_a_failed_run_leaves_no_archive_and_deletes_none(job, fault, cause):
+    old = old_archives(job, 2001, 2002, 2003)
+    if not fault:
+        (job.home / "restoring").touch()
     failed = job("take", **fault)
     assert failed.returncode == 1
     assert cause in failed.stderr
     assert "Traceback" not in failed.stderr
-    assert {*(tmp_path / "out").iterdir()} == old
+    assert {*job.out.iterdir()} == old
 
 
-def test_controllers_start_one_after_another(cloud, tmp_path):
+def test_the_summary_of_a_dump_ignores_only_the_order_of_rows():
+    def of(*rows):
+        text = "USE `a`;\nCREATE TABLE `e` (\n  `x` int\n);\nCREATE TABLE `t` (\n);\nINSERT INTO `t` VALUES\n"
+        return summary(io.BytesIO(gzip.compress((text + ",\n".join(rows) + ";\n").encode())))
+
+    assert {table: rows for table, (rows, _) in of("(1)", "(2)").items()} == {"a.e": 0, "a.t": 2}
+    assert of("(1)", "(2)") == of("(2)", "(1)") != of("(1)", "(3)")
+
+
+def test_controllers_start_one_after_another(job):
     for index, start in enumerate(("23:00", "23:10", "23:20")):
-        assert f"OnCalendar={start} UTC" in rendered(cloud, tmp_path, index)["fournines-backup.timer"]
+        assert f"OnCalendar={start} UTC" in job.rendered(index)["fournines-backup.timer"]
 
 
-def test_an_ssh_key_is_a_recipient(cloud, tmp_path):
-    (tmp_path / "public").write_text("\ufeff# operators\r\n\r\nssh-ed25519 AAAAC3Nz+/= someone's $key\r\n")
-    assert json.loads(rendered(cloud, tmp_path)["backup.json"])["recipients"] == ["ssh-ed25519 AAAAC3Nz+/="]
+def test_an_ssh_key_is_a_recipient(job, tmp_path):
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "a's $key", "-f", tmp_path / "id"], check=True)
+    line = (tmp_path / "id.pub").read_text()
+    (tmp_path / "public").write_text(f"\ufeff# operators\r\n\r\n{line}")
+    assert json.loads(job.rendered()["backup.json"])["recipients"] == [" ".join(line.split()[:2])]
 
 
-@pytest.mark.parametrize("empty", [False, True])
-def test_a_private_key_or_an_empty_file_is_refused(cloud, tmp_path, empty):
-    (tmp_path / "public").write_text("" if empty else (tmp_path / "key").read_text())
+@pytest.mark.parametrize("content", [None, "", "age1" + "q" * 58, "ssh-ed25519 AAAA"])
+def test_a_private_or_mistyped_key_or_an_empty_file_is_refused(job, tmp_path, content):
+    (tmp_path / "public").write_text(job.key.read_text() if content is None else content)
     with pytest.raises(NinesError) as caught:
-        rendered(cloud, tmp_path)
+        job.rendered()
     assert caught.value.code == "SERVICE-FILE-UNUSABLE"
     assert "AGE-SECRET" not in caught.value.message
 
 
+@pytest.mark.parametrize(("path", "prefix"), [("", ""), ("/", ""), ("/a/b", "a/b/"), ("/a/", "a/")])
+def test_a_buckets_url_has_the_server_the_bucket_and_a_folder(tmp_path, path, prefix):
+    (tmp_path / "secret").write_text("secret key\n")
+    job = BackupJob(
+        tmp_path, f"s3: {{url: 'https://s3.test:8443/b{path}', access_key: A, key_file: {tmp_path}/secret}}"
+    )
+    s3 = json.loads(job.rendered()["backup.json"])["s3"]
+    assert (s3["endpoint"], s3["bucket"], s3["prefix"]) == ("https://s3.test:8443", "b", prefix)
+    assert tmp_path / "secret" in job.cloud.secret_files()
+
+
 @pytest.mark.parametrize(
     ("options", "key"),
-    [("{}", "recipients_file"), *((f"{{folder: {bad}}}", "folder") for bad in ("here", "/", "/a/../b", '"/a b%h"'))],
+    [
+        ("{}", "recipients_file"),
+        *((f"{{folder: {bad}}}", "folder") for bad in ("here", "/", "/a/../b", '"/a b%h"')),
+        *((f"{{s3: {{url: '{bad}', access_key: A, key_file: /k}}}}", "url") for bad in ("s3://b", "https://s3.test")),
+    ],
 )
 def test_bad_options_are_refused(options, key):
     with pytest.raises(NinesError, match=key):
         edited(f"services.backup={options}")
 
 
-def test_status_reports_each_stale_controller(cloud):
-    facts = {"a": {"age": 3600}, "b": {"age": 30 * 3600}, "c": {"age": None}, "unreachable": {}}
-    found = list(BACKUP.remarks(cloud, {"backup": facts}))
-    assert [(each.code, each.trouble) for each in found] == [*[("BACKUP-STALE", True)] * 2, ("BACKUP-AGE", False)]
-    assert "1.0 h" in found[-1].text
+def test_status_reports_each_stale_controller_and_an_unfinished_restore(job):
+    facts = {"a": {"age": 3600}, "b": {"age": 30 * 3600}, "c": {"age": None, "restoring": True}, "unreachable": {}}
+    found = list(catalogue()["backup"].remarks(job.cloud, {"backup": facts}))
+    assert [each.code for each in found if each.trouble] == ["RESTORE-UNFINISHED", "BACKUP-STALE", "BACKUP-STALE"]
+    assert (found[-1].code, "1.0 h" in found[-1].text) == ("BACKUP-AGE", True)

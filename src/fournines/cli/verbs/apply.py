@@ -31,8 +31,9 @@ def apply(
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
+    from fournines.deploy.lock import cloud_lock
 
     resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True)
-    with state.lock("apply"), watch(f"apply {resolved.name}") as observer:
+    with cloud_lock(resolved, state, fleet, "apply"), watch(f"apply {resolved.name}") as observer:
         built = build(resolved, state, fleet, observer, always_verify=False, without=without or ())
     typer.echo(json.dumps(built.as_json()) if as_json else built.text())

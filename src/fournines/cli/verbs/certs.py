@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import json
 from enum import StrEnum
+from functools import partial
 from typing import Annotated
 
 import typer
@@ -31,9 +32,10 @@ def certs(
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
-    from fournines.deploy import stages
+    from fournines.deploy import shared_state, stages
     from fournines.deploy.apply import apply
     from fournines.deploy.inspect import inspect
+    from fournines.deploy.lock import cloud_lock
     from fournines.errors import NinesError
     from fournines.events import Event
     from fournines.ops import certs as certificates
@@ -41,7 +43,7 @@ def certs(
     resolved, state, fleet = connect(cloud)
     vault = state.vault()
     if action is Action.ROTATE:
-        with state.lock("certs rotate"), watch(f"certs rotate {resolved.name}") as observer:
+        with cloud_lock(resolved, state, fleet, "certs rotate"), watch(f"certs rotate {resolved.name}") as observer:
             unreachable = [name for name, view in inspect(resolved, fleet).items() if not view.reachable]
             reachable = {host.name for host in resolved.hosts} - {*unreachable}
             if not reachable:
@@ -51,7 +53,8 @@ def certs(
             # If the run is killed after this, the next apply issues the new certificates and rolls them out.
             vault.forget_certificates(certificates.names(resolved))
             if unreachable:
-                apply(stages.renewal(resolved, vault, reachable), fleet, observer, state.journal)
+                publish = partial(shared_state.publish, resolved, state, fleet, unreachable)
+                apply(stages.renewal(resolved, vault, reachable), fleet, observer, state.journal, checked=publish)
                 note = (
                     f"skipped unreachable {', '.join(unreachable)}: run nines apply later to renew certificates there"
                 )

@@ -32,6 +32,7 @@ def maintain(
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
     from fournines.cli.progress import watch
+    from fournines.deploy.lock import cloud_lock
     from fournines.ops import maintain as duties
     from fournines.ops.maintain.run import enter, leave
     from fournines.ops.maintain.site import Site
@@ -51,7 +52,7 @@ def maintain(
             typer.echo("\n".join([*duties.lines(found), *gaps]) or f"{resolved.name}: no host is in maintenance")
         raise typer.Exit(1 if unknown else 0)
     name = find_host(fleet, host).name
-    with state.lock(f"maintain {name}"), watch(f"maintain {name}") as observer:
+    with cloud_lock(resolved, state, fleet, f"maintain {name}"), watch(f"maintain {name}") as observer:
         site = Site(resolved, fleet, state.vault(), observer)
         result = (leave if done else enter)(site, name)
     if as_json:

@@ -24,12 +24,13 @@ def plan(
     """Show what `apply` would change (a dry run)."""
     from fournines.cli.clouds import connect
     from fournines.deploy import clouds_yaml, stages
+    from fournines.deploy.lock import cloud_lock
     from fournines.deploy.plan import plan as plan_of
     from fournines.deploy.preflight import bmc_checks
 
     resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True)
     # Take the lock: the first plan generates the cloud's secrets, and a concurrent apply would look half done.
-    with state.lock("plan"):
+    with cloud_lock(resolved, state, fleet, "plan"):
         found = plan_of(stages.stages(resolved, state.vault()), fleet, bmc_checks(fleet))
     for warning in found.warnings:
         typer.echo(f"warning: {warning}", err=True)

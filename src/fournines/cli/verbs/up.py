@@ -33,6 +33,8 @@ def up(
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
     from fournines.clients.demo import possible
+    from fournines.deploy.lock import cloud_lock
+    from fournines.hosts.fleet import fleet
     from fournines.state import State
 
     began = time.monotonic()
@@ -41,7 +43,7 @@ def up(
     refuse(resolved, places, accept or ())
     resolved = allow_wipe(resolved, wipe)
     state = State(resolved.name)
-    with state.lock("up"), watch(f"up {resolved.name}") as observer:
+    with cloud_lock(resolved, state, fleet(resolved, state), "up"), watch(f"up {resolved.name}") as observer:
         running = bring_up(resolved, state, observer, began, guest=not no_guest)
     if as_json:
         typer.echo(json.dumps(running.as_json()))

@@ -114,11 +114,13 @@ def _tempest(cloud: Cloud, request: Request, as_json: bool, junit: Path | None) 
     from fournines.cli.progress import watch
     from fournines.cli.tempest_summary import summary
     from fournines.clients.tempest.run import run
+    from fournines.deploy.lock import cloud_lock
     from fournines.errors import NinesError
+    from fournines.hosts.fleet import fleet
     from fournines.state import State
 
     state = State(cloud.name)
-    with state.lock("verify --tempest"), watch(f"tempest {cloud.name}") as observer:
+    with cloud_lock(cloud, state, fleet(cloud, state), "verify --tempest"), watch(f"tempest {cloud.name}") as observer:
         outcome = run(cloud, state, request, observer)
     typer.echo(json.dumps(outcome.as_json()) if as_json else summary(outcome))
     if junit:

@@ -15,6 +15,7 @@ from fournines.deploy import stages as deploy
 from fournines.deploy.gather import look
 from fournines.deploy.inspect import inspect
 from fournines.deploy.journal import journaled
+from fournines.deploy.lock import cloud_lock
 from fournines.drills.campaign.choice import SPEEDS, Choice, Planned
 from fournines.drills.campaign.folder import DrillFolder, Folder
 from fournines.drills.campaign.kinds import Kind, kinds, letters
@@ -71,7 +72,7 @@ class Site:
         probes_of(self.cloud, requested)
         chosen = [named(name) for name in dict.fromkeys(faults)] if faults else list(catalogue().values())
         wanted = letters(classes)
-        with self.state.lock("prove"):
+        with cloud_lock(self.cloud, self.state, self.fleet, "prove"):
             if previous := Folder.resumable(self.state.results):
                 with previous.locked():
                     heal_killed(previous, self.heal)
@@ -125,7 +126,7 @@ class Site:
                 "start one without --resume",
                 code="CAMPAIGN-NOT-RESUMABLE",
             )
-        with self.state.lock("prove"):
+        with cloud_lock(self.cloud, self.state, self.fleet, "prove"):
             now = configuration(deploy.stages(self.cloud, self.state.vault()))
         if now != folder.header.configuration:
             raise DrillError(
@@ -161,7 +162,7 @@ class Site:
         self._emit("done", "heal", fault)
 
     def _heal_locked(self, fault: str, target: str) -> None:
-        with self.state.lock("prove"):
+        with cloud_lock(self.cloud, self.state, self.fleet, "prove"):
             self.heal(fault, target)
 
     def _drill(

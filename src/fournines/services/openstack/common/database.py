@@ -47,6 +47,8 @@ class Database:
     purge: str | None = None
     """Shell command, run daily as the service's Unix user, that removes rows soft-deleted more than `RETENTION_DAYS`
     ago. OpenStack itself never removes them."""
+    after_restore: str | None = None
+    """SQL that runs after a backup was loaded, before the daemons start."""
 
 
 def declared(cloud: Cloud) -> list[Database]:

@@ -89,6 +89,8 @@ class Neutron(OpenStack):
         package="neutron-common",
         conf=_CONF,
         migrate=f"neutron-db-manage {_ARGUMENTS} upgrade heads",
+        # Running agents ignore an update whose revision is not above the one that they have cached.
+        after_restore="UPDATE neutron.standardattributes SET revision_number = revision_number + UNIX_TIMESTAMP()",
     )
     log_units = ("neutron-api.service", "neutron-workers.service", f"{_PERIODIC}.service")
     helpers = (f"{_PERIODIC}.service",)

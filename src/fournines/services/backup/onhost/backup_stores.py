@@ -1,0 +1,115 @@
+"""Where archives are stored: a folder or an S3 bucket. An archive gets its name only once it is complete."""
+
+import contextlib
+import importlib
+import json
+import os
+import shutil
+import sys
+from collections.abc import Generator
+from pathlib import Path
+from typing import IO, Any
+
+_LISTING = Path(f"{os.environ.get('NINES_ROOT', '')}/var/lib/fournines/backup-bucket.json")
+
+
+class Folder:
+    def __init__(self, settings: "dict[str, Any]") -> None:
+        self._folder = Path(settings["folder"])
+        # One name for all runs, so that killed ones leave at most one file.
+        self._partial = self._folder / f".{settings['cloud']}.{settings['host']}.partial"
+
+    def place(self, name: str) -> str:
+        return str(self._folder / name)
+
+    def sizes(self) -> "dict[str, int]":
+        """Name -> bytes."""
+        return {path.name: path.stat().st_size for path in self._folder.glob("*.tar.age")}
+
+    known_sizes = sizes
+
+    def put(self, name: str, file: "IO[bytes]") -> None:
+        self._folder.mkdir(parents=True, exist_ok=True)
+        try:
+            with open(self._partial, "wb") as output:
+                shutil.copyfileobj(file, output)
+                output.flush()
+                os.fsync(output.fileno())
+            self._partial.rename(self._folder / name)
+        finally:
+            self._partial.unlink(missing_ok=True)
+        os.fsync(os.open(self._folder, os.O_RDONLY))
+
+    def get(self, name: str, file: "IO[bytes]") -> None:
+        with open(self._folder / name, "rb") as stored:
+            shutil.copyfileobj(stored, file)
+
+    def delete(self, name: str) -> None:
+        (self._folder / name).unlink(missing_ok=True)
+
+
+class Bucket:
+    def __init__(self, settings: "dict[str, Any]") -> None:
+        self._settings = settings["s3"]
+        self._bucket, self._prefix = self._settings["bucket"], self._settings["prefix"]
+        self._made: Any = None
+
+    def place(self, name: str) -> str:
+        return f"{self._settings['endpoint']}/{self._bucket}/{self._prefix}{name}"
+
+    def sizes(self) -> "dict[str, int]":
+        with self._client() as client:
+            pages = client.get_paginator("list_objects_v2").paginate(Bucket=self._bucket, Prefix=self._prefix)
+            objects = [each for page in pages for each in page.get("Contents", ())]
+        found = {each["Key"].removeprefix(self._prefix): each["Size"] for each in objects}
+        _LISTING.write_text(json.dumps({self.place(""): found}))
+        return found
+
+    def known_sizes(self) -> "dict[str, int]":
+        """As last listed, so that `nines status` does not depend on the bucket."""
+        try:
+            return json.loads(_LISTING.read_text()).get(self.place(""), {})
+        except (OSError, ValueError):
+            return {}
+
+    def put(self, name: str, file: "IO[bytes]") -> None:
+        # The upload closes its file.
+        with self._client() as client, open(os.dup(file.fileno()), "rb") as own:
+            own.seek(0)
+            client.upload_fileobj(own, self._bucket, self._prefix + name)
+
+    def get(self, name: str, file: "IO[bytes]") -> None:
+        with self._client() as client:
+            shutil.copyfileobj(client.get_object(Bucket=self._bucket, Key=self._prefix + name)["Body"], file)
+
+    def delete(self, name: str) -> None:
+        with self._client() as client:
+            client.delete_object(Bucket=self._bucket, Key=self._prefix + name)
+
+    @contextlib.contextmanager
+    def _client(self) -> Generator[Any]:
+        """Exits with the server's error."""
+        boto3, config, errors = map(importlib.import_module, ("boto3", "botocore.config", "botocore.exceptions"))
+        self._made = self._made or boto3.client(
+            "s3",
+            endpoint_url=self._settings["endpoint"],
+            region_name=self._settings["region"],
+            aws_access_key_id=self._settings["access_key"],
+            aws_secret_access_key=self._settings["secret_key"],
+            verify=self._settings["authority"],
+            # Many servers other than AWS reject the library's default checksums.
+            config=config.Config(
+                s3={"addressing_style": "path"},
+                connect_timeout=10,
+                request_checksum_calculation="when_required",
+                response_checksum_validation="when_required",
+            ),
+        )
+        try:
+            yield self._made
+        except (errors.BotoCoreError, errors.ClientError, boto3.exceptions.Boto3Error) as error:
+            sys.exit(f"{self.place('')}: {error}")
+
+
+def store_of(settings: "dict[str, Any]") -> "Folder | Bucket":
+    return Bucket(settings) if settings.get("s3") else Folder(settings)
