@@ -188,14 +188,14 @@ def test_a_deleted_flavor_returns_from_the_backup(site, admin, tmp_path):
     """Uses the commands of docs/backup.md, without stopping Nova."""
     assert len(status_lines(site.wait_healthy(), "BACKUP-AGE")) == 1
     flavor = admin.compute.create_flavor(name=f"é-{tmp_path.parent.name}", ram=64, vcpus=1, disk=1)
-    site.on("node2", "systemctl", "start", "fournines-backup")
+    taken = site.json("backup")
     admin.compute.delete_flavor(flavor)
-    archive = max(site.on("node2", "find", "/var/backups/fournines", "-name", "*.age").split())
+    archive, host = taken["place"], taken["host"]
     restore = (
-        'nines() { "$0" ssh --cloud "$FILE" "$@"; }; nines node2 -- cat "$1" | age --decrypt --identity "$2" | tar -x;'
+        'nines() { "$0" ssh --cloud "$FILE" "$@"; }; nines "$3" -- cat "$1" | age --decrypt --identity "$2" | tar -x;'
         " gunzip < databases.sql.gz | nines node1 -- mariadb --one-database nova_api"
     )
-    argv = ["bash", "-eo", "pipefail", "-c", restore, NINES, archive, RACK.ssh_key]
+    argv = ["bash", "-eo", "pipefail", "-c", restore, NINES, archive, RACK.ssh_key, host]
     subprocess.run(argv, cwd=tmp_path, env={**os.environ, "FILE": str(site.file)}, check=True)
     assert admin.compute.get_flavor(flavor.id).name == flavor.name
     for host in site.cloud.having("control"):

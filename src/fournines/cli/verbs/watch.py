@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+from functools import partial
 from typing import Annotated
 
 import typer
@@ -32,7 +33,8 @@ def watch(
 
         typer.echo(rules_of(resolved.name, resolved.sla), nl=False)
         return
-    from fournines.ops import certs
+    from fournines.hosts.fleet import fleet
+    from fournines.ops import backups, certs
     from fournines.ops.watch.run import api, watch
     from fournines.ops.watch.serve import Listen
     from fournines.state import State
@@ -47,4 +49,5 @@ def watch(
     def log(text: str) -> None:
         typer.echo(text, err=True)
 
-    watch(resolved, endpoints, address, speed, log, probe or (), lambda: certs.expiries(resolved, vault))
+    newest = partial(backups.newest_time, resolved, fleet(resolved, state)) if "backup" in resolved.services else None
+    watch(resolved, endpoints, address, speed, log, probe or (), lambda: certs.expiries(resolved, vault), newest)

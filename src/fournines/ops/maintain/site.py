@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
+from typing import IO, TypeVar
 
 from fournines.clients.verify.client import Client, clients, failures
 from fournines.deploy.inspect import HostView, inspect
@@ -13,6 +13,7 @@ from fournines.deploy.transport import get_host
 from fournines.errors import NinesError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet, run
+from fournines.hosts.streams import stream
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.ops.facts import HealthProblem, health_problems
@@ -48,6 +49,28 @@ class Site:
     def run(self, host: str, command: Command) -> str:
         """Run a command on a host and return its output. Raises HostError."""
         return run(get_host(self.fleet, host), command.argv, stdin=command.stdin, timeout=command.timeout)
+
+    def stream(
+        self,
+        stage: str,
+        host: str,
+        command: Sequence[str],
+        timeout: float,
+        *,
+        code: str,
+        remedy: str,
+        stdin: IO[bytes] | None = None,
+        stdout: IO[bytes] | None = None,
+    ) -> None:
+        """Run a long command with progress; see `hosts.streams`. Raises HostError."""
+
+        def progress(text: str, seconds: float) -> None:
+            self.observer(Event("wait", stage, text, host, seconds))
+
+        target = get_host(self.fleet, host)
+        stream(
+            target, command, stdin=stdin, stdout=stdout, progress=progress, timeout=timeout, code=code, remedy=remedy
+        )
 
     def note(self, stage: str, text: str, host: str | None = None) -> None:
         self.observer(Event("note", stage, text, host=host))

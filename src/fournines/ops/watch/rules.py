@@ -16,7 +16,9 @@ from typing import Any, Literal
 from ruamel.yaml import YAML
 from ruamel.yaml.scalarstring import LiteralScalarString
 
+from fournines.ops.watch import backups
 from fournines.ops.watch.certificates import ISSUED_METRIC, METRIC
+from fournines.services.backup.service import STALE_S
 
 PERIOD_H = 30 * 24
 _METRIC = "fournines_probe_requests_total"
@@ -90,7 +92,7 @@ def groups(cloud: str, sla: float) -> dict[str, Any]:
     return {
         "groups": [
             {"name": f"fournines-{cloud}-ratios", "rules": recorded},
-            {"name": f"fournines-{cloud}-alerts", "rules": [*alerts, _no_data_alert(cloud), *expiries]},
+            {"name": f"fournines-{cloud}-alerts", "rules": [*alerts, _no_data_alert(cloud), *expiries, _backup(cloud)]},
         ]
     }
 
@@ -171,6 +173,21 @@ def _expiry_alert(cloud: str, expiry: Expiry, metric: str, summary: str, consequ
                 f"nines status {cloud} and nines certs -c {cloud} list the expiry dates; "
                 f"nines certs rotate -c {cloud} renews them without an outage."
             ),
+        },
+    }
+
+
+def _backup(cloud: str) -> Mapping[str, Any]:
+    """A cloud without backups has no such series."""
+    return {
+        "alert": "FourninesBackupStale",
+        "expr": LiteralScalarString(f'time() - {backups.METRIC}{{cloud="{cloud}"}} > {STALE_S}\n'),
+        "for": "30m",
+        "labels": {"severity": "ticket"},
+        "annotations": {
+            "summary": f"{cloud}: no backup from the last {STALE_S // 3600} hours",
+            "description": "The nightly backup fails, or nines watch cannot reach the controllers by SSH.",
+            "action": f"nines status {cloud} names the controllers; nines backup -c {cloud} shows the cause.",
         },
     }
 

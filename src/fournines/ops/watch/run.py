@@ -17,7 +17,7 @@ from fournines.clients.probes import Api, ApiProbe, Probe
 from fournines.errors import DrillError, NinesError
 from fournines.model.cloud import Cloud
 from fournines.model.names import WATCH_PREFIX
-from fournines.ops.watch import certificates
+from fournines.ops.watch import backups, certificates
 from fournines.ops.watch.metrics import Metrics
 from fournines.ops.watch.probers import ContinuousProbers
 from fournines.ops.watch.serve import Listen, served
@@ -70,6 +70,7 @@ def watch(
     report: Callable[[str], None] = lambda text: None,
     requested: Collection[str] = (),
     issued: certificates.Issued = dict,
+    newest_backup: backups.Newest | None = None,
 ) -> None:
     """Run until SIGINT or SIGTERM. Main thread only. `report` receives a line once the probes run.
 
@@ -83,6 +84,7 @@ def watch(
         until_signal(),
         served(metrics.registry, listen) as url,
         certificates.watched(cloud.name, api.endpoints, issued, metrics.registry),
+        backups.watched(cloud.name, newest_backup, metrics.registry),
         tempfile.TemporaryDirectory(prefix="nines-watch-") as folder,
         _restart_remedy(),
         _cleaned_up(api, probes, report),

@@ -1,0 +1,168 @@
+"""The work of `nines restore`: find the archive and the cloud, ask, restore, converge, and report."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime as dt
+import os
+import sys
+import tempfile
+import textwrap
+import time
+from collections.abc import Generator, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import IO, Any
+
+import typer
+
+from fournines.cli.build import build
+from fournines.cli.clouds import connect, load
+from fournines.cli.progress import watch
+from fournines.deploy.lock import cloud_lock
+from fournines.errors import NinesError
+from fournines.ops import backups
+from fournines.ops.maintain.site import Site
+from fournines.ops.restore import differences, guests, workstation
+from fournines.ops.restore.archive import Archive, opened
+from fournines.ops.restore.run import Restored, Situation, examine, restore
+from fournines.services.backup.options import recipients
+from fournines.state import State, age, state_root
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    archive: str
+    key: Path
+    cloud: str | None
+    dry_run: bool = False
+    yes: bool = False
+    discard: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    cloud: str
+    archive: Archive
+    situation: Situation
+    restored: Restored | None = None
+    """None after a dry run."""
+    found: Sequence[differences.Difference] = ()
+    seconds: float = 0
+
+    def as_json(self) -> dict[str, Any]:
+        return {
+            "cloud": self.cloud,
+            "archive": self.archive.name,
+            "time": self.archive.manifest.time.isoformat(),
+            "restored": self.restored is not None,
+            "new_hosts": self.situation.new_hosts,
+            "lost": self.situation.lost,
+            "replaced": self.restored and self.restored.replaced,
+            "corrections": [asdict(each) for each in self.restored.corrections] if self.restored else [],
+            "differences": [asdict(each) for each in self.found],
+            "seconds": round(self.seconds, 3),
+        }
+
+    def text(self) -> str:
+        if self.restored is None:
+            return f"{self.archive.name} is intact.\n{_consequences(self.cloud, self.archive, self.situation)}"
+        lines = [f"{self.cloud} is restored to {self.archive.time} UTC, after {self.seconds:.0f} s."]
+        sections = {
+            "The replaced databases are in": filter(None, [self.restored.replaced]),
+            "Corrected in the databases": self.restored.corrections,
+            "These exist, but the databases do not know them": (_line(each) for each in self.found if each.exists),
+            "The databases have these, but they are gone": (_line(each) for each in self.found if not each.exists),
+        }
+        for title, items in sections.items():
+            lines += [f"{title}:", *body] if (body := [f"  {each}" for each in items]) else []
+        return "\n".join([*lines, "See docs/backup.md for each." if self.found else "Databases and hosts agree."])
+
+
+def _line(each: differences.Difference) -> str:
+    return f"{each.kind} {each.id} {each.detail if each.detail.isprintable() else repr(each.detail)}".rstrip()
+
+
+def run(request: Request) -> Result:
+    """Raises NinesError."""
+    identities = age.read_identities(request.key)
+    given = request.cloud or os.environ.get("NINES_CLOUD")
+    scratch = state_root()
+    scratch.mkdir(parents=True, exist_ok=True)
+    with _source(request.archive, given) as (name, file), opened(name, file, identities, scratch) as archive:
+        if not given and Path(request.archive).exists():
+            given = str(workstation.cloud_file(archive))
+            typer.echo(f"using the cloud file {given}", err=True)
+        cloud = load(given)
+        state = State(cloud.name)
+        with state.lock("restore"):
+            workstation.require_own(archive, cloud, state)
+            for path in workstation.install(archive, cloud, state):
+                typer.echo(f"wrote {path} from the archive", err=True)
+        return _restore(request, given, archive, [each.recipient for each in identities])
+
+
+def _restore(request: Request, given: str | None, archive: Archive, readers: Sequence[str]) -> Result:
+    cloud, state, fleet = connect(given, gather=True)
+    with cloud_lock(cloud, state, fleet, "restore"):
+        if given == str(state.cloud_file):
+            # The hosts may have had a newer one than the archive.
+            cloud, state, fleet = connect(given, gather=True)
+        with watch(f"restore {cloud.name}") as observer:
+            situation = examine(Site(cloud, fleet, state.vault(), observer), archive)
+        if request.dry_run:
+            return Result(cloud.name, archive, situation)
+        typer.echo(_consequences(cloud.name, archive, situation), err=True)
+        # sys.stdin is None if it is closed.
+        if not request.yes and not (sys.stdin and sys.stdin.isatty() and typer.confirm("Restore?", err=True)):
+            raise NinesError("not confirmed: no host was changed", "confirm, or add --yes", code="RESTORE-UNCONFIRMED")
+        began = time.monotonic()
+        with watch(f"restore {cloud.name}") as observer:
+            site = Site(cloud, fleet, state.vault(), observer)
+            keys = None if request.discard else sorted({*readers, *recipients(cloud)})
+            restored = restore(site, archive, situation, state.journal, keys)
+            try:
+                build(cloud, state, fleet, observer, always_verify=True)
+            except NinesError as error:
+                error.remedy = "; ".join(
+                    filter(None, (error.remedy, "the databases are restored: nines apply resumes"))
+                )
+                raise
+            found = differences.find(site, guests.domains(site, fleet))
+    return Result(cloud.name, archive, situation, restored, found, time.monotonic() - began)
+
+
+@contextlib.contextmanager
+def _source(wanted: str, given: str | None) -> Generator[tuple[str, IO[bytes]]]:
+    """The archive's name and content, from this machine or else from the cloud's folder or bucket."""
+    if "/" in wanted or Path(wanted).exists():
+        with contextlib.ExitStack() as files:
+            try:
+                local = files.enter_context(open(wanted, "rb"))
+            except OSError as error:
+                raise NinesError(f"cannot read {wanted}: {error.strerror}", code="BACKUP-NOT-FOUND") from None
+            yield Path(wanted).name, local
+        return
+    cloud, state, fleet = connect(given)
+    with tempfile.TemporaryFile(dir=state.folder) as file:
+        with watch(f"fetch {wanted}") as observer:
+            site = Site(cloud, fleet, state.vault(), observer)
+            stored = backups.stored(site) if "backup" in cloud.services else []
+            if not (found := [each for each in stored if wanted in (each.name, "latest")]):
+                message = f"{wanted} is neither a file nor an archive of {cloud.name}"
+                raise NinesError(message, "see nines backup --list, or name the --cloud", code="BACKUP-NOT-FOUND")
+            backups.fetch(site, found[-1], file)
+        file.seek(0)
+        yield found[-1].name, file
+
+
+def _consequences(cloud: str, archive: Archive, situation: Situation) -> str:
+    hours = (dt.datetime.now(dt.UTC) - archive.manifest.time).total_seconds() / 3600
+    lost = ", ".join(f"{kind}: {count}" for kind, count in situation.lost.items())
+    lines = [
+        f"The databases of {cloud} go back to {archive.time} UTC, {hours:.1f} h ago. Every later change is lost.",
+        *([f"Created since, and then unknown to the cloud: {lost}."] if lost else []),
+        *([f"Newly installed hosts are deployed: {', '.join(situation.new_hosts)}."] if situation.new_hosts else []),
+        "The APIs are down meanwhile. Running guests are not touched.",
+    ]
+    return "\n".join(textwrap.fill(line, 80) for line in lines)

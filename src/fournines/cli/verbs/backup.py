@@ -1,0 +1,60 @@
+from __future__ import annotations
+
+import json
+import os
+from dataclasses import asdict
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from fournines.cli.options import CloudOption, JsonOption
+
+
+def backup(
+    verify: Annotated[
+        bool, typer.Option("--verify", help="Also load the backup into a scratch server, and compare every table.")
+    ] = False,
+    to: Annotated[
+        Path | None, typer.Option(metavar="FOLDER", help="Also copy the archive into this folder of this machine.")
+    ] = None,
+    listing: Annotated[bool, typer.Option("--list", help="List the existing archives instead.")] = False,
+    cloud: CloudOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Back up the databases, the vault and the cloud file.
+
+    Writes one archive, encrypted with age, to the folder or bucket of services.backup. The cloud keeps serving.
+    """
+    from fournines.cli.clouds import connect
+    from fournines.cli.progress import watch
+    from fournines.deploy.lock import cloud_lock
+    from fournines.ops import backups
+    from fournines.ops.maintain.site import Site
+
+    if listing and (verify or to):
+        raise typer.BadParameter("not with --verify or --to", param_hint="--list")
+    if to and not (to.is_dir() and os.access(to, os.W_OK)):
+        raise typer.BadParameter(f"{to} is not a writable folder", param_hint="--to")
+    resolved, state, fleet = connect(cloud)
+    backups.controllers(resolved)
+    if listing:
+        with watch(f"backups of {resolved.name}") as observer:
+            found = backups.stored(Site(resolved, fleet, state.vault(), observer))
+        lines = [f"{each.name}  {each.bytes / 1e6:.1f} MB  {each.where.removesuffix(each.name)}" for each in found]
+        data = {"cloud": resolved.name, "archives": [asdict(each) for each in found]}
+        typer.echo(json.dumps(data) if as_json else "\n".join(lines) or f"{resolved.name} has no archive")
+        return
+    with cloud_lock(resolved, state, fleet, "backup"), watch(f"backup {resolved.name}") as observer:
+        site = Site(resolved, fleet, state.vault(), observer)
+        taken = backups.take(site, backups.choose(site), verify=verify)
+        if to:
+            backups.download(site, taken, to)
+    copy = to and str(to / taken.name)
+    if as_json:
+        typer.echo(json.dumps({"cloud": resolved.name, **asdict(taken), "copy": copy}))
+        return
+    typer.echo(f"{resolved.name} as of {taken.when}, {taken.bytes / 1e6:.1f} MB:")
+    typer.echo("".join(f"  {place}\n" for place in (taken.where, copy) if place), nl=False)
+    if compared := taken.verified:
+        typer.echo(f"Verified in a scratch server: {compared['tables']} tables, {compared['rows']} rows.")

@@ -1,0 +1,166 @@
+"""The restore procedure.
+
+    examine   preflight, and what will be lost; changes nothing
+    restore   deploy the database if it is missing -> mark -> lock the services' accounts -> save the current databases
+              -> stop the daemons -> load -> correct the rows -> unlock -> flush the caches -> unmark
+
+The caller then converges the cloud, which starts the daemons. Locked accounts keep half-loaded databases from daemons
+that a reboot or Pacemaker starts meanwhile, and the mark blocks `apply`. A killed run can be repeated.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from fournines.deploy import causes
+from fournines.deploy import stages as deploy
+from fournines.deploy.apply import apply
+from fournines.deploy.preflight import preflight
+from fournines.errors import HostError, NinesError
+from fournines.events import Event
+from fournines.model.steps import Command, Stage
+from fournines.ops import backups
+from fournines.ops.facts import GALERA, MON, OSD, members
+from fournines.ops.maintain.site import Site
+from fournines.ops.restore import differences, guests
+from fournines.ops.restore.archive import Archive
+from fournines.parallel import parallel
+from fournines.programs import on_host
+from fournines.services import catalogue
+from fournines.services.backup import options as backup_options
+from fournines.services.backup import service as backup
+from fournines.services.backup.onhost.database_backup import DUMP
+from fournines.services.backup.onhost.database_restore import MARKER
+from fournines.services.openstack.common import database
+
+_STAGE = "restore"
+REPLACED = f"{backup_options.FOLDER}/replaced"
+"""Where the replaced databases are saved. Nothing deletes them."""
+_AGAIN = "correct the cause, then run nines restore again; the APIs stay down until then"
+
+
+@dataclass(frozen=True, slots=True)
+class Situation:
+    stages: tuple[Stage, ...]
+    """Without the obstacle that an interrupted restore is."""
+    new_hosts: tuple[str, ...]
+    database_up: bool
+    lost: dict[str, int]
+    """Kind -> how many were created after the backup."""
+
+
+@dataclass(frozen=True, slots=True)
+class Restored:
+    replaced: str | None
+    """HOST:PATH of the archive of the replaced databases."""
+    corrections: Sequence[guests.Correction]
+
+
+def examine(site: Site, archive: Archive) -> Situation:
+    """Raises NinesError if the restore cannot run."""
+    cloud, began = site.cloud, time.monotonic()
+    site.observer(Event("start", "look"))
+    stages = deploy.stages(cloud, site.vault)
+    stages = tuple(replace(each, obstacles=()) if each.name == backup_options.NAME else each for each in stages)
+    states, _ = preflight(stages, site.fleet)
+    new = tuple(name for name, state in states.items() if not state.deployed)
+    if members(cloud, MON) and {*members(cloud, MON)} <= {*new} and not {*members(cloud, OSD)} <= {*new}:
+        raise NinesError(
+            "all Ceph monitors are on newly installed hosts: new ones would not know the data on the OSDs",
+            "rebuild the monitors' store from the OSDs first, as Ceph's manual describes",
+            code="RESTORE-CEPH-LOST",
+        )
+    hosts = [host.name for host in database.hosts(cloud)]
+    up = [name for name in hosts if states[name].health[GALERA].ok]
+    lost = differences.created_since(site, up[0], archive.time) if up else {}
+    # The restore needs libvirt to respond on every host.
+    guests.domains(site, states.keys() - {*new})
+    site.observer(Event("done", "look", seconds=time.monotonic() - began))
+    return Situation(stages, new, up == hosts, lost)
+
+
+def restore(site: Site, archive: Archive, found: Situation, journal: Path, readers: Sequence[str] | None) -> Restored:
+    """`readers`: public keys for the archive of the replaced databases; None discards them. Raises NinesError."""
+    if not found.database_up:
+        galera = next(stage for stage in found.stages if stage.name == GALERA)
+        apply((*causes.needed_by(galera, found.stages), galera), site.fleet, site.observer, journal)
+    hosts = [host.name for host in database.hosts(site.cloud)]
+    first, databases = hosts[0], database.declared(site.cloud)
+    users = [each.service for each in databases]
+    marks = parallel(lambda host: _shell(site, host, 'touch "$1" && sync "$1" && cat "$1"', MARKER), hosts)
+    _lock_accounts(site, hosts, users, "LOCK")
+    replaced = next(filter(None, marks), "-" if readers is None else "") or _save(site, hosts, users, readers or ())
+    parallel(lambda host: _shell(site, host, 'printf %s "$2" > "$1" && sync "$1"', MARKER, replaced), hosts)
+    _stop_daemons(site, users)
+
+    began = time.monotonic()
+    site.observer(Event("start", _STAGE, f"loading {len(archive.manifest.databases)} databases", first))
+    program = ("python3", "-ISc", on_host("database_restore.py"), archive.manifest.sha256[DUMP])
+    archive.dump.seek(0)
+    command = (*program, *archive.manifest.databases)
+    site.stream(_STAGE, first, command, backup.TIMEOUT_S, code="RESTORE-FAILED", remedy=_AGAIN, stdin=archive.dump)
+    for each in databases:
+        if each.after_restore and {*each.schemas} <= {*archive.manifest.databases}:
+            differences.select(site, first, each.after_restore)
+    corrections = _correct_guests(site, first, found) if "nova" in archive.manifest.databases else []
+    site.observer(Event("done", _STAGE, "loaded", first, time.monotonic() - began))
+
+    _lock_accounts(site, hosts, users, "UNLOCK")
+    caches = [name for name in members(site.cloud, "memcached") if name not in found.new_hosts]
+    parallel(lambda host: _shell(site, host, "systemctl try-restart memcached.service"), caches)
+    parallel(lambda host: _shell(site, host, 'rm -f "$1" && sync "$(dirname "$1")"', MARKER), hosts)
+    return Restored(None if replaced == "-" else replaced, corrections)
+
+
+def _shell(site: Site, host: str, script: str, *words: str) -> str:
+    return site.run(host, Command(awaits="", argv=("sh", "-c", script, "sh", *words), timeout=600))
+
+
+def _lock_accounts(site: Site, hosts: Sequence[str], users: Sequence[str], how: str) -> None:
+    accounts = ", ".join(f"'{user}'@'%'" for user in users)
+    site.run(hosts[0], database.write(f"ALTER USER IF EXISTS {accounts} ACCOUNT {how}"))
+    if how == "LOCK":
+        # Sessions are local to a member. An external server may not allow this; stopping the daemons ends them too.
+        kill = "".join(f"KILL CONNECTION USER '{user}';\n" for user in users)
+        command = Command(awaits="", argv=("sh", "-c", "mariadb --force; true"), stdin=kill, timeout=120)
+        parallel(lambda host: site.run(host, command), hosts)
+
+
+def _save(site: Site, hosts: Sequence[str], users: Sequence[str], readers: Iterable[str]) -> str:
+    """Archive the current databases; `-` if there are none. After a failure the cloud serves as before."""
+    settings = backup.settings(site.cloud, hosts[0], readers, REPLACED)
+    existing = {row[0] for row in differences.select(site, hosts[0], "SHOW DATABASES")}
+    if not existing & {*settings["databases"]} - {"fournines"}:
+        return "-"
+    command = ("python3", "-ISc", on_host("database_backup.py"), "-", "take")
+    remedy = "nothing was replaced. Correct the cause, or restore without saving the current databases: --discard"
+    try:
+        return backups.take_with(site, hosts[0], command, remedy, settings).where
+    except HostError:
+        _lock_accounts(site, hosts, users, "UNLOCK")
+        parallel(lambda host: _shell(site, host, 'rm -f "$1"', MARKER), hosts)
+        raise
+
+
+def _stop_daemons(site: Site, services: Iterable[str]) -> None:
+    """They cache rows. Units that Pacemaker may move are left to it."""
+    units: dict[str, list[str]] = {}
+    for name in services:
+        service, placement = catalogue()[name], site.cloud.services[name]
+        moved = service.moved if placement.strategy.supervisor == "pacemaker" else ()
+        for host in placement.hosts:
+            units.setdefault(host.name, []).extend({*service.units(site.cloud)} - {*moved})
+    site.observer(Event("start", _STAGE, "stopping the daemons that use the databases"))
+    # Exit 5: a newly installed host does not have the units.
+    parallel(lambda host: _shell(site, host, 'systemctl stop -- "$@" || test $? = 5', *units[host]), units)
+
+
+def _correct_guests(site: Site, host: str, found: Situation) -> list[guests.Correction]:
+    rows = {guest: (on, state) for guest, on, state in differences.select(site, host, guests.ROWS)}
+    corrections = guests.corrections(rows, guests.domains(site, site.fleet.keys() - {*found.new_hosts}))
+    if corrections:
+        differences.select(site, host, "".join(map(guests.statements, corrections)))
+    return corrections

@@ -1,0 +1,27 @@
+"""Whether a design has backups, and where."""
+
+import pytest
+from edited_cloud import edited
+
+from fournines.cli.clouds import load
+from fournines.design.checks import Design, catalogue
+
+
+def codes(cloud):
+    return [each.code for each in catalogue()["backups"].check(Design(cloud))]
+
+
+@pytest.mark.parametrize(
+    ("options", "found"),
+    [
+        ("", ["BACKUP-LOCAL"]),
+        ("folder: /mnt/b", []),
+        ("s3: {url: 'https://s.test/b', access_key: A, key_file: /k}", []),
+    ],
+)
+def test_archives_should_leave_the_controllers(options, found):
+    assert codes(edited(f"services.backup={{recipients_file: /r, {options}}}")) == found
+
+
+def test_only_real_hosts_need_backups():
+    assert (codes(load("metal-example")), codes(load("lab"))) == (["BACKUP-NONE"], [])
