@@ -50,6 +50,12 @@ def test_off_and_on(bmc: MockBmc) -> None:
     assert bmc.posts == ["ForceOff", "On"]
 
 
+def test_cycle_with_the_host_first(bmc: MockBmc, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fournines.ops.maintain.power.FENCE_SETTLE_S", 0)
+    done = nines("ctl1", "cycle", "--force", "--json")
+    assert (done.exit_code, json.loads(done.stdout)["power"], bmc.posts) == (0, "on", ["ForceOff", "On"])
+
+
 def test_status_fails_for_an_account_that_cannot_fence(bmc: MockBmc) -> None:
     bmc.role = "ReadOnly"
     error = nines("status", "ctl1").exception
@@ -58,6 +64,6 @@ def test_status_fails_for_an_account_that_cannot_fence(bmc: MockBmc) -> None:
     assert "ConfigureComponents" in error.message
 
 
-@pytest.mark.parametrize("words", [["cycle", "ctl1"], ["on"], ["on", "ctl1", "--force"]])
+@pytest.mark.parametrize("words", [["reset", "ctl1"], ["on"], ["on", "ctl1", "--force"]])
 def test_wrong_usage(bmc: MockBmc, words: list[str]) -> None:
     assert (nines(*words).exit_code, bmc.posts) == (2, [])

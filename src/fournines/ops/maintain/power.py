@@ -7,9 +7,10 @@ from collections.abc import Collection
 
 from fournines.errors import HostError, NinesError
 from fournines.events import Event
-from fournines.hosts import Mains, Power
+from fournines.hosts import FENCE_SETTLE_S, Mains, Power
 from fournines.model.steps import Command
 from fournines.ops.maintain import in_maintenance
+from fournines.ops.maintain.plan import majorities
 from fournines.ops.maintain.site import ANSWER_S, Site
 from fournines.parallel import parallel
 
@@ -61,22 +62,40 @@ def power_on_all(site: Site) -> list[str]:
 def power_off(site: Site, name: str, *, force: bool = False) -> bool:
     """Cut a host's power without a shutdown; returns whether it was on.
 
-    Raises NinesError, with nothing changed, unless the host is in maintenance or `force` is given.
+    Raises NinesError, with nothing changed, unless the host is in maintenance and every quorum holds without it, or
+    `force` is given.
     """
     host = switch(site, name)
     if host.power() == "off":
         return False
-    if not force and name not in in_maintenance(site.cloud, site.look()):
-        raise NinesError(
-            f"{name} is not in maintenance: cutting its power would crash its guests and services",
-            f"nines maintain {name} first; for a host that hangs: nines power off {name} --force",
-            code="POWER-NOT-IN-MAINTENANCE",
-        )
+    if not force:
+        _require_spare(site, name)
     began = time.monotonic()
     site.observer(Event("start", _STAGE, "powering off", host=name))
     host.power_off()
     site.observer(Event("done", _STAGE, "powered off", host=name, seconds=time.monotonic() - began))
     return True
+
+
+def power_cycle(site: Site, name: str, *, force: bool = False) -> bool:
+    """`power_off`, then `power_on`."""
+    if power_off(site, name, force=force):
+        # A fence agent that missed the power-off would power the booting host off again.
+        time.sleep(FENCE_SETTLE_S)
+    return power_on(site, name)
+
+
+def _require_spare(site: Site, name: str) -> None:
+    views = site.look()
+    if name not in in_maintenance(site.cloud, views):
+        raise NinesError(
+            f"{name} is not in maintenance: cutting its power would crash its guests and services",
+            f"nines maintain {name} first; for a host that hangs, add --force",
+            code="POWER-NOT-IN-MAINTENANCE",
+        )
+    if views[name].reachable and (lost := majorities(site.cloud, views, name)):
+        message = f"quorum would be lost without {name}: {'; '.join(lost)}"
+        raise NinesError(message, "see nines status, and bring the others back first", code="POWER-NO-QUORUM")
 
 
 def _start(site: Site, name: str) -> None:

@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from maintenance_views import cloud, healthy
+from maintenance_views import GONE, cloud, healthy
 
 from fournines.errors import HostError, NinesError, WaitError
 from fournines.events import silent
 from fournines.model.steps import Command
-from fournines.ops.maintain.power import power_off, power_on, power_on_all
+from fournines.ops.maintain.power import power_cycle, power_off, power_on, power_on_all
 from fournines.ops.maintain.site import Site
 from fournines.state import Vault
 
@@ -92,6 +92,17 @@ def test_off_needs_maintenance_or_force(rack: Rack) -> None:
     assert power_off(rack, "g2", force=True)
     assert not power_off(rack, "g2")
     assert [name for name, host in rack.fleet.items() if host.state == "off"] == ["g1", "g2"]
+
+
+@pytest.mark.parametrize("cut", [power_off, power_cycle])
+def test_a_host_in_maintenance_keeps_its_power_while_a_quorum_needs_it(rack: Rack, monkeypatch, cut) -> None:
+    views = healthy(rack.cloud, standby=["n1"])
+    monkeypatch.setattr(Rack, "look", lambda self: {**views, "n2": GONE})
+    with pytest.raises(NinesError) as caught:
+        cut(rack, "n1")
+    assert (caught.value.code, rack.fleet["n1"].state) == ("POWER-NO-QUORUM", "on")
+    monkeypatch.setattr(Rack, "look", lambda self: views)
+    assert power_off(rack, "n1")
 
 
 def test_a_host_without_a_bmc(rack: Rack) -> None:
