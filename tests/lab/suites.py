@@ -67,6 +67,14 @@ SUITES = {
         "each kind of host out of service and back",
         ("maintain",),
     ),
+    "restore": (
+        "backups; restores after a dropped table and lost controllers",
+        ("restore",),
+    ),
+    "update": (
+        "package updates of all hosts under probes",
+        ("update",),
+    ),
     "upgrade": (
         "a lab built by the release, upgraded by apply",
         ("upgrade",),

@@ -104,7 +104,8 @@ def _operator_host_resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
     yield File(
         path="/etc/apt/apt.conf.d/60fournines",
         content="// Written by fournines: databases and brokers would restart on all hosts within the same hour.\n"
-        f"Unattended-Upgrade::Package-Blacklist {{\n{blocked}}};\n",
+        f"Unattended-Upgrade::Package-Blacklist {{\n{blocked}}};\n"
+        '// For the security updates in `nines status`.\nAPT::Periodic::Update-Package-Lists "1";\n',
     )
 
 

@@ -236,10 +236,12 @@ def mixed_versions(stages: Iterable[Stage], installed: Mapping[str, Mapping[str,
 
 def _is_stable_update(one: str, other: str) -> bool:
     """Whether one is a Debian stable update of the other, as 1:11.8.3-0+deb13u1 is of 1:11.8.2-1."""
-    return _release(one) == _release(other) and any(re.search(r"[+~]deb\d+u\d", each) for each in (one, other))
+    return upstream_release(one) == upstream_release(other) and any(
+        re.search(r"[+~]deb\d+u\d", each) for each in (one, other)
+    )
 
 
-def _release(version: str) -> str:
+def upstream_release(version: str) -> str:
     """Major and minor version, if it has them."""
     found = re.match(r"(?:\d+:)?(\d+\.\d+)", version)
     return found[1] if found else version

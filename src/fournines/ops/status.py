@@ -18,6 +18,7 @@ from fournines.ops import certs
 from fournines.ops.facts import PACEMAKER, vip_holders
 from fournines.ops.maintain import in_maintenance
 from fournines.ops.quorum import quorum as quorum_of
+from fournines.ops.update import pending
 from fournines.parallel import parallel
 from fournines.services import Remark, catalogue
 from fournines.state import State
@@ -32,15 +33,17 @@ def look(cloud: Cloud, state: State, fleet: Fleet) -> dict[str, Any]:
     notice.daemon = True
     notice.start()
     try:
-        with ThreadPoolExecutor(1) as pool:
-            powers = pool.submit(_powers, cloud, fleet)
+        with ThreadPoolExecutor(2) as pool:
+            powers, updates = pool.submit(_powers, cloud, fleet), pool.submit(pending.remarks, fleet)
             views = inspect(cloud, fleet)
     finally:
         notice.cancel()
-    return of(cloud, state, powers.result(), views)
+    return of(cloud, state, powers.result(), views, updates.result())
 
 
-def of(cloud: Cloud, state: State, powers: Mapping[str, str], views: Views) -> dict[str, Any]:
+def of(
+    cloud: Cloud, state: State, powers: Mapping[str, str], views: Views, more: Iterable[Remark] = ()
+) -> dict[str, Any]:
     """The object that `nines status --json` prints.
 
     `problems` and `remarks` are texts; `ok` means that there are no problems. `lines` has the same texts with their
@@ -50,7 +53,7 @@ def of(cloud: Cloud, state: State, powers: Mapping[str, str], views: Views) -> d
     vips = [{"address": address, "holders": vip_holders(views, cloud, address)[0]} for address in addresses]
     hosts = {host.name: _host(host, views[host.name], powers.get(host.name)) for host in cloud.hosts}
     quorum = _quorum(cloud, views)
-    remarks = list(_remarks(cloud, views))
+    remarks = [*_remarks(cloud, views), *more]
     certificates, certificate_problems = certs.check(cloud, state.vault(), views)
     clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
     # Cloud-wide problems come first.

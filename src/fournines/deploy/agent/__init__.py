@@ -5,6 +5,7 @@ input, writes JSON lines to standard output, and exits. It leaves no process beh
 
     look     {resources, checks, limit}    -> {changes, checks, ...}  differences and check results; read-only
     write    {resources}                   -> {did, left}             apply all changes except unit starts and stops
+    upgrade  {}                            -> {}                      install all package updates; restart nothing
     units    {units, timeout}              -> {did, failed}           start, restart, reload, stop
     wait     {check, bound}                -> {ok, seen, seconds}     poll one check until it passes
     run      {name, command, done, bound}  -> {skipped, exit, ...}    run a step unless it is done, then wait for `done`

@@ -14,6 +14,7 @@ from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.diagnose import diagnose
 from fournines.deploy.agent.gather import look
 from fournines.deploy.agent.machine import Data, Machine, Refusal, code_of, remedy_of
+from fournines.deploy.agent.packages import upgrade
 from fournines.deploy.agent.unit_actions import units
 from fournines.deploy.agent.waits import run, wait
 from fournines.deploy.agent.write import write
@@ -21,6 +22,7 @@ from fournines.deploy.agent.write import write
 OPERATIONS: dict[str, Callable[[Machine, Data, Channel], Data]] = {
     "look": look,
     "write": write,
+    "upgrade": upgrade,
     "units": units,
     "wait": wait,
     "run": run,

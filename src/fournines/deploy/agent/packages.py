@@ -6,6 +6,7 @@ import errno
 import fcntl
 import os
 import time
+from collections.abc import Callable
 
 from fournines.deploy.agent import apt_output, programs
 from fournines.deploy.agent.channel import Channel
@@ -20,6 +21,8 @@ APT_LOCK_TIMEOUT = 1200.0
 INSTALL_TIMEOUT = 1800.0
 LOG = "/var/log/fournines-apt.log"
 """Output of the last installation."""
+_APT = ("apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=120", "-o", "Dpkg::Options::=--force-confold")
+_INSTALL = (*_APT, "-o", "Dpkg::Use-Pty=0", "install", "--no-install-recommends")
 _SYSTEM_DAEMONS = ("dbus.service", "systemd-udevd.service")
 POLICY_TEXT = b"#!/bin/sh\n# Written by fournines while it installs packages: nothing starts by itself.\nexit 101\n"
 
@@ -42,6 +45,17 @@ def versions(names: list[str]) -> dict[str, str]:
 
 def install(machine: Machine, wanted: dict[str, str], channel: Channel) -> None:
     """Install packages (name -> service) without starting daemons, and finish any interrupted installation."""
+    _without_starts(machine, channel, lambda: _install(machine, wanted))
+
+
+def upgrade(machine: Machine, request: Data, channel: Channel) -> Data:
+    """The `upgrade` operation: install all updates in the current package lists, without restarting daemons."""
+    with machine.lock("write", channel, INSTALL_TIMEOUT, lambda: progress(machine)):
+        _without_starts(machine, channel, lambda: _upgrade(machine))
+    return {}
+
+
+def _without_starts(machine: Machine, channel: Channel, work: Callable[[], None]) -> None:
     wait_for_apt_locks(machine, channel)
     if machine.read(POLICY) not in (None, POLICY_TEXT):
         os.replace(machine.at(POLICY), machine.at(POLICY_SAVED))
@@ -51,7 +65,7 @@ def install(machine: Machine, wanted: dict[str, str], channel: Channel) -> None:
     machine.sync()
     try:
         with channel.heartbeat(lambda: progress(machine)):
-            _install(machine, wanted)
+            work()
     finally:
         _reload_system_daemons(machine)
         allow_starts(machine)
@@ -64,16 +78,30 @@ def progress(machine: Machine) -> str:
     return apt_output.progress((machine.read(LOG) or b"").decode(errors="replace"))
 
 
-def _install(machine: Machine, wanted: dict[str, str]) -> None:
-    apt = ["apt-get", "-q", "-y", "-o", "DPkg::Lock::Timeout=120", "-o", "Dpkg::Options::=--force-confold"]
-    # apt requires this after an interruption. It fails if dependencies are not unpacked yet; --fix-broken adds those.
+def _configure_unpacked() -> None:
+    """apt requires this after an interruption. It fails if dependencies are not unpacked yet; see `_fix_broken`."""
     programs.execute(["dpkg", "--configure", "-a", "--force-confold"], timeout=900)
-    # Hosts with indexes from different days would install different versions.
-    updated = programs.execute([*apt, "update"], timeout=300)
-    installing = [*apt, "-o", "Dpkg::Use-Pty=0", "install", "--no-install-recommends"]
+
+
+def _fix_broken(machine: Machine) -> None:
     if programs.execute(["dpkg", "--audit"]).out.strip():
-        _logged(machine, [*installing, "--fix-broken", "--no-remove", "--"])
-    result = _logged(machine, [*installing, "--", *wanted])
+        _logged(machine, [*_INSTALL, "--fix-broken", "--no-remove", "--"])
+
+
+def _upgrade(machine: Machine) -> None:
+    _configure_unpacked()
+    _fix_broken(machine)
+    result = _logged(machine, [*_APT, "-o", "Dpkg::Use-Pty=0", "upgrade", "--with-new-pkgs", "--no-install-recommends"])
+    if result.exit != 0:
+        raise apt_output.failure(result.out or f"timed out after {INSTALL_TIMEOUT:g} s", {}, LOG)
+
+
+def _install(machine: Machine, wanted: dict[str, str]) -> None:
+    _configure_unpacked()
+    # Hosts with indexes from different days would install different versions.
+    updated = programs.execute([*_APT, "update"], timeout=300)
+    _fix_broken(machine)
+    result = _logged(machine, [*_INSTALL, "--", *wanted])
     if result.exit is None:
         raise Refusal(
             f"apt-get install timed out after {INSTALL_TIMEOUT:g} s, at {progress(machine)}",

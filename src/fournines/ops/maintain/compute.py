@@ -83,6 +83,11 @@ class Compute(Duty):
         _enable(sdk, host, reason=None)
 
 
+def disable(site: Site, host: str) -> None:
+    """Set the mark alone, so that the scheduler avoids the host."""
+    _enable(site.client().sdk, host, reason=REASON)
+
+
 class _Drain:
     """The live migration of all guests from one host."""
 

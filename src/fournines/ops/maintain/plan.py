@@ -11,19 +11,22 @@ from fournines.ops.maintain import Views
 from fournines.ops.quorum import quorum
 
 
-def refusal(cloud: Cloud, views: Views, present: Mapping[str, Collection[str]], host: str) -> NinesError | None:
+def refusal(
+    cloud: Cloud, views: Views, present: Mapping[str, Collection[str]], host: str, batch: Collection[str] = ()
+) -> NinesError | None:
     """The reason why the host cannot be drained, or None. `present` is the result of `in_maintenance`.
 
     All other hosts must be healthy. The host itself may be unhealthy, since maintenance is for that, but it must be
-    reachable unless it is already in maintenance.
+    reachable unless it is already in maintenance. `batch`: compute hosts that are drained along with it.
     """
-    if others := [name for name in present if name != host]:
+    own = {host, *batch}
+    if others := [name for name in present if name not in own]:
         return NinesError(
             f"{', '.join(others)} is in maintenance: one host at a time",
             f"nines maintain {others[0]} --done",
             code="MAINTAIN-IN-PROGRESS",
         )
-    problems = [line for each in cloud.hosts if each.name != host for line in unhealthy(views, cloud, each.name)]
+    problems = [line for each in cloud.hosts if each.name not in own for line in unhealthy(views, cloud, each.name)]
     if problems:
         # Suggest removal only for pure compute hosts: other hosts vote or hold replicas.
         down = [

@@ -9,6 +9,7 @@ Every step is idempotent: a failed or killed run can be repeated, or undone by t
 from __future__ import annotations
 
 import time
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from fournines.errors import NinesError
@@ -30,8 +31,8 @@ class Done:
     seconds: float
 
 
-def enter(site: Site, host: str) -> Done:
-    """Drain the host.
+def enter(site: Site, host: str, batch: Collection[str] = ()) -> Done:
+    """Drain the host. `batch`: compute hosts that may be in maintenance along with it.
 
     Raises NinesError when refused, with nothing changed; or midway, with a remedy that says how to resume or undo.
     """
@@ -39,7 +40,7 @@ def enter(site: Site, host: str) -> Done:
     site.observer(Event("start", "look", "checking that the host can be drained"))
     views = site.look()
     present = in_maintenance(site.cloud, views)
-    if refused := refusal(site.cloud, views, present, host):
+    if refused := refusal(site.cloud, views, present, host, batch):
         raise refused
     if unreadable := unknown(site.cloud, views):
         raise _state_unknown("another host", unreadable)

@@ -1,0 +1,93 @@
+from __future__ import annotations
+
+import json
+import textwrap
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from functools import partial
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from fournines.cli import completion
+from fournines.cli.options import CloudOption, JsonOption
+
+if TYPE_CHECKING:
+    from fournines.ops.update.pending import Pending, Update
+    from fournines.ops.update.run import Updated
+
+
+def update(
+    hosts: Annotated[
+        list[str] | None,
+        typer.Argument(metavar="[HOST]...", help="Only these hosts.", autocompletion=completion.hosts),
+    ] = None,
+    dry_run: Annotated[bool, typer.Option("--dry-run", help="List the updates instead.")] = False,
+    batch: Annotated[
+        int | None, typer.Option(metavar="N", min=1, help="At most this many compute hosts at once [default: a tenth].")
+    ] = None,
+    tolerate: Annotated[
+        int, typer.Option(metavar="N", min=0, help="Failed probe requests to tolerate for each host or batch.")
+    ] = 0,
+    cloud: CloudOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Install Debian's updates on all hosts, without an outage.
+
+    Each host is drained, updated, restarted or rebooted as needed, and returned to service. Probes watch the APIs
+    meanwhile. Stops (exit 1) after the first host that leaves the cloud worse than before. Idempotent, also after an
+    interrupted run.
+    """
+    from fournines.cli.build import build
+    from fournines.cli.clouds import connect
+    from fournines.cli.clouds import host as find_host
+    from fournines.cli.progress import watch
+    from fournines.deploy.lock import cloud_lock
+    from fournines.ops.maintain.site import Site
+    from fournines.ops.update import run
+
+    resolved, state, fleet = connect(cloud, gather=not dry_run)
+    names = [find_host(fleet, name).name for name in hosts or fleet]
+    if dry_run:
+        with watch(f"update {resolved.name}") as observer:
+            found = run.survey(Site(resolved, fleet, state.vault(), observer), names)
+        data = {"cloud": resolved.name, "pending": {name: asdict(each) for name, each in found.items()}}
+        typer.echo(json.dumps(data) if as_json else listing(found))
+        return
+    with cloud_lock(resolved, state, fleet, "update"), watch(f"update {resolved.name}") as observer:
+        site = Site(resolved, fleet, state.vault(), observer)
+        converge = partial(build, resolved, state, fleet, observer, always_verify=True)
+        done, requests = run.update(site, state, names, run.Limits(batch, tolerate), converge)
+    data = {"cloud": resolved.name, "updated": [asdict(each) for each in done], "requests": requests}
+    typer.echo(json.dumps(data) if as_json else summary(done, requests))
+
+
+def listing(found: Mapping[str, Pending]) -> str:
+    """Each update once, under the hosts that share it."""
+    hosts: dict[Update, list[str]] = {}
+    for name, each in found.items():
+        for one in each.packages:
+            hosts.setdefault(one, []).append(name)
+    groups: dict[str, list[str]] = {}
+    for one in sorted(hosts, key=lambda one: (not one.security, one.name)):
+        line = f"  {one.name} {one.installed or '(new)'} -> {one.version}{' (security)' * one.security}"
+        groups.setdefault(", ".join(hosts[one]), []).append(line)
+    lines = [line for names, own in groups.items() for line in (textwrap.fill(f"{names}:", 80), *own)]
+    notes = {
+        "Pending reboots": [name for name, each in found.items() if each.reboot],
+        "Unfinished updates": [name for name, each in found.items() if each.phase],
+        "Order": [*found],
+    }
+    lines += [textwrap.fill(f"{title}: {', '.join(names)}", 80) for title, names in notes.items() if names]
+    return "\n".join(lines) or "Nothing to update."
+
+
+def summary(done: Sequence[Updated], requests: Mapping[str, int]) -> str:
+    def line(each: Updated) -> str:
+        how = "rebooted" if each.rebooted else f"units restarted: {len(each.restarted)}"
+        return f"{each.host}: packages: {each.packages}, {'drained, ' * each.drained}{how} ({each.seconds:.0f} s)"
+
+    if not done:
+        return "Nothing to update."
+    probed = f"Probes: {sum(requests.values())} requests, {requests['error']} failed, {requests['slow']} timed out."
+    return "\n".join([*map(line, done), probed])

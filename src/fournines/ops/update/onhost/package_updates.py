@@ -1,0 +1,159 @@
+"""Finds this host's pending updates, and the units that use their files. Prints JSON.
+
+package_updates.py brief      {security, reboot, phase}, from the package lists as they are; cached
+package_updates.py list       refresh the lists; {packages: [{name, installed, version, security}], reboot, phase}
+package_updates.py prepare    download the updates, record the units that use them, and print `stale`
+package_updates.py stale      {units: those that need a restart, reboot, boot, phase}
+package_updates.py phase P    record how far the update has come; `done` removes the record
+"""
+
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Collection, Iterator
+from pathlib import Path
+from typing import Any
+
+ROOT = os.environ.get("NINES_ROOT", "")
+RECORD = Path(f"{ROOT}/var/lib/fournines/update.json")
+CACHE = Path(f"{ROOT}/run/fournines-updates.json")
+UPGRADE = ("upgrade", "--with-new-pkgs", "--no-install-recommends")
+"""New packages, since a new kernel is one. It never removes any."""
+_INSTALL = re.compile(r"^Inst (\S+) (?:\[(\S+)\] )?\((\S+) (.*)\)", re.M)
+_INTERPRETED = {"/usr/lib/python3": "python3", "/usr/lib/erlang/": "beam.smp", "/usr/lib/rabbitmq/": "beam.smp"}
+"""Files that no process maps: their folder -> part of the name of their interpreter's file."""
+_BOOT_PACKAGES = re.compile(r"linux-image-|firmware-|.*-microcode$")
+_DELETED = " (deleted)"
+
+
+def program(*argv: str) -> str:
+    done = subprocess.run(argv, capture_output=True, text=True, check=False, env={**os.environ, "LC_ALL": "C"})
+    if done.returncode:
+        sys.exit(f"{' '.join(argv[:3])}: {(done.stderr or done.stdout).strip()[-600:]}")
+    return done.stdout
+
+
+def parse(simulation: str) -> "list[dict[str, Any]]":
+    return [
+        {"name": name, "installed": old or None, "version": new, "security": "security" in origins.lower()}
+        for name, old, new, origins in _INSTALL.findall(simulation)
+    ]
+
+
+def pending() -> "list[dict[str, Any]]":
+    # After an interrupted installation, apt may refuse to plan. The upgrade finishes that installation first.
+    return [] if program("dpkg", "--audit").strip() and phase() else parse(program("apt-get", "-s", *UPGRADE))
+
+
+def needs_reboot() -> bool:
+    def version(name: str) -> "list[int]":
+        return [int(number) for number in re.findall(r"\d+", name)]
+
+    def flavor(name: str) -> str:
+        return re.sub(r"^[^-]*(-\d+)?", "", name)
+
+    running = os.uname().release
+    installed = (path.name.removeprefix("vmlinuz-") for path in Path(f"{ROOT}/boot").glob("vmlinuz-*"))
+    kernels = [name for name in installed if flavor(name) == flavor(running)]
+    # A container does not run any of its own kernels.
+    newer = running in kernels and max(kernels, key=version) != running
+    return newer or os.path.exists(f"{ROOT}/run/reboot-required")
+
+
+def boot() -> str:
+    return Path(f"{ROOT}/proc/sys/kernel/random/boot_id").read_text().strip()
+
+
+def record() -> "dict[str, Any]":
+    return json.loads(RECORD.read_text()) if RECORD.exists() else {}
+
+
+def phase() -> str:
+    return record().get("phase", "")
+
+
+def write_record(content: "dict[str, Any]") -> None:
+    with open(partial := RECORD.with_suffix(".partial"), "w") as file:
+        json.dump(content, file)
+        file.flush()
+        os.fsync(file.fileno())
+    partial.replace(RECORD)
+
+
+def processes() -> "Iterator[tuple[str, set[str]]]":
+    """(unit, mapped files) of each process, except those of logins. The unit of a guest is `machine.slice`."""
+    for folder in Path(f"{ROOT}/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            group = re.search(r"^0::/(.*)", (folder / "cgroup").read_text(), re.M)
+            parts = group[1].split("/") if group else [""]
+            units = [part for part in parts if part.endswith(".service")] if parts[0] == "system.slice" else []
+            if unit := parts[0] if parts[0] in ("init.scope", "machine.slice") else "".join(units[:1]):
+                yield unit, {*re.findall(r" (/usr/.*)", (folder / "maps").read_text(errors="replace"))}
+
+
+def users_of(files: Collection[str]) -> "set[str]":
+    """The units that use these files, or files that were already replaced."""
+    interpreters = {name for folder, name in _INTERPRETED.items() if any(each.startswith(folder) for each in files)}
+    return {
+        unit
+        for unit, mapped in processes()
+        if any(
+            each in files or each.endswith(_DELETED) or any(name in each for name in interpreters) for each in mapped
+        )
+    }
+
+
+def stale() -> "dict[str, Any]":
+    found = record()
+    same_boot = found.get("boot") == boot()
+    running = {unit for unit, _ in processes()}
+    units = users_of(()) | (running & {*found["units"]} if same_boot else set[str]())
+    reboot = needs_reboot() or (same_boot and found["reboot"])
+    return {"units": sorted(units), "reboot": reboot, "boot": boot(), "phase": phase()}
+
+
+def prepare() -> "dict[str, Any]":
+    if packages := pending():
+        program("apt-get", "-qy", "-o", "DPkg::Lock::Timeout=1200", "--download-only", *UPGRADE)
+    installed = [each["name"] for each in packages if each["installed"]]
+    listed: list[str] = program("dpkg-query", "--listfiles", *installed).splitlines() if installed else []
+    # Some packages still list /lib and /bin, which are links into /usr.
+    files = {path if path.startswith("/usr/") else f"/usr{path}" for path in listed}
+    before = stale()
+    units = sorted({*before["units"], *users_of(files)})
+    reboot = before["reboot"] or any(_BOOT_PACKAGES.match(each["name"]) for each in packages)
+    write_record({"boot": boot(), "units": units, "reboot": reboot, "phase": before["phase"] or "prepared"})
+    return stale()
+
+
+def set_phase(name: str) -> None:
+    if name == "done":
+        RECORD.unlink(missing_ok=True)
+    else:
+        write_record({**record(), "phase": name})
+
+
+def listing() -> "dict[str, Any]":
+    program("apt-get", "-q", "--error-on=any", "update")
+    return {"packages": pending(), "reboot": needs_reboot(), "phase": phase()}
+
+
+def brief() -> "dict[str, Any]":
+    """apt needs a second or more to plan, so its result is reused until the lists or the packages change."""
+    key = [os.stat(f"{ROOT}/var/lib/{path}").st_mtime_ns for path in ("dpkg/status", "apt/lists")]
+    cached: dict[str, Any] = {}
+    with contextlib.suppress(OSError, ValueError):
+        cached = json.loads(CACHE.read_text())
+    if cached.get("key") != key:
+        cached = {"key": key, "security": [each["name"] for each in pending() if each["security"]]}
+        with contextlib.suppress(OSError):
+            CACHE.write_text(json.dumps(cached))
+    return {"security": cached["security"], "reboot": needs_reboot(), "phase": phase()}
+
+
+if __name__ == "__main__":
+    verbs: "dict[str, Any]" = {"brief": brief, "list": listing, "prepare": prepare, "stale": stale, "phase": set_phase}
+    print(json.dumps(verbs[sys.argv[1]](*sys.argv[2:])))

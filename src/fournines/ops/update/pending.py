@@ -1,0 +1,99 @@
+"""The updates and reboots that hosts are waiting for."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from fournines.deploy.preflight import upstream_release
+from fournines.deploy.transport import get_host, run_parallel
+from fournines.errors import HostError, NinesError
+from fournines.hosts import Fleet, run
+from fournines.model.cloud import Cloud
+from fournines.parallel import parallel
+from fournines.programs import on_host
+from fournines.services import Remark, catalogue
+
+_BRIEF_S = 20.0
+_NAMES = 5
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Update:
+    name: str
+    installed: str | None
+    """None: a new package that an update needs."""
+    version: str
+    security: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Pending:
+    packages: Sequence[Update]
+    reboot: bool
+    phase: str
+    """How far an unfinished update of the host has come; empty if there is none."""
+
+    def __bool__(self) -> bool:
+        return bool(self.packages or self.reboot or self.phase)
+
+
+def ask(fleet: Fleet, host: str, *words: str, timeout: float = 3600) -> Any:
+    """Run `onhost/package_updates.py`. Raises HostError."""
+    command = ("nice", "python3", "-IS", "-", *words)
+    return json.loads(run(get_host(fleet, host), command, stdin=on_host("package_updates.py"), timeout=timeout))
+
+
+def pending(fleet: Fleet, hosts: Iterable[str]) -> dict[str, Pending]:
+    """Refreshes the hosts' package lists. Raises HostError."""
+    found = run_parallel({host: lambda h=host: ask(fleet, h, "list", timeout=600) for host in hosts})
+    return {
+        host: Pending([Update(**one) for one in each["packages"]], each["reboot"], each["phase"])
+        for host, each in found.items()
+    }
+
+
+def refuse_new_releases(cloud: Cloud, found: Mapping[str, Pending]) -> None:
+    """Raise NinesError if a service's package would get another major or minor version. Pure."""
+    own = {name for service in cloud.services for name in catalogue()[service].packages}
+    for host, each in found.items():
+        for one in each.packages:
+            if one.name in own and one.installed and upstream_release(one.installed) != upstream_release(one.version):
+                raise NinesError(
+                    f"{host}: {one.name} would go from {one.installed} to {one.version}, a new release",
+                    f"use only Debian 13's apt sources on {host}, or run there: apt-mark hold {one.name}",
+                    code="UPDATE-NEW-RELEASE",
+                )
+
+
+def remarks(fleet: Fleet) -> list[Remark]:
+    """Lines for `nines status`, which reports unreachable hosts itself."""
+
+    def brief(host: str) -> Mapping[str, Any]:
+        with contextlib.suppress(HostError, ValueError):
+            return ask(fleet, host, "brief", timeout=_BRIEF_S)
+        return {}
+
+    return remarks_of(dict(zip(fleet, parallel(brief, fleet), strict=True)))
+
+
+def remarks_of(said: Mapping[str, Mapping[str, Any]]) -> list[Remark]:
+    """Notes, not problems: Debian publishes security updates most weeks. Pure."""
+
+    def having(key: str) -> str:
+        return some([host for host, each in said.items() if each.get(key)])
+
+    packages = some(sorted({name for each in said.values() for name in each.get("security", ())}))
+    lines = (
+        (having("security"), f"security updates of {packages}", "UPDATES-SECURITY"),
+        (having("reboot"), "a reboot is pending", "UPDATES-REBOOT"),
+        (having("phase"), "an update has not finished", "UPDATE-UNFINISHED"),
+    )
+    return [Remark(f"{hosts}: {text}: nines update", code=code) for hosts, text, code in lines if hosts]
+
+
+def some(names: Sequence[str]) -> str:
+    return ", ".join(names[:_NAMES]) + (f" and {len(names) - _NAMES} more" if len(names) > _NAMES else "")

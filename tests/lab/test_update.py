@@ -1,0 +1,91 @@
+"""`nines update` of all hosts under probes, with installed packages that are repacked with a higher version."""
+
+from ipaddress import IPv4Address
+from pathlib import Path
+
+import pytest
+from kills import kill_at
+from probe_support import failed_requests, probe_during
+from repack import SUFFIX
+from running_lab import error_codes, status_lines
+
+from fournines.clients.demo.ask import ask
+from fournines.parallel import parallel
+
+pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.timeout(2700)]
+
+UNUSED, LIBRARY = "ca-certificates", "libcap2"
+"""No process maps a file of the first. PID 1 maps the second."""
+PACKAGES = {
+    "s1": UNUSED,
+    "s2": LIBRARY,
+    "s3": UNUSED,
+    "c3": "keystone",
+    "c2": "mariadb-server",
+    "c1": LIBRARY,
+    "n1": LIBRARY,
+    "n2": UNUSED,
+    "g1": LIBRARY,
+    "g2": UNUSED,
+}
+"""In the order of the update."""
+
+
+def offer(lab, packages):
+    program = Path(__file__).with_name("repack.py").read_text()
+    parallel(lambda host: lab.on(host, "python3", "-", packages[host], stdin=program), packages)
+
+
+def boot_ids(lab):
+    return {host: lab.on(host, "cat", "/proc/sys/kernel/random/boot_id") for host in PACKAGES}
+
+
+def test_all_hosts_are_updated_without_a_failed_request_also_after_kills(lab, tmp_path):
+    address = IPv4Address(lab.json("demo")["address"])
+    guest, boots, database = ask(address, timeout=30).boot_id, boot_ids(lab), lab.main_pid("c2", "mariadb.service")
+    offer(lab, PACKAGES)
+    pending = lab.json("update", "--dry-run")["pending"]
+    assert list(pending) == list(PACKAGES)
+    for host, name in PACKAGES.items():
+        (found,) = (each for each in pending[host]["packages"] if each["name"] == name)
+        assert (found["version"], found["security"]) == (found["installed"] + SUFFIX, True)
+    assert len(status_lines(lab.json("status"), "UPDATES-SECURITY")) == 1
+    unapplied = lab.edited_file(tmp_path, services="  memcached: {megabytes: 65}\n")
+    assert error_codes(lab.nines("update", file=unapplied, exits=(1,)).stderr) == {"UPDATE-NOT-APPLIED"}
+
+    def update():
+        for point in (
+            " s2 +installing",
+            " s2 .*rebooted",
+            " c3 .*restart ",
+            " c2 +draining",
+            "c1 to boot",
+            " g1 +restoring",
+        ):
+            kill_at(lab, point, "update")
+        done = lab.json("update", timeout=1800)
+        assert [(each["host"], each["drained"]) for each in done["updated"]][-1] == ("g2", False)
+
+    assert failed_requests(probe_during(lab, tmp_path, update, deadline_s=75)) == []
+    assert ask(address, timeout=30).boot_id == guest
+    rebooted = {host for host, boot in boot_ids(lab).items() if boot != boots[host]}
+    assert rebooted == {host for host, name in PACKAGES.items() if name == LIBRARY}
+    assert lab.main_pid("c2", "mariadb.service") != database
+    for host, name in PACKAGES.items():
+        assert lab.on(host, "dpkg-query", "-Wf", "${Version}", name).endswith(SUFFIX)
+    status = lab.wait_healthy()
+    assert (status["maintenance"], [line for line in status["lines"] if line["code"].startswith("UPDATE")]) == ({}, [])
+    assert lab.json("update")["updated"] == []
+
+
+def test_the_update_stops_at_a_host_whose_package_fails(lab):
+    offer(lab, dict.fromkeys(("n2", "g2"), "iputils-ping"))
+    hook = "/etc/apt/apt.conf.d/99fail"
+    lab.on("n2", "tee", hook, stdin='DPkg::Pre-Invoke {"false";};\n')
+    try:
+        assert error_codes(lab.nines("update", "n2", "g2", exits=(5,)).stderr) == {"APT-INSTALL-FAILED"}
+    finally:
+        lab.on("n2", "rm", hook)
+    assert list(lab.json("update", "n2", "g2", "--dry-run")["pending"]) == ["n2", "g2"]
+    assert len(status_lines(lab.json("status", exits=(0, 1)), "UPDATE-UNFINISHED")) == 1
+    assert [each["host"] for each in lab.json("update", "n2", "g2")["updated"]] == ["n2", "g2"]
