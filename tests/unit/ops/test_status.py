@@ -186,6 +186,11 @@ def test_bmcs_and_hosts_are_queried_concurrently(cloud: Cloud, state: State, mon
     queried = threading.Event()
 
     class Dead:
+        name = "c1"
+
+        def argv(self, command):
+            return ["false"]
+
         def power(self) -> str:
             queried.set()
             raise HostError("c1", "its BMC is unreachable")
