@@ -1,7 +1,7 @@
 """The lock in the cloud, which excludes operators on other machines.
 
-A run holds a file lock on every keeper that it reaches, through an SSH session. So two runs exclude each other if they
-reach one keeper in common, no quorum is needed to repair a cloud, and a killed run leaves no stale lock.
+A run holds a file lock over SSH on each of the `state_hosts` that it reaches. So two runs exclude each other if they
+reach one host in common, no quorum is needed to repair a cloud, and a killed run leaves no stale lock.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def cloud_lock(cloud: Cloud, state: State, fleet: Fleet, purpose: str) -> Genera
 
     Raises LockedError. If the lock is lost to another run, this process is interrupted as by Ctrl-C.
     """
-    hosts = [host for name in shared_state.keepers(cloud) if isinstance(host := fleet.get(name), Remote)]
+    hosts = [host for name in shared_state.state_hosts(cloud) if isinstance(host := fleet.get(name), Remote)]
     holder = f"nines {purpose} (pid {os.getpid()}) by {shared_state.operator()}"
     with state.lock(purpose), held([fleet[host.name] for host in hosts], holder, cloud.name) as stored:
         if version := shared_state.adopt(state, stored):

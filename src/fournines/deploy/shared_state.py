@@ -20,14 +20,14 @@ from fournines.programs import on_host
 from fournines.services.backup.options import recipients
 from fournines.state import State, age, snapshot, write_private
 
-_OTHER_KEEPERS = 2
+_OTHER_HOSTS = 2
 """Hosts besides the controllers, so that the state survives the loss of all those."""
 
 
-def keepers(cloud: Cloud) -> list[str]:
+def state_hosts(cloud: Cloud) -> list[str]:
     """The hosts that store the state and hold the lock."""
     others = [host for host in cloud.hosts if "control" not in host.roles]
-    return [host.name for host in (*cloud.having("control"), *others[:_OTHER_KEEPERS])]
+    return [host.name for host in (*cloud.having("control"), *others[:_OTHER_HOSTS])]
 
 
 def operator() -> str:
@@ -39,7 +39,7 @@ def operator() -> str:
 
 
 def publish(cloud: Cloud, state: State, fleet: Fleet, without: Collection[str] = ()) -> None:
-    """Store the current state on the keepers. Raises HostError.
+    """Store the current state on the `state_hosts`. Raises HostError.
 
     The caller holds the lock, and has checked that the hosts were built from this vault.
     """
@@ -54,7 +54,7 @@ def publish(cloud: Cloud, state: State, fleet: Fleet, without: Collection[str] =
     version = f"{current.version.serial} {current.version.digest}"
     command = ("python3", "-ISc", on_host("stored_state.py"), "put", version, str(len(sealed)))
     text = base64.b64encode(sealed).decode()
-    names = [name for name in keepers(cloud) if name not in without]
+    names = [name for name in state_hosts(cloud) if name not in without]
     run_parallel({name: lambda n=name: run(get_host(fleet, n), command, stdin=text, timeout=180) for name in names})
 
 

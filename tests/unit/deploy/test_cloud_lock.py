@@ -71,7 +71,7 @@ def test_a_second_operator_is_refused_and_told_who_holds_the_lock(cloud, fleet, 
         pass
 
 
-def test_one_keeper_in_common_is_enough_and_a_refused_run_releases_the_others(fleet):
+def test_one_host_in_common_is_enough_and_a_refused_run_releases_the_others(fleet):
     one, two, three = list(fleet.values())[:3]
     with held([one, two, replace(three, up=False)], "first", "cloud"):
         assert not is_free([replace(one, up=False), two, three])
@@ -144,7 +144,7 @@ def test_an_older_state_or_one_of_another_vault_replaces_nothing(cloud, fleet, o
     ann.vault().ca()
     shared_state.publish(cloud, ann, fleet)
     newer = ann.vault().password("newer")
-    shared_state.publish(cloud, ann, fleet, without=shared_state.keepers(cloud))
+    shared_state.publish(cloud, ann, fleet, without=shared_state.state_hosts(cloud))
     with cloud_lock(cloud, ann, fleet, "plan"):
         assert ann.vault().password("newer") == newer
     own = operator("stranger").vault().ca()

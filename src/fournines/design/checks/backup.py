@@ -11,8 +11,8 @@ NONE = Code(
     "BACKUP-NONE",
     "warning",
     "the cloud has no backups",
-    "Galera copies a mistaken DELETE to every member, and the vault exists only on the operators' machines and in "
-    "copies that need it. Without the databases, guests and volumes keep running but can no longer be managed.",
+    "Galera copies a mistaken DELETE to every member, and a lost vault cannot be generated again. "
+    "Without the databases, guests and volumes keep running but can no longer be managed.",
     "Add `backup: {recipients_file: FILE, s3: {...}}` under services; see docs/backup.md.",
 )
 LOCAL = Code(
