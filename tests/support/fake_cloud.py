@@ -149,8 +149,9 @@ class FakeCloud:
         self.mode: Mode = "up"
         self.error_after_s = 0.0
         self.port = 0
+        self._connections: dict[object, int] = {}
         self.requests: list[tuple[str, str, int]] = []
-        """(method, path, source port)"""
+        """(method, path, the number of its connection)"""
         self.tokens: set[str] = set()
         self.token_life_s = 3600.0
         self._token_ends: dict[str, float] = {}
@@ -284,8 +285,9 @@ class FakeCloud:
 
     @web.middleware
     async def _broken(self, request: web.Request, handler: Any) -> web.StreamResponse:
-        peer = request.transport.get_extra_info("peername") if request.transport else ("", 0)
-        self.requests.append((request.method, request.path, peer[1]))
+        # Not the client's port, which the kernel may give to a later connection.
+        connection = self._connections.setdefault(request.protocol, len(self._connections))
+        self.requests.append((request.method, request.path, connection))
         match self.mode:
             case "hang":
                 await asyncio.sleep(60)

@@ -189,9 +189,9 @@ def test_the_plan_sets_the_connection_mode(connections: Connections, keystone: F
         await_samples(fleet, 60)
         fleet.stop()
     assert any(sample.ok for sample in sampled.read(plan.samples))
-    ports = [port for _, _, port in keystone.requests]
+    used = [connection for _, _, connection in keystone.requests]
     # The number of keep-alive connections depends on the machine's load, but some are always reused.
-    assert (len(set(ports)) == len(ports)) == (connections == "fresh")
+    assert (len(set(used)) == len(used)) == (connections == "fresh")
     assert (tmp_path / "prober.err").read_text() == "", "such as warnings about unclosed connections"
 
 

@@ -116,9 +116,9 @@ def test_each_request_has_a_connection_of_its_own(keystone: FakeCloud) -> None:
                 await api_probe("read").once(session, seq)
 
     asyncio.run(run())
-    ports = [port for _, path, port in keystone.requests if path == "/v3/auth/catalog"]
-    assert len(ports) == 5
-    assert len(set(ports)) == 5
+    used = [connection for _, path, connection in keystone.requests if path == "/v3/auth/catalog"]
+    assert len(used) == 5
+    assert len(set(used)) == 5
 
 
 def test_the_certificate_is_verified(keystone: FakeCloud, tmp_path: Path) -> None:

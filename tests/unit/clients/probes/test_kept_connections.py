@@ -37,17 +37,17 @@ def run(keystone: FakeCloud, work: Callable[[Session], Awaitable[None]]) -> None
     asyncio.run(begin())
 
 
-def ports(keystone: FakeCloud) -> list[int]:
-    """The client port of each request, which identifies its connection."""
-    return [port for _, _, port in keystone.requests]
+def connections_of(keystone: FakeCloud) -> list[int]:
+    """The connection of each request."""
+    return [number for _, _, number in keystone.requests]
 
 
 def test_one_connection_serves_one_request_after_the_other(keystone: FakeCloud) -> None:
     async def work(session: Session) -> None:
         for seq in range(20):
             await (READ, WRITE)[seq % 2].once(session, seq)
-        assert len(ports(keystone)) == 20
-        assert len(set(ports(keystone))) == 1
+        assert len(connections_of(keystone)) == 20
+        assert len(set(connections_of(keystone))) == 1
 
     run(keystone, work)
 
@@ -65,7 +65,7 @@ def test_a_drills_requests_do_not_wait_for_each_other(keystone: FakeCloud) -> No
         async with asyncio.timeout(30):
             while len(keystone.requests) < _connections.POOL:
                 await asyncio.sleep(0.01)
-        assert len(set(ports(keystone))) == _connections.POOL
+        assert len(set(connections_of(keystone))) == _connections.POOL
         for task in hung:
             task.cancel()
         await asyncio.gather(*hung, return_exceptions=True)
@@ -78,7 +78,7 @@ def test_guest_requests_use_fresh_connections(keystone: FakeCloud) -> None:
         for seq in range(3):
             await GUEST_HTTP.once(session, seq)
             await session.request("GET", GUEST, "/cgi-bin/write")
-        assert len(set(ports(keystone))) == 6
+        assert len(set(connections_of(keystone))) == 6
 
     run(keystone, work)
 
@@ -89,8 +89,8 @@ def test_a_connection_closed_by_the_server_is_not_reused(keystone: FakeCloud) ->
             await READ.once(session, 0)
             assert await asyncio.to_thread(keystone.on_connections, close, last=True) == 1
             await READ.once(session, 1)
-        assert len(ports(keystone)) == 4
-        assert len(set(ports(keystone))) == 3, "the second connection spans both iterations"
+        assert len(connections_of(keystone)) == 4
+        assert len(set(connections_of(keystone))) == 3, "the second connection spans both iterations"
 
     run(keystone, work)
 
@@ -109,7 +109,7 @@ def test_a_connection_is_reused_only_if_its_response_allows(answer: bytes, kind:
         assert await first == kind
         await asyncio.to_thread(keystone.become, "up")
         await READ.once(session, 1)
-        assert len(ports(keystone)) == len(set(ports(keystone))) == 2
+        assert len(connections_of(keystone)) == len(set(connections_of(keystone))) == 2
 
     async def once(session: Session) -> str:
         try:
@@ -136,7 +136,7 @@ def test_a_long_idle_connection_is_not_reused(keystone: FakeCloud, monkeypatch: 
         await READ.once(session, 0)
         await asyncio.sleep(1)
         await READ.once(session, 1)
-        assert len(set(ports(keystone))) == 2
+        assert len(set(connections_of(keystone))) == 2
 
     run(keystone, work)
 
@@ -176,11 +176,11 @@ def test_a_connection_that_fails_a_request_is_dropped_without_a_retry(
             async with asyncio.timeout(0.5):
                 await probe.once(session, 1)
         assert describe(caught.value)[0] == ("disconnected" if mode == "drop" else "deadline")
-        assert len(ports(keystone)) == 2, "not even on another connection"
+        assert len(connections_of(keystone)) == 2, "not even on another connection"
         await asyncio.to_thread(keystone.become, "up")
         await probe.once(session, 2)
-        assert len(ports(keystone)) == 3
-        first, second, third = ports(keystone)
+        assert len(connections_of(keystone)) == 3
+        first, second, third = connections_of(keystone)
         assert first == second != third
 
     run(keystone, work)
@@ -196,7 +196,7 @@ def test_unsolicited_data_is_not_taken_for_a_response(keystone: FakeCloud) -> No
         await asyncio.to_thread(keystone.become, "error")
         with pytest.raises(ProbeError, match="status 503"):
             await READ.once(session, 1)
-        assert len(set(ports(keystone))) == 2
+        assert len(set(connections_of(keystone))) == 2
 
     run(keystone, work)
 
@@ -209,7 +209,7 @@ def test_a_complete_error_response_keeps_the_connection(keystone: FakeCloud) -> 
         for seq in range(3):
             with pytest.raises(ProbeError, match="status 503"):
                 await READ.once(session, seq)
-        assert len(set(ports(keystone))) == 1
+        assert len(set(connections_of(keystone))) == 1
 
     run(keystone, work)
 
@@ -225,10 +225,10 @@ def test_no_connection_is_reused_after_a_ca_change(keystone: FakeCloud, tmp_path
         known.write_text(renewed.ca())
         session.refresh()
         await READ.once(session, 2)
-        old, same, new = ports(keystone)
+        old, same, new = connections_of(keystone)
         assert old == same != new
         await READ.once(session, 3)
-        assert ports(keystone)[-1] == new
+        assert connections_of(keystone)[-1] == new
 
     run(keystone, work)
 
