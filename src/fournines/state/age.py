@@ -51,12 +51,16 @@ def read_identities(path: Path) -> list[Identity]:
     return [Identity(key, str(key.to_public())) for key in keys]
 
 
-def derived_identity(secret: bytes) -> Identity:
-    """The same key for the same secret."""
+def derived_seed(secret: bytes) -> bytes:
+    """The same seed for the same secret, which it does not reveal."""
+    return hashlib.sha256(b"fournines age identity\0" + secret).digest()
+
+
+def seeded_identity(seed: bytes) -> Identity:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
     from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-    key = Ed25519PrivateKey.from_private_bytes(hashlib.sha256(b"fournines age identity\0" + secret).digest())
+    key = Ed25519PrivateKey.from_private_bytes(seed)
     return _ssh_identity(key.private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption()))
 
 

@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from fournines.state.files import write_private
+from fournines.state.rotation import Phase
 
 _DAY = dt.timedelta(days=1)
 _USAGE = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
@@ -89,22 +90,51 @@ def _issue(
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()), critical=False)
         .sign(issuer_key, hashes.SHA256())
     )
-    private = key.private_bytes(
-        serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-    )
-    return signed.public_bytes(serialization.Encoding.PEM), private
+    return signed.public_bytes(serialization.Encoding.PEM), _pem(key)
 
 
 def authority(folder: Path) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
-    """The CA's certificate and key, created on first use."""
+    """The certificate and key of the CA that issues certificates, created on first use."""
     path, key_path = folder / "ca.pem", folder / "ca.key"
-    if path.exists():
-        key = serialization.load_pem_private_key(key_path.read_bytes(), password=None)
-        if not isinstance(key, ec.EllipticCurvePrivateKey):
-            raise TypeError(f"{key_path} is not an elliptic-curve key")
-        return x509.load_pem_x509_certificate(path.read_bytes()), key
-    folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+    if not path.exists():
+        folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+        write_private(path, _self_signed(_new_key(key_path)))
+    key = _read_key(key_path)
+    trusted = x509.load_pem_x509_certificates(path.read_bytes())
+    return next((each for each in trusted if each.public_key() == key.public_key()), trusted[0]), key
+
+
+def rotate(folder: Path, phase: Phase) -> None:
+    """Bring the CA's files into that phase. Idempotent, and each write leaves a usable vault."""
+    path, next_key = folder / "ca.pem", folder / "ca-next.key"
+    if phase == "add" and len(x509.load_pem_x509_certificates(path.read_bytes())) == 1:
+        write_private(path, path.read_bytes() + _self_signed(_new_key(next_key)))
+    elif phase == "switch" and next_key.exists():
+        next_key.replace(folder / "ca.key")
+    elif phase == "retire":
+        write_private(path, authority(folder)[0].public_bytes(serialization.Encoding.PEM))
+
+
+def _read_key(path: Path) -> ec.EllipticCurvePrivateKey:
+    key = serialization.load_pem_private_key(path.read_bytes(), password=None)
+    if not isinstance(key, ec.EllipticCurvePrivateKey):
+        raise TypeError(f"{path} is not an elliptic-curve key")
+    return key
+
+
+def _new_key(path: Path) -> ec.EllipticCurvePrivateKey:
     key = ec.generate_private_key(ec.SECP256R1())
+    write_private(path, _pem(key))
+    return key
+
+
+def _pem(key: ec.EllipticCurvePrivateKey) -> bytes:
+    return key.private_bytes(
+        serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+    )
+
+
+def _self_signed(key: ec.EllipticCurvePrivateKey) -> bytes:
     now = dt.datetime.now(dt.UTC)
     subject = _name(f"fournines CA {secrets.token_hex(4)}")
     certificate = (
@@ -133,15 +163,11 @@ def authority(folder: Path) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKe
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )
-    write_private(
-        key_path,
-        key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()),
-    )
-    write_private(path, certificate.public_bytes(serialization.Encoding.PEM))
-    return certificate, key
+    return certificate.public_bytes(serialization.Encoding.PEM)
 
 
 def certificates(folder: Path) -> dict[str, x509.Certificate]:
     """Implements `Vault.certificates`."""
     found = {path.stem: path for path in folder.glob("*.pem")}
-    return {name: x509.load_pem_x509_certificate(found[name].read_bytes()) for name in sorted(found)}
+    # Of two CAs the older one, which must stay valid until the rotation ends.
+    return {name: x509.load_pem_x509_certificates(found[name].read_bytes())[0] for name in sorted(found)}

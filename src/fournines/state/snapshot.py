@@ -20,6 +20,7 @@ from fournines.state import age
 from fournines.state.files import write_private
 
 _VERSION = "version.json"
+_IDENTITY = "identity.key"
 _CONSTANT_SECRET = "keystone credential 0"  # noqa: S105 - a name
 """Every cloud has it, and rows of its database are encrypted with it."""
 
@@ -123,8 +124,17 @@ def own_identity(vault: Path) -> age.Identity | None:
 
     No host knows even its public key, so no host can forge a snapshot.
     """
-    path = vault / "ca.key"
-    return age.derived_identity(path.read_bytes()) if path.exists() else None
+    return age.seeded_identity(_seed(vault)) if (vault / "ca.key").exists() else None
+
+
+def pin_identity(vault: Path) -> None:
+    """Keep `own_identity` when the CA is replaced, so that other operators can still fetch the state."""
+    write_private(vault / _IDENTITY, _seed(vault).hex())
+
+
+def _seed(vault: Path) -> bytes:
+    pinned = vault / _IDENTITY
+    return bytes.fromhex(pinned.read_text()) if pinned.exists() else age.derived_seed((vault / "ca.key").read_bytes())
 
 
 def _read_vault(vault: Path) -> dict[str, bytes]:

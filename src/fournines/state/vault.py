@@ -3,7 +3,10 @@
     vault/secrets.json          name -> text
     vault/numbers.json          kind -> name -> number, such as OSD ids
     vault/version.json          the version among the states that operators share; see `snapshot.py`
-    vault/ca.pem, ca.key        valid for ten years, path length 0
+    vault/rotation.json         the generations of rotated secrets; see `rotation.py`
+    vault/ca.pem, ca.key        valid for ten years, path length 0; during a rotation ca.pem has the old and the new CA
+    vault/ca-next.key           the new CA's key, until that CA issues certificates
+    vault/identity.key          the key of shared states, once it no longer derives from ca.key
     vault/NAME.pem, NAME.key    one certificate per name, for server and client use, renewed before it expires
 
 Secrets are never printed. A secret reaches a host only in a file of its own or on standard input.
@@ -20,6 +23,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from fournines.state.files import write_private
+from fournines.state.rotation import Generations, Kind, Rotation
 
 if TYPE_CHECKING:
     from cryptography import x509
@@ -63,8 +67,26 @@ class Vault:
                 write_private(path, json.dumps(assigned, indent=1).encode())
             return numbers[name]
 
+    def rotation(self) -> Rotation:
+        path = self._folder / "rotation.json"
+        return Rotation.parse(path.read_text()) if path.exists() else Rotation()
+
+    def generations(self, kind: Kind) -> Generations:
+        """The account names of that kind. Each has its own secret."""
+        return self.rotation().of(kind)
+
+    def rotate(self, rotation: Rotation) -> None:
+        """Enter that phase. Idempotent; repeat it after a crash."""
+        from fournines.state import authority, snapshot
+
+        with self._lock:
+            write_private(self._folder / "rotation.json", rotation.as_text())
+            if "ca" in rotation.kinds and rotation.phase:
+                snapshot.pin_identity(self._folder)
+                authority.rotate(self._folder, rotation.phase)
+
     def ca(self) -> str:
-        """The CA certificate as PEM."""
+        """The trusted CA certificates as PEM: one, or two during a rotation."""
         from fournines.state import authority
 
         with self._lock:
