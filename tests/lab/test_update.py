@@ -51,7 +51,7 @@ def test_all_hosts_are_updated_without_a_failed_request_also_after_kills(lab, tm
         assert (found["version"], found["security"]) == (found["installed"] + SUFFIX, True)
     assert len(status_lines(lab.json("status"), "UPDATES-SECURITY")) == 1
     unapplied = lab.edited_file(tmp_path, services="  memcached: {megabytes: 65}\n")
-    assert error_codes(lab.nines("update", file=unapplied, exits=(1,)).stderr) == {"UPDATE-NOT-APPLIED"}
+    assert error_codes(lab.nines("update", file=unapplied, exits=(1,)).stderr) == {"ROLLOUT-NOT-APPLIED"}
 
     def update():
         for point in (

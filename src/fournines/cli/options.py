@@ -14,6 +14,9 @@ CloudArgument = Annotated[str | None, typer.Argument(help=_HELP, show_default=Fa
 CloudOption = Annotated[
     str | None, typer.Option("--cloud", "-c", metavar="CLOUD", help=_HELP, autocompletion=completion.clouds)
 ]
+TolerateOption = Annotated[
+    int, typer.Option("--tolerate", metavar="N", min=0, help="Failed probe requests to tolerate in each step.")
+]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print one JSON document; progress goes to standard error.")]
 
 ConnectionsOption = Annotated[

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption
+from fournines.cli.options import CloudOption, JsonOption, TolerateOption
 
 if TYPE_CHECKING:
     from fournines.ops.update.pending import Pending, Update
@@ -26,9 +26,7 @@ def update(
     batch: Annotated[
         int | None, typer.Option(metavar="N", min=1, help="At most this many compute hosts at once [default: a tenth].")
     ] = None,
-    tolerate: Annotated[
-        int, typer.Option(metavar="N", min=0, help="Failed probe requests to tolerate for each host or batch.")
-    ] = 0,
+    tolerate: TolerateOption = 0,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -62,17 +60,21 @@ def update(
     typer.echo(json.dumps(data) if as_json else summary(done, requests))
 
 
-def listing(found: Mapping[str, Pending]) -> str:
+def packages(found: Mapping[str, Sequence[Update]]) -> list[str]:
     """Each update once, under the hosts that share it."""
     hosts: dict[Update, list[str]] = {}
     for name, each in found.items():
-        for one in each.packages:
+        for one in each:
             hosts.setdefault(one, []).append(name)
     groups: dict[str, list[str]] = {}
     for one in sorted(hosts, key=lambda one: (not one.security, one.name)):
         line = f"  {one.name} {one.installed or '(new)'} -> {one.version}{' (security)' * one.security}"
         groups.setdefault(", ".join(hosts[one]), []).append(line)
-    lines = [line for names, own in groups.items() for line in (textwrap.fill(f"{names}:", 80), *own)]
+    return [line for names, own in groups.items() for line in (textwrap.fill(f"{names}:", 80), *own)]
+
+
+def listing(found: Mapping[str, Pending]) -> str:
+    lines = packages({name: each.packages for name, each in found.items()})
     notes = {
         "Pending reboots": [name for name, each in found.items() if each.reboot],
         "Unfinished updates": [name for name, each in found.items() if each.phase],
@@ -83,11 +85,12 @@ def listing(found: Mapping[str, Pending]) -> str:
 
 
 def summary(done: Sequence[Updated], requests: Mapping[str, int]) -> str:
+    from fournines.ops import guard
+
     def line(each: Updated) -> str:
         how = "rebooted" if each.rebooted else f"units restarted: {len(each.restarted)}"
         return f"{each.host}: packages: {each.packages}, {'drained, ' * each.drained}{how} ({each.seconds:.0f} s)"
 
     if not done:
         return "Nothing to update."
-    probed = f"Probes: {sum(requests.values())} requests, {requests['error']} failed, {requests['slow']} timed out."
-    return "\n".join([*map(line, done), probed])
+    return "\n".join([*map(line, done), guard.summary(requests)])

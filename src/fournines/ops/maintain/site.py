@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from typing import IO, TypeVar
+from typing import IO, Any, Literal, TypeVar
 
 from fournines.clients.verify.client import Client, clients, failures
 from fournines.deploy.inspect import HostView, inspect
-from fournines.deploy.transport import get_host
-from fournines.errors import NinesError, WaitError
+from fournines.deploy.transport import call, get_host
+from fournines.errors import HostError, NinesError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet, run
 from fournines.hosts.streams import stream
@@ -71,6 +72,21 @@ class Site:
         stream(
             target, command, stdin=stdin, stdout=stdout, progress=progress, timeout=timeout, code=code, remedy=remedy
         )
+
+    def call(self, stage: str, host: str, request: dict[str, Any], timeout: float, awaits: str = "") -> dict[str, Any]:
+        """An operation of the host's agent, with progress. Raises HostError."""
+
+        def progress(text: str, seconds: float) -> None:
+            self.observer(Event("wait", stage, awaits or text, host, seconds))
+
+        return call(get_host(self.fleet, host), request, timeout=timeout, progress=progress)
+
+    def end_uptime(self, host: str, how: Literal["reboot", "poweroff"]) -> None:
+        """Begin a graceful reboot or shutdown. No error if a killed run has already begun it."""
+        # Delayed, so that the command returns first.
+        argv = ("systemd-run", "--quiet", "--on-active=1", "--timer-property=AccuracySec=100ms", "systemctl", how)
+        with contextlib.suppress(HostError):
+            self.run(host, Command(awaits="", argv=argv, timeout=60))
 
     def note(self, stage: str, text: str, host: str | None = None) -> None:
         self.observer(Event("note", stage, text, host=host))

@@ -12,12 +12,10 @@ import time
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
 
 from fournines.deploy.apply import WRITE_TIMEOUT
 from fournines.deploy.gather import desired_state
 from fournines.deploy.rollout import RESTART_GATE_S
-from fournines.deploy.transport import call, get_host
 from fournines.errors import HostError, WaitError
 from fournines.events import Event
 from fournines.hosts import Power
@@ -84,16 +82,16 @@ class HostUpdate:
 
     def _await(self, host: str, check: Check) -> str | None:
         request = {"op": "wait", "check": check.as_data(), "bound": RESTART_GATE_S}
-        response = self._call(host, request, 2 * RESTART_GATE_S, check.awaits)
+        response = self.site.call(STAGE, host, request, 2 * RESTART_GATE_S, check.awaits)
         return None if response["ok"] else " ".join(str(response["seen"]).split())[:300]
 
     def upgrade(self) -> None:
         """Debian's maintainer scripts edit some of the cloud's files, so those are written again."""
         began = time.monotonic()
         self.site.observer(Event("start", STAGE, "installing", self.host))
-        self._call(self.host, {"op": "upgrade"}, WRITE_TIMEOUT)
+        self.site.call(STAGE, self.host, {"op": "upgrade"}, WRITE_TIMEOUT)
         resources = desired_state(self.stages)[self.host].data()
-        self._call(self.host, {"op": "write", "resources": resources}, WRITE_TIMEOUT)
+        self.site.call(STAGE, self.host, {"op": "write", "resources": resources}, WRITE_TIMEOUT)
         self.completed("upgraded")
         self.site.observer(Event("done", STAGE, "installed", self.host, time.monotonic() - began))
 
@@ -114,17 +112,7 @@ class HostUpdate:
     def _reboot(self, boot: str) -> None:
         began = time.monotonic()
         self.site.observer(Event("start", STAGE, "rebooting", self.host))
-        # Delayed, so that the command returns first. It fails if a killed run has already begun the shutdown.
-        reboot = (
-            "systemd-run",
-            "--quiet",
-            "--on-active=1",
-            "--timer-property=AccuracySec=100ms",
-            "systemctl",
-            "reboot",
-        )
-        with contextlib.suppress(HostError):
-            self.site.run(self.host, Command(awaits="", argv=reboot, timeout=60))
+        self.site.end_uptime(self.host, "reboot")
         self.await_boot(after=boot)
         self.site.observer(Event("done", STAGE, "rebooted", self.host, time.monotonic() - began))
 
@@ -144,9 +132,3 @@ class HostUpdate:
             if isinstance(host := self.site.fleet[self.host], Power) and host.power() == "off":
                 host.power_on()
         return f"{self.host} to boot"
-
-    def _call(self, host: str, request: dict[str, Any], timeout: float, awaits: str = "") -> dict[str, Any]:
-        def progress(text: str, seconds: float) -> None:
-            self.site.observer(Event("wait", STAGE, awaits or text, self.host, seconds))
-
-        return call(get_host(self.site.fleet, host), request, timeout=timeout, progress=progress)

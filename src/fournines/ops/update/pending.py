@@ -88,11 +88,12 @@ def remarks_of(said: Mapping[str, Mapping[str, Any]]) -> list[Remark]:
 
     packages = some(sorted({name for each in said.values() for name in each.get("security", ())}))
     lines = (
-        (having("security"), f"security updates of {packages}", "UPDATES-SECURITY"),
-        (having("reboot"), "a reboot is pending", "UPDATES-REBOOT"),
-        (having("phase"), "an update has not finished", "UPDATE-UNFINISHED"),
+        (having("security"), f"security updates of {packages}: nines update", "UPDATES-SECURITY"),
+        (having("reboot"), "a reboot is pending: nines update", "UPDATES-REBOOT"),
+        (having("phase"), "an update has not finished: nines update", "UPDATE-UNFINISHED"),
+        (having("upgrade"), "an upgrade has not finished: nines upgrade", "UPGRADE-UNFINISHED"),
     )
-    return [Remark(f"{hosts}: {text}: nines update", code=code) for hosts, text, code in lines if hosts]
+    return [Remark(f"{hosts}: {text}", code=code) for hosts, text, code in lines if hosts]
 
 
 def some(names: Sequence[str]) -> str:

@@ -14,24 +14,18 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.deploy import stages as deploy
-from fournines.deploy.gather import look
 from fournines.deploy.transport import run_parallel
-from fournines.errors import NinesError, WaitError
+from fournines.errors import NinesError
 from fournines.events import Event
-from fournines.model.steps import Stage
-from fournines.ops import status
+from fournines.ops.guard import guarded, require_applied
 from fournines.ops.maintain import compute, in_maintenance
 from fournines.ops.maintain.run import enter, leave
 from fournines.ops.maintain.site import Site, api_read
-from fournines.ops.update.guard import Guard, guarded
 from fournines.ops.update.host import STAGE, HostUpdate
 from fournines.ops.update.order import Room, batch, order
 from fournines.ops.update.pending import Pending, pending, refuse_new_releases, some
 from fournines.parallel import parallel
 from fournines.state import State, write_private
-
-SETTLE_S = 300.0
-"""How long the status and the probes may stay worse than before, after a host has returned."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,26 +72,18 @@ def update(
         return done, {}
     unfinished = [name for name, each in waiting.items() if each.phase]
     if not unfinished:
-        _require_applied(stages, site)
-    known = _problems(site, state)
-    with guarded(site.cloud, state) as guard:
+        require_applied(site, stages)
+    with guarded(site, state, limits.errors) as guard:
         while waiting:
             names = unfinished or _next(site, [*waiting], done, limits)
             write_private(working, json.dumps(names))
             done += _update(site, [HostUpdate(site, stages, name) for name in names], waiting)
             waiting, unfinished = {name: each for name, each in waiting.items() if name not in names}, []
             write_private(working, "[]")
-            known = _judge(site, state, guard, known, names, limits)
+            guard.judge(some(names))
         converge()
         working.unlink()
-        return done, guard.counts()
-
-
-def _require_applied(stages: tuple[Stage, ...], site: Site) -> None:
-    states = look(stages, site.fleet)
-    if differing := [name for name, each in states.items() if not all(one.is_unit_action for one in each.changes)]:
-        message = f"the cloud file has changes that are not applied to {some(differing)}"
-        raise NinesError(message, "see nines plan, and run nines apply first", code="UPDATE-NOT-APPLIED")
+        return done, guard.probes.counts()
 
 
 def _next(site: Site, waiting: Sequence[str], done: Sequence[Updated], limits: Limits) -> list[str]:
@@ -157,32 +143,3 @@ def _update(site: Site, hosts: Sequence[HostUpdate], waiting: Mapping[str, Pendi
         each.completed("done")
     seconds = time.monotonic() - began
     return [Updated(name, len(waiting[name].packages), name in drained, *results[name], seconds) for name in names]
-
-
-def _problems(site: Site, state: State) -> dict[str, str]:
-    """Code -> text of the problems in `nines status`, apart from BMCs."""
-    lines = status.of(site.cloud, state, {}, site.look())["lines"]
-    return {line["code"]: line["text"] for line in lines if line["problem"]}
-
-
-def _judge(
-    site: Site, state: State, guard: Guard, known: Mapping[str, str], names: Sequence[str], limits: Limits
-) -> dict[str, str]:
-    """Returns the current problems. Raises NinesError if the cloud is worse than before these hosts."""
-    now: dict[str, str] = {}
-
-    def worse() -> str:
-        nonlocal now
-        now = _problems(site, state)
-        new = [text for code, text in now.items() if code not in known]
-        return "; ".join([*new, *(f"the probe {name} fails" for name in guard.failing())])
-
-    remedy = "find the cause with nines status and nines logs; nines update then continues with the next host"
-    try:
-        site.wait(STAGE, SETTLE_S, lambda: (found := worse()) and f"the end of: {found}", remedy)
-    except WaitError:
-        raise NinesError(f"stopped after {some(names)}: {worse()}", remedy, code="UPDATE-STOPPED") from None
-    if len(errors := guard.new_errors()) > limits.errors:
-        message = f"stopped after {some(names)}: {len(errors)} probe requests failed ({some(sorted({*errors}))})"
-        raise NinesError(message, f"{remedy}, and --tolerate allows some", code="UPDATE-STOPPED")
-    return now

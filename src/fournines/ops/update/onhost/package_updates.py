@@ -1,10 +1,13 @@
 """Finds this host's pending updates, and the units that use their files. Prints JSON.
 
-package_updates.py brief      {security, reboot, phase}, from the package lists as they are; cached
+package_updates.py brief      {security, reboot, phase, upgrade}, from the package lists as they are; cached
 package_updates.py list       refresh the lists; {packages: [{name, installed, version, security}], reboot, phase}
 package_updates.py prepare    download the updates, record the units that use them, and print `stale`
 package_updates.py stale      {units: those that need a restart, reboot, boot, phase}
 package_updates.py phase P    record how far the update has come; `done` removes the record
+package_updates.py release list|pending|download NAME/SUITE...
+                              the `packages` that installing these would change, after refreshing the lists (list) or
+                              downloading them
 """
 
 import contextlib
@@ -19,6 +22,8 @@ from typing import Any
 
 ROOT = os.environ.get("NINES_ROOT", "")
 RECORD = Path(f"{ROOT}/var/lib/fournines/update.json")
+UPGRADE_MARKS = "/var/lib/fournines/upgrade"
+"""A file for each thing that an upgrade to another release still has to do here."""
 CACHE = Path(f"{ROOT}/run/fournines-updates.json")
 UPGRADE = ("upgrade", "--with-new-pkgs", "--no-install-recommends")
 """New packages, since a new kernel is one. It never removes any."""
@@ -141,6 +146,18 @@ def listing() -> "dict[str, Any]":
     return {"packages": pending(), "reboot": needs_reboot(), "phase": phase()}
 
 
+def release(what: str, *packages: str) -> "list[dict[str, Any]] | None":
+    """None: an installation was interrupted, and apt cannot plan."""
+    install = ("install", "--no-install-recommends", "--no-remove", "--", *packages)
+    if what == "list":
+        program("apt-get", "-q", "--error-on=any", "update")
+    if program("dpkg", "--audit").strip():
+        return None
+    if (found := parse(program("apt-get", "-s", *install))) and what == "download":
+        program("apt-get", "-qy", "-o", "DPkg::Lock::Timeout=1200", "--download-only", *install)
+    return found
+
+
 def brief() -> "dict[str, Any]":
     """apt needs a second or more to plan, so its result is reused until the lists or the packages change."""
     key = [os.stat(f"{ROOT}/var/lib/{path}").st_mtime_ns for path in ("dpkg/status", "apt/lists")]
@@ -151,9 +168,11 @@ def brief() -> "dict[str, Any]":
         cached = {"key": key, "security": [each["name"] for each in pending() if each["security"]]}
         with contextlib.suppress(OSError):
             CACHE.write_text(json.dumps(cached))
-    return {"security": cached["security"], "reboot": needs_reboot(), "phase": phase()}
+    upgrade = sorted(path.name for path in Path(f"{ROOT}{UPGRADE_MARKS}").glob("*"))
+    return {"security": cached["security"], "reboot": needs_reboot(), "phase": phase(), "upgrade": upgrade}
 
 
 if __name__ == "__main__":
     verbs: "dict[str, Any]" = {"brief": brief, "list": listing, "prepare": prepare, "stale": stale, "phase": set_phase}
+    verbs["release"] = release
     print(json.dumps(verbs[sys.argv[1]](*sys.argv[2:])))
