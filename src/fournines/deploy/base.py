@@ -25,7 +25,11 @@ _NTP = (
     "set site.ntp in the cloud file to NTP servers that the hosts reach on UDP port 123, or fix the host's NTP client"
 )
 _BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
-_IN_BUNDLE = f"import sys; sys.exit(sys.stdin.read().strip() not in open({_BUNDLE!r}).read())"
+_IN_BUNDLE = f"""import os, sys
+wanted, own, bundle = sys.stdin.read(), sys.argv[1], {_BUNDLE!r}
+outdated = os.path.getmtime(bundle) < os.path.getmtime(own)
+sys.exit(outdated or open(own).read() != wanted or wanted.strip() not in open(bundle).read())"""
+"""The times show a CA that was removed from the cloud's file, and is still in the bundle."""
 
 
 def stage(cloud: Cloud, vault: Vault) -> Stage:
@@ -67,7 +71,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
             for host in cloud.hosts
         ),
         steps=(
-            *(_trust_step(host.name, certificate) for host in cloud.hosts),
+            *(_trust_step(host.name, authority_file(cloud), certificate) for host in cloud.hosts),
             *(firewall.loaded(cloud, host) for host in cloud.hosts),
             *(_clock_step(cloud, host) for host in own_clock),
             *(_connectivity_steps(cloud) if cloud.profile.operator_hosts else ()),
@@ -137,21 +141,21 @@ def hosts_file(cloud: Cloud) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _trust_step(host: str, certificate: str) -> Step:
+def _trust_step(host: str, path: str, certificate: str) -> Step:
     """Rebuild the system CA bundle. The check reads the bundle itself, so it also detects a replaced CA."""
     return Step(
         name="trust the cloud's certificate authority",
         host=host,
         done=Command(
             awaits=f"the cloud's CA to be in {_BUNDLE}",
-            argv=("python3", "-ISc", _IN_BUNDLE),
+            argv=("python3", "-ISc", _IN_BUNDLE, path),
             stdin=certificate,
         ),
         run=Command(
             awaits="the CA bundle to be built",
             # update-ca-certificates refreshes hash links only for new names, so a replaced CA needs `openssl rehash`.
             # `--fresh` would also work, but takes 2.1 s of CPU instead of 1.2 s.
-            argv=("sh", "-c", "update-ca-certificates && openssl rehash /etc/ssl/certs"),
+            argv=("sh", "-c", 'touch "$0" && update-ca-certificates && openssl rehash /etc/ssl/certs', path),
             timeout=120,
         ),
         bound=5,

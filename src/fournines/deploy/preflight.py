@@ -92,12 +92,12 @@ def raise_if_any(errors: list[NinesError]) -> None:
 
 
 def _built_elsewhere(states: Mapping[str, HostState]) -> list[NinesError]:
-    """Hosts that trust a different CA under this cloud's name. nines never replaces a CA."""
+    """Hosts that trust a different CA under this cloud's name. A rotation only adds a CA, or only removes one."""
     errors: list[NinesError] = []
     for host, state in states.items():
         for change in state.changes:
-            # A context line in the diff means that the host already has a certificate there.
-            if not change.subject.startswith(CA_FILE_PREFIX) or " -----BEGIN CERTIFICATE" not in change.diff:
+            signs = {*re.findall(r"^([+-])[A-Za-z0-9+/=]{64}$", change.diff, re.M)}
+            if not change.subject.startswith(CA_FILE_PREFIX) or signs != {"+", "-"}:
                 continue
             cloud = change.subject.removeprefix(CA_FILE_PREFIX).removesuffix(".crt")
             errors.append(
@@ -227,7 +227,8 @@ def mixed_versions(stages: Iterable[Stage], installed: Mapping[str, Mapping[str,
                 HostError(
                     host,
                     f"{stage.name}: mixed package versions: {_first_three(details)}",
-                    f"use one version on all hosts: apt-get install {same} on {host}, or upgrade the others too",
+                    f"use one version on all hosts: apt-get install {same} on {host}, or upgrade the others too; "
+                    "after an interrupted nines upgrade, run that again",
                     code="PREFLIGHT-MIXED-VERSIONS",
                 )
             )

@@ -6,10 +6,10 @@ from collections.abc import Collection, Iterable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 
-from fournines.deploy import base, firewall
+from fournines.deploy import base, firewall, package_source
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
-from fournines.model.resources import File, Leftovers, Package, Resource, Unit
+from fournines.model.resources import File, Leftovers, Resource, Unit
 from fournines.model.steps import DEFAULT_STEP_BOUND, HostPart, Stage, Step
 from fournines.services import Service, catalogue, overrides
 from fournines.services.tls import authority_file
@@ -135,7 +135,9 @@ def _with_bound(cloud: Cloud, step: Step) -> Step:
 
 
 def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
-    resources: list[Resource] = [Package(name=name) for name in (*service.packages, *service.extra_packages(cloud))]
+    resources: list[Resource] = [
+        package_source.package(cloud, name) for name in (*service.packages, *service.extra_packages(cloud))
+    ]
     resources += [Unit(name=name, masked=True, enabled=None, running=None) for name in service.masked]
     resources += overrides.applied(cloud, service, host, service.resources(cloud, host, vault))
     return HostPart(

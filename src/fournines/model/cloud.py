@@ -348,7 +348,9 @@ class Cloud:
 
     def named_files(self) -> list[str]:
         """All the operator's files that a deployment reads, except the SSH key, as the cloud file writes them."""
-        return self._files(("file", "password_file", "key_file", "ca_file", "recipients_file"))
+        named = self._files(("file", "password_file", "key_file", "ca_file", "recipients_file"))
+        release = self.package_source.openstack
+        return [*named, release.key_file] if release and release.key_file else named
 
     def _files(self, keys: Collection[str]) -> list[str]:
         named = [host.bmc.password_file for host in self.hosts if host.bmc]

@@ -33,7 +33,7 @@ class Complaint(NamedTuple):
 class Offer(Protocol):
     """The part of a service that the model uses; `fournines.services.Service` implements it.
 
-    Optional are its members `per_host`, `config_format` and `objections`.
+    Optional are its members `per_host`, `config_format`, `objections` and `upgrade`.
     """
 
     name: ClassVar[str]
@@ -222,6 +222,7 @@ def check_cloud(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Proble
     """Every problem that the services find in the resolved cloud."""
     yield from _check_tie_breakers(root, cloud)
     yield from _check_host_entries(root, cloud)
+    yield from _check_release(root, cloud, offers)
     for name, placement in cloud.services.items():
         for loc, message in offers[name].complaints(cloud):
             yield Problem(place(root, loc, key=True), message, code="FILE-SERVICE-CONFIG")
@@ -230,6 +231,18 @@ def check_cloud(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Proble
             for each in objections:
                 message = f"{'.'.join(each.loc)}: {each.text}"
                 yield Problem(place(root, each.loc, key=True), message, each.word, each.known, code=each.code)
+
+
+def _check_release(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Problem]:
+    if (release := cloud.package_source.openstack) is None:
+        return
+    if cloud.provider == "lab":
+        message = "site.openstack: a lab's hosts have no apt sources of their own; remove it"
+        yield Problem(place(root, ("site", "openstack"), key=True), message, code="FILE-MISPLACED-KEY")
+    known = [name for name in cloud.services if getattr(offers[name], "upgrade", None)]
+    for name in (name for name in release.services if name not in known):
+        message = f"site.openstack.services: {show(name)} is not an OpenStack project of this cloud"
+        yield Problem(place(root, ("site", "openstack", "services")), message, name, known, code="FILE-UNKNOWN-NAME")
 
 
 def _check_host_entries(root: Document, cloud: Cloud) -> Iterator[Problem]:

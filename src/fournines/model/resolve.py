@@ -23,7 +23,7 @@ from fournines.model.offers import (
 from fournines.model.placement import place_services
 from fournines.model.ports import Port
 from fournines.model.profile import profile_of
-from fournines.model.site import PackageSource
+from fournines.model.site import PackageSource, Release
 from fournines.model.spec import Host as HostSpec
 from fournines.model.spec import Spec, load_spec
 from fournines.model.spec.document import Mapping as Document
@@ -66,6 +66,7 @@ def resolve(spec: Spec, offers: Offers) -> Cloud:
     hosts = tuple(
         _host(spec, name, index, networks["management"].gateway) for index, name in enumerate(spec.hosts, start=1)
     )
+    release = Release(**spec.site.openstack.model_dump()) if spec.site.openstack else None
     return Cloud(
         name=spec.name,
         region=spec.region,
@@ -83,7 +84,7 @@ def resolve(spec: Spec, offers: Offers) -> Cloud:
         open_ports=_open_ports(spec),
         public=_public(spec),
         ntp=spec.site.ntp,
-        package_source=PackageSource(spec.site.proxy, spec.site.mirror, spec.site.security_mirror),
+        package_source=PackageSource(spec.site.proxy, spec.site.mirror, spec.site.security_mirror, release),
         public_vips=resolve_networks.public_vips(spec),
         physical_networks=resolve_networks.physical_networks(spec),
         provider_networks=resolve_networks.provider_networks(spec),

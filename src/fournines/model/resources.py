@@ -30,6 +30,8 @@ class Package(Resource):
 
     kind = "package"
     name: str
+    suite: str = ""
+    """The apt suite that it is installed from if it is missing, if not the host's own."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -42,6 +42,17 @@ class Bmc:
 
 
 @dataclass(frozen=True, slots=True)
+class Release:
+    """An apt suite with a later OpenStack release."""
+
+    suite: str
+    services: tuple[str, ...]
+    """Empty: all."""
+    mirror: str | None
+    key_file: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class PackageSource:
     """Where the hosts get Debian packages. A field is None if the hosts' own configuration applies."""
 
@@ -49,6 +60,7 @@ class PackageSource:
     """May contain a password."""
     mirror: str | None = None
     security_mirror: str | None = None
+    openstack: Release | None = None
 
     def sources(self, suite: str) -> list[str]:
         """The lines of a sources.list for that Debian release. Debian's own servers stand in for a missing mirror."""

@@ -85,7 +85,7 @@ def check(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> tuple[di
         expires_with_ca = name != "ca" and "ca" in issued and end == issued["ca"].not_valid_after_utc
         if left is not None and left < WARN and not expires_with_ca:
             when = f"expires in {left} days" if left >= 0 else "has expired"
-            remedy = "it needs a new vault" if name == "ca" else "nines certs rotate"
+            remedy = "nines secrets rotate ca" if name == "ca" else "nines certs rotate"
             line = f"certificate {name} {when}: {remedy}"
             problems.append(Remark(line, trouble=True, code="CERT-CA-EXPIRING" if name == "ca" else "CERT-EXPIRING"))
         found[name] = {

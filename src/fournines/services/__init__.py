@@ -87,6 +87,23 @@ class Trial:
     """Seconds for which an isolated member may still accept the write, until its failure detection expires."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Upgrade:
+    """How an OpenStack project goes to a later release; see `ops/upgrade/`. The commands are for the shell of the
+    service's Unix user. Its schema migration is that of its `database`."""
+
+    packages: tuple[str, ...]
+    """Prefixes of the names of the project's own packages, whichever service installs them."""
+    check: str | None = None
+    """The upgrade check. Exit status 1 is only a warning."""
+    expand: str | None = None
+    """The part of the schema migration that the previous release tolerates. The rest then follows the last host."""
+    together: tuple[str, ...] = ()
+    """RPC servers that reject messages of a later release. Old ones stop before the first new API starts."""
+    online: str | None = None
+    """The online data migrations, which must be complete before and after."""
+
+
 class Service(ABC):
     """One component of the cloud, such as Galera or Keystone. A member is its copy on one host.
 
@@ -147,6 +164,8 @@ class Service(ABC):
     """The oslo.config namespaces of its configuration files, its own first; see `File.oslo`."""
     packages: ClassVar[tuple[str, ...]]
     """Debian packages."""
+    upgrade: ClassVar[Upgrade | None] = None
+    """The release upgrade of the project whose database this service has."""
     masked: ClassVar[tuple[str, ...]] = ()
     """Units of those packages that must be masked."""
     moved: ClassVar[tuple[str, ...]] = ()

@@ -381,3 +381,9 @@ def test_a_socket_that_systemd_holds_belongs_to_its_service() -> None:
     argv = ["unshare", "--pid", "--fork", "--mount-proc", sys.executable, "-c", SHARED_WITH_PID_1]
     server, holder = subprocess.run(argv, check=True, capture_output=True, text=True).stdout.split()
     assert server == holder != "1"
+
+
+def test_a_rotation_may_add_and_remove_a_ca(cloud: Cloud, tmp_path: Path) -> None:
+    old, new = (Vault(tmp_path / name).ca() for name in ("old", "new"))
+    for trusted in (old, old + new, new):
+        assert cloud.apply(cloud.stage(*DB, File(path=f"{CA_FILE_PREFIX}lab.crt", content=trusted)))

@@ -44,14 +44,15 @@ def versions(names: list[str]) -> dict[str, str]:
 
 
 def install(machine: Machine, wanted: dict[str, str], channel: Channel) -> None:
-    """Install packages (name -> service) without starting daemons, and finish any interrupted installation."""
+    """Install packages (NAME[/SUITE] -> service) without starting daemons; finish any interrupted installation."""
     _without_starts(machine, channel, lambda: _install(machine, wanted))
 
 
 def upgrade(machine: Machine, request: Data, channel: Channel) -> Data:
-    """The `upgrade` operation: install all updates in the current package lists, without restarting daemons."""
+    """The `upgrade` operation: install `packages` (NAME/SUITE), or else all updates, from the current package lists.
+    It restarts no daemon."""
     with machine.lock("write", channel, INSTALL_TIMEOUT, lambda: progress(machine)):
-        _without_starts(machine, channel, lambda: _upgrade(machine))
+        _without_starts(machine, channel, lambda: _upgrade(machine, request.get("packages", [])))
     return {}
 
 
@@ -88,10 +89,11 @@ def _fix_broken(machine: Machine) -> None:
         _logged(machine, [*_INSTALL, "--fix-broken", "--no-remove", "--"])
 
 
-def _upgrade(machine: Machine) -> None:
+def _upgrade(machine: Machine, packages: list[str]) -> None:
     _configure_unpacked()
     _fix_broken(machine)
-    result = _logged(machine, [*_APT, "-o", "Dpkg::Use-Pty=0", "upgrade", "--with-new-pkgs", "--no-install-recommends"])
+    everything = [*_APT, "-o", "Dpkg::Use-Pty=0", "upgrade", "--with-new-pkgs", "--no-install-recommends"]
+    result = _logged(machine, [*_INSTALL, "--no-remove", "--", *packages] if packages else everything)
     if result.exit != 0:
         raise apt_output.failure(result.out or f"timed out after {INSTALL_TIMEOUT:g} s", {}, LOG)
 

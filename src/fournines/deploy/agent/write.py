@@ -38,7 +38,9 @@ def write_locked(machine: Machine, resources: list[Data], channel: Channel) -> D
         elif change["action"] == "unmask":
             machine.remove("{}/{}".format(UNITS, change["subject"]))
     packages = [resources[int(change["index"])] for change in did if change["kind"] == "package"]
-    missing: dict[str, str] = {package["name"]: package.get("service", "") for package in packages}
+    missing: dict[str, str] = {
+        "/".join(filter(None, (each["name"], each.get("suite")))): each.get("service", "") for each in packages
+    }
     interrupted = any(change["index"] is None and change["subject"] == POLICY for change in did)
     if missing or interrupted:
         for change in did:

@@ -119,6 +119,9 @@ def extend(
         network.ensure_fabric(names, *wiring.networks_of(cloud))
     for host, machine, _ in on:
         _update_nics(machine, _nics(cloud, names, host), observer)
+    if bmc.running(state):
+        # Its certificate may be due, or of a CA that is being retired.
+        bmc.ensure(state, _endpoints(cloud))
     added_packages.supply(state, packages, observer, skip, cloud.package_source)
 
 

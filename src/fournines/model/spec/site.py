@@ -39,6 +39,19 @@ def _mirror(url: str) -> str:
     return _url(url, rf"https?://{_SERVER}(?:/[A-Za-z0-9._~%+/:-]*)?", problem)
 
 
+class OpenStackSource(Model):
+    """An apt suite with a later OpenStack release, for `nines upgrade` and for new hosts."""
+
+    suite: Annotated[str, Field(pattern=r"^[a-z][a-z0-9.-]*$")]
+    """Such as forky. Only the services' own packages come from it, and the libraries that they require."""
+    services: Annotated[tuple[str, ...], AfterValidator(unique)] = ()
+    """The services that take their packages from it. By default all of OpenStack."""
+    mirror: Annotated[str, AfterValidator(_mirror)] | None = None
+    """URL of the repository. By default the Debian mirror."""
+    key_file: str | None = None
+    """The repository's ASCII-armored public key, if Debian does not sign it."""
+
+
 class Site(Model):
     """Site infrastructure that the hosts use."""
 
@@ -53,6 +66,8 @@ class Site(Model):
     """URL of a Debian mirror, which replaces the hosts' own apt sources."""
     security_mirror: Annotated[str, AfterValidator(_mirror)] | None = None
     """URL of a mirror of debian-security. Requires `mirror`. By default security.debian.org."""
+    openstack: OpenStackSource | None = None
+    """Where a later OpenStack release comes from. Only for real hosts."""
 
     @field_validator("security_mirror")
     @classmethod

@@ -7,7 +7,6 @@ import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.ops.maintain.site import Site
 from fournines.ops.restore.guests import Domain
@@ -111,12 +110,12 @@ def find(site: Site, domains: Sequence[Domain]) -> list[Difference]:
 def _rbd_images(site: Site, service: str, pools: Mapping[str, str], prefix: str = "") -> Iterable[tuple[str, str]]:
     """(ID, place) of the images in these pools, each listed with its Ceph user."""
     for pool, user in pools.items():
-        command = Command(awaits="", argv=_rbd_ls(site.cloud, pool, user), timeout=300)
+        command = Command(awaits="", argv=_rbd_ls(site, pool, user), timeout=300)
         for name in json.loads(site.run(site.cloud.services[service].hosts[0].name, command)):
             if found := re.fullmatch(f"{prefix}({_UUID})", name):
                 yield found[1], f"in the pool {pool}"
 
 
-def _rbd_ls(cloud: Cloud, pool: str, user: str) -> tuple[str, ...]:
-    login = (f"--id={ceph.user_name(cloud, user)}", f"--keyring={ceph.keyring_path(user)}")
+def _rbd_ls(site: Site, pool: str, user: str) -> tuple[str, ...]:
+    login = (f"--id={ceph.login(site.cloud, site.vault, user)}", f"--keyring={ceph.keyring_of(site.vault, user)}")
     return ("rbd", *login, "ls", "--format=json", f"--pool={pool}")

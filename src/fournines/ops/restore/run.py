@@ -119,7 +119,8 @@ def _shell(site: Site, host: str, script: str, *words: str) -> str:
     return site.run(host, Command(awaits="", argv=("sh", "-c", script, "sh", *words), timeout=600))
 
 
-def _lock_accounts(site: Site, hosts: Sequence[str], users: Sequence[str], how: str) -> None:
+def _lock_accounts(site: Site, hosts: Sequence[str], services: Sequence[str], how: str) -> None:
+    users = [user for service in services for user in site.vault.generations("database").valid(service)]
     accounts = ", ".join(f"'{user}'@'%'" for user in users)
     site.run(hosts[0], database.write(f"ALTER USER IF EXISTS {accounts} ACCOUNT {how}"))
     if how == "LOCK":

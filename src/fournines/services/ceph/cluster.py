@@ -14,7 +14,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from fournines.model.cloud import Cloud, Disk, Host, Needs
-from fournines.model.resources import Directory, File, Link, Resource
+from fournines.model.resources import Absent, Directory, File, Link, Resource
 from fournines.model.steps import Command, Step
 from fournines.programs import on_host
 from fournines.services.ceph import classes, external
@@ -46,7 +46,7 @@ PROJECT_GIGABYTES = 1000
 unlimited by default, and one project that fills Ceph blocks all writes."""
 _ADMIN = "/etc/ceph/ceph.client.admin.keyring"
 _NAMES = "/etc/ceph/fournines-names.json"
-"""With an external Ceph: the names of Cinder's user and pool there, for the block probes."""
+"""For the block probes: the names of Cinder's user and pool, with an external Ceph or after a rotation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,6 +114,16 @@ def client_key(cloud: Cloud, vault: Vault, user: str) -> str:
     return external.key(external.users(cloud)[user]) if is_external(cloud) else cephx(vault, f"client.{user}")
 
 
+def login(cloud: Cloud, vault: Vault, user: str) -> str:
+    """The name with which one of our users, such as `glance`, connects."""
+    return user_name(cloud, vault.generations("ceph").name(user))
+
+
+def keyring_of(vault: Vault, user: str) -> str:
+    """The path of the keyring for `login`."""
+    return keyring_path(vault.generations("ceph").name(user))
+
+
 def secret_uuid(vault: Vault, user: str) -> str:
     """UUID of the libvirt secret that holds the user's key on compute hosts."""
     return str(uuid.uuid5(uuid.UUID(fsid(vault)), f"client.{user}"))
@@ -141,14 +151,16 @@ def keyring(vault: Vault, entity: str) -> str:
 
 
 def client_files(cloud: Cloud, host: Host, vault: Vault, user: str, owner: str) -> Iterable[Resource]:
-    """ceph.conf and the user's keyring, which only the Unix user `owner` can read."""
+    """ceph.conf and a keyring for each valid generation of the user, which only the Unix user `owner` can read."""
     yield from conf_files(cloud, host, vault)
-    name = user_name(cloud, user)
-    content = ini({f"client.{name}": {"key": client_key(cloud, vault, user)}})
-    yield File(path=keyring_path(user), content=content, owner=owner, group=owner, mode=0o600, secret=True)
-    if user == "cinder" and is_external(cloud):
+    generations, name = vault.generations("ceph"), login(cloud, vault, user)
+    for each in generations.valid(user):
+        content = ini({f"client.{user_name(cloud, each)}": {"key": client_key(cloud, vault, each)}})
+        yield File(path=keyring_path(each), content=content, owner=owner, group=owner, mode=0o600, secret=True)
+    yield from (Absent(path=keyring_path(each)) for each in generations.invalid(user))
+    if user == "cinder" and (is_external(cloud) or name != user):
         yield File(path=_NAMES, content=json.dumps({"user": name, "pool": pool_name(cloud, "volumes")}) + "\n")
-        if name != user:
+        if is_external(cloud) and name != user:
             # os-brick, which attaches a volume for a backup, looks only here.
             yield Link(path=keyring_path(name), target=keyring_path(user))
 
@@ -361,11 +373,16 @@ def provide(
     capabilities by daemon type."""
     if is_external(cloud):
         return external.access_step(cloud, service, [entity.removeprefix("client.") for entity in users])
-    chosen, pools = options(cloud), tuple(pools)
+    chosen, pools, generations = options(cloud), tuple(pools), vault.generations("ceph")
+    clients = [entity.removeprefix("client.") for entity in users if entity.startswith("client.")]
+    valid = {entity: caps for entity, caps in users.items() if not entity.startswith("client.")}
+    valid |= {f"client.{name}": users[f"client.{user}"] for user in clients for name in generations.valid(user)}
+    retired = [f"client.{name}" for user in clients for name in generations.invalid(user)]
     wanted = {
+        **({"retired": retired} if retired else {}),
         # From this release on RBD uses clone format 2, which lets an image or snapshot be deleted while it has clones.
         **({"min_client": "mimic"} if any(pool.application == "rbd" for pool in pools) else {}),
-        "users": {entity: {"key": cephx(vault, entity), "caps": dict(caps)} for entity, caps in users.items()},
+        "users": {entity: {"key": cephx(vault, entity), "caps": dict(caps)} for entity, caps in valid.items()},
         "rule": [rule_name(chosen.failure_domain, None), chosen.failure_domain],
         "pools": classes.wanted_pools(cloud, pools),
     }

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable
+from typing import Literal
 
 from fournines.model.cloud import Cloud, Host, Needs, Spread
 from fournines.model.columns import Letter
@@ -143,9 +144,8 @@ class CephOsd(Service):
         return Obstacle(
             host=mon,
             found=Command(awaits="", argv=("python3", "-c", source, "stranded", wanted, hosts), timeout=20),
-            remedy="drain it first: put it back into the cloud file and run on "
-            f"{mon}: ceph osd out $(ceph osd ls-tree HOST); remove it when nines status shows all placement groups "
-            "active+clean. If the host is dead, power it off",
+            remedy="put it back into the cloud file, and run nines decommission HOST first. If the host is dead, power "
+            "it off",
         )
 
 
@@ -208,6 +208,13 @@ def _class_changes(cloud: Cloud, vault: Vault) -> Obstacle:
         found=Command(awaits="", argv=argv, stdin=json.dumps(wanted), timeout=20),
         remedy="do that, or restore the previous device classes in the cloud file",
     )
+
+
+def evacuation(cloud: Cloud, vault: Vault, host: str, verb: Literal["misfit", "out"]) -> Command:
+    """For a monitor's host: that verb of `onhost/ceph_retire.py`, for the OSDs of one host."""
+    chosen, staying = ceph.options(cloud), (osd.id for osd in ceph.osds(cloud, vault) if osd.host.name != host)
+    words = (verb, ",".join(map(str, staying)), chosen.failure_domain, str(chosen.size))
+    return Command(awaits="", argv=("python3", "-c", on_host("ceph_retire.py"), *words), timeout=120)
 
 
 def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
-from fournines.model.resources import File, Resource, Unit
+from fournines.model.resources import Absent, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.programs import on_host
@@ -24,6 +24,7 @@ from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common.oslo import account
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
 from fournines.services.render import ini, unit
+from fournines.services.tls import authority_file
 from fournines.state import Vault
 
 PORT = 7480
@@ -82,11 +83,15 @@ class Radosgw(Service):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.client_files(cloud, host, vault, _user(host), "ceph")
         yield File(path=_CONF, content=_conf(cloud, host, vault, self._options(cloud)))
-        password = vault.password(account(self.name))
-        yield File(path=_PASSWORD, content=password, group="ceph", mode=0o640, secret=True)
+        # A file for each generation, since a running gateway reads its own again for every token.
+        logins = vault.generations("keystone")
+        for path, user in zip(logins.valid(_PASSWORD), logins.valid(self.name), strict=True):
+            yield File(path=path, content=vault.password(account(user)), group="ceph", mode=0o640, secret=True)
+        yield from (Absent(path=path) for path in logins.invalid(_PASSWORD))
         yield from drain_program()
-        yield File(path=_UNIT, content=_unit(cloud, host))
-        yield Unit(name=UNIT, reads=(_CONF, _PASSWORD, ceph.keyring_path(_user(host)), _UNIT))
+        yield File(path=_UNIT, content=_unit(cloud, host, ceph.login(cloud, vault, _user(host))))
+        secrets = (logins.name(_PASSWORD), ceph.keyring_of(vault, _user(host)))
+        yield Unit(name=UNIT, reads=(_CONF, *secrets, authority_file(cloud), _UNIT))
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
         return self._options(cloud).requests
@@ -113,7 +118,7 @@ class Radosgw(Service):
         caps = {"mon": "allow r", "mgr": "allow r", "osd": "allow rwx tag rgw *=*"}
         users = {f"client.{_user(host)}": caps for host in hosts}
         yield ceph.provide(cloud, vault, self.name, pools=pools.RADOSGW, users=users)
-        yield _zone(hosts[0])
+        yield _zone(hosts[0], ceph.login(cloud, vault, _user(hosts[0])))
         yield admin_steps.role(cloud, vault, _RESELLER)
 
     def _options(self, cloud: Cloud) -> RadosgwOptions:
@@ -127,9 +132,9 @@ def _user(host: Host) -> str:
 
 def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> str:
     """The host's ceph.conf plus the gateway's section. A separate file, because all services share ceph.conf."""
-    small = cloud.profile.small_ceph
+    small, logins = cloud.profile.small_ceph, vault.generations("keystone")
     own = {
-        "keyring": ceph.keyring_path(_user(host)),
+        "keyring": ceph.keyring_of(vault, _user(host)),
         "admin_socket": _SOCKET,
         "log_to_stderr": True,
         # Otherwise each request and each health check logs two lines.
@@ -147,8 +152,8 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         "rgw_remote_addr_param": "HTTP_X_FORWARDED_FOR",
         "rgw_keystone_url": cloud.url("keystone").removesuffix("/v3"),
         "rgw_keystone_api_version": 3,
-        "rgw_keystone_admin_user": "radosgw",
-        "rgw_keystone_admin_password_path": _PASSWORD,
+        "rgw_keystone_admin_user": logins.name("radosgw"),
+        "rgw_keystone_admin_password_path": logins.name(_PASSWORD),
         "rgw_keystone_admin_domain": "Default",
         "rgw_keystone_admin_project": "service",
         "rgw_keystone_verify_ssl": True,
@@ -166,10 +171,10 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         # Time out a stalled Keystone connection, as during a VIP failover, after this instead of 300 s.
         "rgw_curl_low_speed_time": 10,
     }
-    return f"{ceph.host_conf(cloud, host, vault)}\n{ini({f'client.{_user(host)}': own})}"
+    return f"{ceph.host_conf(cloud, host, vault)}\n{ini({f'client.{ceph.login(cloud, vault, _user(host))}': own})}"
 
 
-def _unit(cloud: Cloud, host: Host) -> str:
+def _unit(cloud: Cloud, host: Host, login: str) -> str:
     where = f"{host.management}:{PORT}"
     drain = f"/usr/bin/python3 {DRAIN}"
     return unit(
@@ -182,7 +187,7 @@ def _unit(cloud: Cloud, host: Host) -> str:
             ("ExecStartPre", f"{drain} close {where}"),
             (
                 "ExecStart",
-                f"/usr/bin/radosgw -f --cluster ceph --conf {_CONF} --name client.{_user(host)}"
+                f"/usr/bin/radosgw -f --cluster ceph --conf {_CONF} --name client.{login}"
                 " --setuser ceph --setgroup ceph",
             ),
             ("ExecStartPost", f"{drain} open {where}"),
@@ -203,10 +208,10 @@ def _unit(cloud: Cloud, host: Host) -> str:
     )
 
 
-def _zone(host: Host) -> Step:
+def _zone(host: Host, login: str) -> Step:
     """Create the default zone from one host: gateways that start concurrently might create two."""
     # No admin socket, or these tools would take over the daemon's.
-    identity = ("--conf", _CONF, "--name", f"client.{_user(host)}", "--admin_socket=")
+    identity = ("--conf", _CONF, "--name", f"client.{login}", "--admin_socket=")
     return Step(
         name="create the RGW zone",
         host=host.name,

@@ -81,8 +81,8 @@ class Etcd(Service):
         yield File(path=_MEMBER, content=_member(cloud, host))
         yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("etcd_member.py"))
-        # etcd and its clients reload their certificates for each connection.
-        yield Unit(name="etcd.service", reads=(_ENV, _UNIT))
+        # etcd and its clients reload their certificates for each connection, but etcd not the CA.
+        yield Unit(name="etcd.service", reads=(_ENV, _UNIT, authority_file(cloud)))
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         host = cloud.services[self.name].hosts[0]

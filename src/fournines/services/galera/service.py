@@ -105,7 +105,7 @@ class Galera(Service):
         yield File(path=_MEMBER_CONF, content=json.dumps({"name": host.name, "members": members}, indent=1) + "\n")
         yield File(
             path=_PROBE_CONF,
-            content=f"[client]\nhost = 127.0.0.1\nuser = {_PROBE}\npassword = {vault.password('database nines')}\n",
+            content="[client]\nhost = 127.0.0.1\nuser = {}\npassword = {}\n".format(*database.login(vault, _PROBE)),
             mode=0o600,
             secret=True,
         )
@@ -113,7 +113,7 @@ class Galera(Service):
         yield File(path=_UNIT, content=_mariadb_unit(cloud))
         yield File(path=_MEMBER_UNIT, content=_member_unit())
         yield Unit(name="galera-member.service", reads=(_MEMBER, _MEMBER_CONF, _MEMBER_UNIT))
-        yield Unit(name="mariadb.service", reads=(_CNF, _UNIT), reload_reads=(_PEM,))
+        yield Unit(name="mariadb.service", reads=(_CNF, _UNIT), reload_reads=(_PEM, authority_file(cloud)))
 
     def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
         return database.hosts(cloud) if is_external(cloud, self.name) else ()
@@ -167,18 +167,19 @@ class Galera(Service):
         if is_external(cloud, self.name):
             yield from external.steps(cloud, vault)
             return
-        yield Step(
-            name="create the database user that finds the writer",
-            host=cloud.services[self.name].hosts[0].name,
-            done=Command(
-                awaits=f"the database user {_PROBE}",
-                argv=("sh", "-c", "mariadb -N -B | grep -q 1"),
-                stdin=f"SELECT 1 FROM mysql.global_priv WHERE user = '{_PROBE}'",
-            ),
-            run=database.write(
-                f"CREATE OR REPLACE USER '{_PROBE}'@'%' IDENTIFIED BY '{vault.password('database nines')}'", secret=True
-            ),
-        )
+        for user in vault.generations("database").valid(_PROBE):
+            password = vault.password(f"database {user}")
+            yield Step(
+                name=f"create the database user {user}, which finds the writer",
+                host=cloud.services[self.name].hosts[0].name,
+                done=Command(
+                    awaits=f"the database user {user}",
+                    argv=("sh", "-c", "mariadb -N -B | grep -q 1"),
+                    stdin=f"SELECT 1 FROM mysql.global_priv WHERE user = '{user}'",
+                ),
+                run=database.write(f"CREATE OR REPLACE USER '{user}'@'%' IDENTIFIED BY '{password}'", secret=True),
+            )
+        yield from database.drop_retired(cloud, vault, _PROBE)
         yield Step(
             name="create the table for split-brain checks",
             host=cloud.services[self.name].hosts[0].name,

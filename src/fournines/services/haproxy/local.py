@@ -73,7 +73,7 @@ class HaproxyLocal(Service):
         yield File(path=_GATE, content=gate, mode=0o755)
         yield File(path=_UNIT, content=_unit())
         pem_paths = (certificate.path for certificate in certificates)
-        yield Unit(name="haproxy-local.service", reads=(_UNIT,), reload_reads=(_CFG, *pem_paths))
+        yield Unit(name="haproxy-local.service", reads=(_UNIT,), reload_reads=(_CFG, authority_file(cloud), *pem_paths))
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
         for placement, mesh in _meshes(cloud, host):

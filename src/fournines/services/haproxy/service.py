@@ -95,7 +95,9 @@ class Haproxy(Service):
         if cloud.public_vips:
             yield from public_vip.resources(cloud)
         issued = (certificate.path for certificate in self.certificates(cloud, host))
-        yield Unit(name="haproxy.service", reads=(_DROP_IN,), reload_reads=(_CFG, *issued, *by_name))
+        yield Unit(
+            name="haproxy.service", reads=(_DROP_IN,), reload_reads=(_CFG, authority_file(cloud), *issued, *by_name)
+        )
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
         names = (cloud.vip, cloud.public.name) if cloud.public and not _public_with_certificate(cloud) else (cloud.vip,)

@@ -20,7 +20,7 @@ from pydantic import Field
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.offers import Complaint
 from fournines.model.steps import Check, Step
-from fournines.services import Options
+from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common import database as _database
 from fournines.services.openstack.common import oslo as _oslo
@@ -65,6 +65,9 @@ class Masakari(OpenStack):
         package="masakari-common",
         conf=_CONF,
         migrate="masakari-manage db sync",
+    )
+    upgrade = Upgrade(
+        packages=("masakari-",), check="masakari-status upgrade check", together=("masakari-engine.service",)
     )
     log_units = ("masakari-engine.service", "masakari-api.service")
 

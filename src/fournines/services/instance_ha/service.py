@@ -25,6 +25,7 @@ from fournines.services.instance_ha.compute_agent import SECRET
 from fournines.services.openstack.common import oslo
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.render import unit
+from fournines.services.tls import authority_file
 from fournines.state import Vault
 
 _UNIT = "instance-ha.service"
@@ -86,7 +87,7 @@ class InstanceHa(Service):
             yield from ceph.client_files(cloud, host, vault, _USER, "root")
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=path, content=_unit())
-        yield Unit(name=_UNIT, enabled=False, running=None, reload_reads=(_PROGRAM, _CONF, path))
+        yield Unit(name=_UNIT, enabled=False, running=None, reload_reads=(_PROGRAM, _CONF, path, authority_file(cloud)))
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         return Command(
@@ -149,7 +150,7 @@ class InstanceHa(Service):
             "secret": vault.password(SECRET),
             "hosts": {host.name: str(host.management) for host in hosts},
             "refused": blocklist,
-            "ceph": ["ceph", "--name", f"client.{ceph.user_name(cloud, _USER)}", "--connect-timeout", "10"],
+            "ceph": ["ceph", "--name", f"client.{ceph.login(cloud, vault, _USER)}", "--connect-timeout", "10"],
             "most": options.hosts_at_a_time,
             "interval": timers.guest_check_interval,
             "timeout": timers.guest_check_timeout,

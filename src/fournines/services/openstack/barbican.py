@@ -13,7 +13,7 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.resources import File, Resource
-from fournines.services import Options
+from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
@@ -62,6 +62,7 @@ class Barbican(OpenStack):
         migrate="barbican-manage db upgrade",
         purge=f"barbican-manage db clean --min-days {RETENTION_DAYS}",
     )
+    upgrade = Upgrade(packages=("barbican-",), check="barbican-status upgrade check")
     log_units = ("barbican-api.service", "barbican-purge.service")
     jobs = ("barbican-purge.service",)
 

@@ -22,7 +22,7 @@ from fournines.model.resources import Resource, User
 from fournines.model.steps import Command, Obstacle, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said
+from fournines.services import Options, Remark, Said, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
@@ -36,9 +36,11 @@ from fournines.services.openstack.common.base import (
     Worker,
     single_process_removal,
     single_process_worker,
+    wsgi_module,
 )
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
+from fournines.services.openstack.nova import guest_keys
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
@@ -90,6 +92,9 @@ class Cinder(OpenStack):
         migrate="cinder-manage db sync",
         purge=f"cinder-manage db purge {RETENTION_DAYS}",
     )
+    upgrade = Upgrade(
+        packages=("cinder-",), check="cinder-status upgrade check", online="cinder-manage db online_data_migrations"
+    )
     log_units = tuple(f"cinder-{each}.service" for each in ("api", "scheduler", "volume", "backup", "purge"))
     jobs = ("cinder-purge.service",)
     helpers = ("cinder-backup.service",)
@@ -113,7 +118,7 @@ class Cinder(OpenStack):
         yield Api(
             unit="cinder-api",
             endpoint="cinder",
-            application="/usr/bin/cinder-wsgi",
+            application=wsgi_module("cinder.wsgi.api"),
             processes=options.processes or sizes(cloud).workers,
             threads=options.threads,
             warm_up="GET /v3/volumes/detail",
@@ -186,8 +191,9 @@ class Cinder(OpenStack):
         backend_host: oslo.Options = {} if clustered else {"backend_host": cloud.name}
         for name, rbd in cinder_backends.in_own_ceph(cloud).items():
             # Compute hosts look up the Ceph key by this UUID.
-            secret = rbd.secret_uuid or ceph.secret_uuid(vault, rbd.user)
-            backends = {**backends, name: {**backends[name], "rbd_secret_uuid": secret}}
+            secret = guest_keys.current(vault, rbd.user, rbd.secret_uuid).uuid
+            login = {"rbd_user": ceph.login(cloud, vault, rbd.user), "rbd_secret_uuid": secret}
+            backends = {**backends, name: {**backends[name], **login}}
         return {
             _CONF: {
                 "DEFAULT": {
@@ -207,7 +213,7 @@ class Cinder(OpenStack):
                     # The owner of the image-volume cache. Cinder never looks these IDs up in Keystone.
                     "cinder_internal_tenant_project_id": _CACHE_OWNER,
                     "cinder_internal_tenant_user_id": _CACHE_OWNER,
-                    **(_backup(cloud) if ceph.used(cloud) else {}),
+                    **(_backup(cloud, vault) if ceph.used(cloud) else {}),
                     **cinder_types.scheduler_options(cloud),
                     # A starting scheduler sends no heartbeat until a backend has reported or a minute has passed.
                     **({} if backends else {"scheduler_driver_init_wait_time": 1}),
@@ -234,7 +240,6 @@ class Cinder(OpenStack):
             name: {
                 **_RBD,
                 "rbd_pool": rbd.pool,
-                "rbd_user": ceph.user_name(cloud, rbd.user),
                 **(cinder_types.ONLY_ON_REQUEST if name.startswith(cinder_backends.CLASS_PREFIX) else {}),
                 **configured.get(name, {}),
             }
@@ -277,11 +282,11 @@ def _encrypted_type(cloud: Cloud, vault: Vault) -> Step:
     )
 
 
-def _backup(cloud: Cloud) -> oslo.Options:
+def _backup(cloud: Cloud, vault: Vault) -> oslo.Options:
     return {
         "backup_driver": "cinder.backup.drivers.ceph.CephBackupDriver",
         "backup_ceph_conf": ceph.CONF,
-        "backup_ceph_user": ceph.user_name(cloud, "cinder-backup"),
+        "backup_ceph_user": ceph.login(cloud, vault, "cinder-backup"),
         "backup_ceph_pool": ceph.pool_name(cloud, ceph_pools.BACKUPS.name),
     }
 

@@ -15,7 +15,7 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.resources import Directory, File, Resource
-from fournines.services import Options
+from fournines.services import Options, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack import barbican
@@ -79,6 +79,11 @@ class Glance(OpenStack):
         # Not the images table: an image ID must never be reused (OSSN-0075).
         purge=f"glance-manage db purge --age_in_days {RETENTION_DAYS} --max_rows=-1",
     )
+    upgrade = Upgrade(
+        packages=("glance-",),
+        check="glance-status upgrade check",
+        expand="glance-manage db expand && glance-manage db migrate",
+    )
     log_units = ("glance-api.service", "glance-purge.service")
     jobs = ("glance-purge.service",)
 
@@ -110,7 +115,7 @@ class Glance(OpenStack):
         yield File(path=_POLICY, content=_LOCATION_POLICY)
         yield from super().resources(cloud, host, vault)
         if ceph.used(cloud):
-            purge = _PURGE_TRASH.format_map(_rbd(cloud))
+            purge = _PURGE_TRASH.format_map(_rbd(cloud, vault))
             yield from daily("glance-trash", "Purge of deleted images in Ceph", user=self.user, command=purge)
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
@@ -120,7 +125,7 @@ class Glance(OpenStack):
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         options, shared = GlanceOptions.model_validate(cloud.services[self.name].options), ceph.used(cloud)
-        stores: Sections = {"ceph": _rbd(cloud)} if shared else {"local": {"filesystem_store_datadir": _IMAGES}}
+        stores: Sections = {"ceph": _rbd(cloud, vault)} if shared else {"local": {"filesystem_store_datadir": _IMAGES}}
         return {
             _CONF: {
                 "DEFAULT": {
@@ -152,6 +157,6 @@ class Glance(OpenStack):
         }
 
 
-def _rbd(cloud: Cloud) -> oslo.Options:
-    pool, user = ceph.pool_name(cloud, pools.IMAGES.name), ceph.user_name(cloud, "glance")
+def _rbd(cloud: Cloud, vault: Vault) -> oslo.Options:
+    pool, user = ceph.pool_name(cloud, pools.IMAGES.name), ceph.login(cloud, vault, "glance")
     return {"rbd_store_pool": pool, "rbd_store_user": user, **_RBD}

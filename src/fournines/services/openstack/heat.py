@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from pydantic import PositiveInt
 
@@ -10,7 +11,7 @@ from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Step
 from fournines.programs import on_host
-from fournines.services import Options
+from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import Api, OpenStack, Worker
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
@@ -59,6 +60,7 @@ class Heat(OpenStack):
         migrate="heat-manage db_sync",
         purge=f"heat-manage purge_deleted {RETENTION_DAYS}",
     )
+    upgrade = Upgrade(packages=("heat-",), check="heat-status upgrade check", together=("heat-engine.service",))
     log_units = ("heat-api.service", "heat-api-cfn.service", "heat-engine.service", "heat-purge.service")
     jobs = ("heat-purge.service",)
 
@@ -88,10 +90,14 @@ class Heat(OpenStack):
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
         yield admin_steps.role(cloud, vault, _STACK_ROLE)
-        yield _stack_domain(cloud, vault)
+        generations = vault.generations("keystone")
+        for user, secret in zip(generations.valid(_DOMAIN_ADMIN), generations.valid(_DOMAIN_PASSWORD), strict=True):
+            yield _stack_domain(cloud, vault, user, vault.password(secret))
+        if _trustee_twin(vault) != admin_steps.TRUSTEE:
+            yield _trustee(cloud, vault)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
-        login = oslo.login(cloud, vault, self.name)
+        login, generations = oslo.login(cloud, vault, self.name), vault.generations("keystone")
         return {
             _CONF: {
                 "DEFAULT": {
@@ -104,8 +110,8 @@ class Heat(OpenStack):
                     "heat_waitcondition_server_url": f"{cloud.public_url('heat-cfn')}/waitcondition",
                     "server_keystone_endpoint_type": "public",
                     "stack_user_domain_name": _DOMAIN,
-                    "stack_domain_admin": _DOMAIN_ADMIN,
-                    "stack_domain_admin_password": vault.password(_DOMAIN_PASSWORD),
+                    "stack_domain_admin": generations.name(_DOMAIN_ADMIN),
+                    "stack_domain_admin_password": vault.password(generations.name(_DOMAIN_PASSWORD)),
                     "heat_stack_user_role": _STACK_ROLE,
                     "region_name_for_services": cloud.region,
                     "rpc_response_timeout": cloud.timers.rpc_response,
@@ -114,7 +120,10 @@ class Heat(OpenStack):
                 "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
                 # Stacks use Keystone trusts, so Heat stores no user passwords.
                 "trustee": {
-                    key: login[key] for key in ("auth_type", "auth_url", "username", "password", "user_domain_name")
+                    **{key: login[key] for key in ("auth_type", "auth_url")},
+                    "username": admin_steps.TRUSTEE,
+                    "password": vault.password(oslo.account(_trustee_twin(vault))),
+                    "user_domain_name": login["user_domain_name"],
                 },
                 "clients": {"ca_file": authority_file(cloud), "endpoint_type": "internalURL"},
                 "clients_keystone": {"auth_uri": cloud.url("keystone"), "ca_file": authority_file(cloud)},
@@ -134,19 +143,45 @@ class Heat(OpenStack):
         return HeatOptions.model_validate(cloud.services[self.name].options)
 
 
-def _stack_domain(cloud: Cloud, vault: Vault) -> Step:
+def _trustee_twin(vault: Vault) -> str:
+    """The service user whose password the trustee has: the oldest valid one, which at first is the trustee itself."""
+    return vault.generations("keystone").valid(Heat.name)[0]
+
+
+def _trustee(cloud: Cloud, vault: Vault) -> Step:
+    """Directly before Heat's restart: until then, its engines cannot create or use trusts."""
+    twin, user = _trustee_twin(vault), admin_steps.TRUSTEE
+    description = f"Trustee of stacks, with the password of {twin}"
+    query = (
+        "SELECT count(*) FROM keystone.user u JOIN keystone.local_user l ON l.user_id = u.id"
+        f" WHERE (l.domain_id, l.name, JSON_VALUE(u.extra, '$.description')) = ('default', '{user}', '{description}')"
+    )
+    step = admin_steps.step(
+        cloud,
+        vault,
+        name="set the trustee's password",
+        done=database.sql("the trustee's password", query, "1"),
+        program="heat_trustee.py",
+        user=user,
+        user_password=vault.password(oslo.account(twin)),
+        description=description,
+    )
+    return replace(step, when="before")
+
+
+def _stack_domain(cloud: Cloud, vault: Vault, user: str, password: str) -> Step:
     query = (
         "SELECT count(*) > 0 FROM keystone.project d JOIN keystone.local_user u ON u.domain_id = d.id"
         " JOIN keystone.assignment a ON a.actor_id = u.user_id AND a.target_id = d.id"
-        f" WHERE d.is_domain AND d.name = '{_DOMAIN}' AND u.name = '{_DOMAIN_ADMIN}'"
+        f" WHERE d.is_domain AND d.name = '{_DOMAIN}' AND u.name = '{user}'"
     )
     return admin_steps.step(
         cloud,
         vault,
-        name="create the stack domain",
+        name=f"create the stack domain and {user}",
         done=database.sql("the stack domain and its administrator", query, "1"),
         program="heat_domain.py",
         domain=_DOMAIN,
-        user=_DOMAIN_ADMIN,
-        user_password=vault.password(_DOMAIN_PASSWORD),
+        user=user,
+        user_password=password,
     )

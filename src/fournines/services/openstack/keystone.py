@@ -18,7 +18,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service, catalogue
+from fournines.services import Options, Remark, Said, Service, Upgrade, catalogue
 from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import admin_steps, database
 from fournines.services.openstack.common.database import NEEDS, Database
@@ -104,6 +104,9 @@ class Keystone(Service):
         package="keystone",
         conf=_CONF,
         migrate="keystone-manage db_sync",
+    )
+    upgrade = Upgrade(
+        packages=("keystone",), check="keystone-status upgrade check", expand="keystone-manage db_sync --expand"
     )
     log_units = ("keystone.service", "keystone-fernet.service")
     jobs = ("keystone-fernet.service",)
@@ -197,23 +200,23 @@ class Keystone(Service):
         return digests.remarks(facts[self.name])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        yield database.create(cloud, vault, self.database)
-        yield database.migrate(cloud, self.database)
+        yield from database.steps(cloud, vault, self.database)
         yield _bootstrap(cloud, vault)
         options = KeystoneOptions.model_validate(cloud.services[self.name].options)
         yield from identity.steps(cloud, options.domains, options.lockout)
         yield _catalog(cloud, vault)
+        yield from identity.delete_retired(cloud, vault)
 
 
 def _catalog(cloud: Cloud, vault: Vault) -> Step:
     """The step that registers the users and endpoints of all other services."""
     services: list[dict[str, Any]] = []
+    generations = vault.generations("keystone")
     for placement in cloud.services.values():
         listed = [endpoint for endpoint in placement.endpoints if endpoint.kind and endpoint.name != "keystone"]
         services += [
             {
-                "user": placement.name,
-                "password": vault.password(account(placement.name)),
+                "users": {user: vault.password(account(user)) for user in generations.valid(placement.name)},
                 "roles": ["admin", "service"] if catalogue()[placement.name].administers else ["service"],
                 "name": name,
                 "type": kind,
@@ -226,17 +229,15 @@ def _catalog(cloud: Cloud, vault: Vault) -> Step:
                 *((kind, kind, path) for kind, path in endpoint.also),
             )
         ]
+    entries = [
+        f"'{user} {each['name']} {each['type']} {interface} {url} {','.join(each['roles'])}'"
+        for each in services
+        for user in each["users"]
+        for interface, url in (("public", each["public"]), ("internal", each["url"]), ("admin", each["url"]))
+    ]
     # `IN ()` is invalid SQL.
-    rows = (
-        "''"
-        if not services
-        else ", ".join(
-            f"'{each['user']} {each['name']} {each['type']} {interface} {url} {','.join(each['roles'])}'"
-            for each in services
-            for interface, url in (("public", each["public"]), ("internal", each["url"]), ("admin", each["url"]))
-        )
-    )
-    # An entry for each endpoint, with the user's roles.
+    rows = ", ".join(entries) or "''"
+    # An entry for each endpoint and user, with the user's roles.
     query = (
         "SELECT count(*) FROM (SELECT CONCAT_WS(' ', u.name, JSON_VALUE(s.extra, '$.name'), s.type, e.interface, e.url,"
         " GROUP_CONCAT(DISTINCT r.name ORDER BY r.name)) entry"
@@ -248,7 +249,7 @@ def _catalog(cloud: Cloud, vault: Vault) -> Step:
         cloud,
         vault,
         name="register services, users and endpoints",
-        done=database.sql("every service to be in the catalogue", f"USE keystone; {query}", str(3 * len(services))),
+        done=database.sql("every service to be in the catalogue", f"USE keystone; {query}", str(len(entries))),
         program="keystone_catalog.py",
         region=cloud.region,
         services=services,

@@ -17,6 +17,7 @@ from fournines.programs import on_host
 from fournines.services import Options
 from fournines.services.external import HOST_PATTERN, read_authority, read_password
 from fournines.services.openstack.common import admin_steps, database
+from fournines.state import Vault
 
 FOLDER = "/etc/keystone/fournines-domains"
 _CA = f"{FOLDER}/ca.crt"
@@ -244,15 +245,34 @@ def steps(cloud: Cloud, domains: Domains, lockout: Lockout | None) -> Iterable[S
         yield _exemptions(cloud)
 
 
-def _exemptions(cloud: Cloud) -> Step:
-    """Otherwise anyone who reaches the API could lock the cloud out. Accounts that are created later are exempt from
-    the start (`onhost/keystone_objects.py`)."""
+def _service_users(cloud: Cloud) -> list[tuple[str, str]]:
+    """(domain, user) of the first generation."""
     services = (name for name, each in cloud.services.items() if any(endpoint.kind for endpoint in each.endpoints))
-    accounts = [("Default", name) for name in ("admin", *services) if name != "keystone"] + [admin_steps.STACK_ADMIN]
-    users = (
+    return [("Default", name) for name in services if name != "keystone"] + [admin_steps.STACK_ADMIN]
+
+
+def _from_users(accounts: Iterable[tuple[str, str]]) -> str:
+    return (
         "FROM keystone.local_user u JOIN keystone.project d ON d.id = u.domain_id"
         f" WHERE (d.name, u.name) IN ({', '.join(map(repr, accounts))})"
     )
+
+
+def delete_retired(cloud: Cloud, vault: Vault) -> Iterable[Step]:
+    """The step that deletes the service users of earlier generations, also after a restore has brought them back."""
+    generations = vault.generations("keystone")
+    retired = [(domain, user) for domain, base in _service_users(cloud) for user in generations.invalid(base)]
+    if retired := [each for each in retired if each[1] != admin_steps.TRUSTEE]:
+        query = f"SELECT u.user_id {_from_users(retired)}"
+        done = admin_steps.no_differences("the retired service users to be deleted", [query])
+        name, program = "delete the retired service users", "keystone_delete_users.py"
+        yield admin_steps.step(cloud, vault, name=name, done=done, program=program, query=query)
+
+
+def _exemptions(cloud: Cloud) -> Step:
+    """Otherwise anyone who reaches the API could lock the cloud out. Accounts that are created later are exempt from
+    the start (`onhost/keystone_objects.py`)."""
+    users = _from_users([("Default", "admin"), *_service_users(cloud)])
     exempt = f"SELECT user_id FROM keystone.user_option WHERE option_id = '{_EXEMPT}' AND option_value = 'true'"
     return Step(
         name="exempt the admin and service users from lockout",

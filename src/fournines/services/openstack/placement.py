@@ -7,9 +7,9 @@ from collections.abc import Iterable, Mapping
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
-from fournines.services import Options
+from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
+from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, wsgi_module
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.sizing import sizes
@@ -40,6 +40,11 @@ class Placement(OpenStack):
         conf=_CONF,
         migrate="placement-manage db sync",
     )
+    upgrade = Upgrade(
+        packages=("placement-",),
+        check="placement-status upgrade check",
+        online="placement-manage db online_data_migrations",
+    )
     log_units = ("placement-api.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
@@ -47,7 +52,7 @@ class Placement(OpenStack):
         yield Api(
             unit="placement-api",
             endpoint="placement",
-            application="/usr/bin/placement-api",
+            application=wsgi_module("placement.wsgi.api"),
             processes=options.processes or sizes(cloud).workers,
             threads=options.threads,
         )

@@ -71,13 +71,19 @@ class Ceph(Format):
                     chosen[own, setting.name] = setting
         for file in files:
             text = Ini(file.content)
+            # After a rotation, the gateway's name has a suffix.
+            actual = next((each for each in text.sections if each.startswith(f"{own}.")), own)
             # Ceph prefers the narrowest section, but the operator's value must win over one that nines sets.
             for section, name in chosen:
                 for other in text.sections:
                     if other != section and (section == "global" or other.startswith(f"{section}.")):
                         text.remove(other, name)
             for (section, name), setting in chosen.items():
-                text.set(section, name, [_value(setting, _type(setting, skipped) or Type("str"))])
+                text.set(
+                    actual if section == own else section,
+                    name,
+                    [_value(setting, _type(setting, skipped) or Type("str"))],
+                )
             changed = replace(file, content=text.text())
             secret = any(file_of(setting.value) for setting in chosen.values())
             yield replace(changed, group="ceph", mode=0o640, secret=True) if secret else changed

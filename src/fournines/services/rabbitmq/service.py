@@ -77,7 +77,7 @@ class Rabbitmq(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         placement = cloud.services[self.name]
-        options = settings(cloud)
+        options, (user, password) = settings(cloud), login(vault, _PROBE)
         yield File(
             path=_CONF,
             content=template(
@@ -119,8 +119,8 @@ class Rabbitmq(Service):
                     "members": [other.name for other in placement.hosts],
                     "host": host.management,
                     "port": PORT,
-                    "user": _PROBE,
-                    "password": vault.password(account(_PROBE)),
+                    "user": user,
+                    "password": password,
                     "authority": authority_file(cloud),
                 }
             ),
@@ -136,7 +136,8 @@ class Rabbitmq(Service):
         # The broker reloads its certificate for each connection; see `_environment`.
         yield Unit(
             name="rabbitmq-server.service",
-            reads=(_CONF, _DEFINITIONS, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT),
+            reads=(_CONF, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT),
+            reload_reads=(_DEFINITIONS,),
         )
 
     def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
@@ -167,6 +168,9 @@ class Rabbitmq(Service):
                 run=Command(awaits="", argv=("sh", "-c", forget, *names), timeout=120),
                 bound=15,
             )
+        # Only in this phase, because the check starts an Erlang VM.
+        if hosts and vault.rotation().phase == "retire" and "rabbitmq" in vault.rotation().kinds:
+            yield _delete_retired(cloud, vault)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
@@ -279,15 +283,42 @@ def queues(host: str) -> Command:
 
 
 def account(service: str) -> str:
-    """The name of a service's password in the vault. Its user and virtual host are named after the service."""
+    """The name of a user's password in the vault."""
     return f"rabbitmq {service}"
 
 
-def _definitions(cloud: Cloud, vault: Vault) -> str:
-    """The definitions that each broker imports at start: a user and vhost per service, and `/` for the health check."""
+def login(vault: Vault, service: str) -> tuple[str, str]:
+    """The user and password with which the service connects."""
+    user = vault.generations("rabbitmq").name(service)
+    return user, vault.password(account(user))
+
+
+def _vhosts(cloud: Cloud) -> dict[str, str]:
+    """Client -> its virtual host: one for each service, and `/` for the health check."""
     needing = [name for name, each in cloud.services.items() if any(need.target == "rabbitmq" for need in each.needs)]
     clients = {catalogue()[name].part_of or name for name in needing}
-    vhosts = {_PROBE: "/", **{name: name for name in sorted(clients)}}
+    return {_PROBE: "/", **{name: name for name in sorted(clients)}}
+
+
+def _delete_retired(cloud: Cloud, vault: Vault) -> Step:
+    """Importing definitions deletes no user."""
+    names = ("nines", *(user for client in _vhosts(cloud) for user in vault.generations("rabbitmq").invalid(client)))
+    listed = 'all=$(rabbitmqctl -s list_users); found=$(echo "$all" | cut -f1 | grep -xF "$(printf "%s\\n" "$@")" || :)'
+    delete = f'{listed}; for user in $found; do rabbitmqctl delete_user "$user"; done'
+    return Step(
+        name="delete the retired RabbitMQ users",
+        host=cloud.services[Rabbitmq.name].hosts[0].name,
+        done=Command(
+            awaits="retired users to be deleted", argv=("sh", "-ec", f'{listed}; test -z "$found"', *names), timeout=60
+        ),
+        run=Command(awaits="", argv=("sh", "-ec", delete, *names), timeout=600),
+    )
+
+
+def _definitions(cloud: Cloud, vault: Vault) -> str:
+    """The users and virtual hosts that each broker imports at a start or reload."""
+    vhosts = _vhosts(cloud)
+    users = {user: vhost for client, vhost in vhosts.items() for user in vault.generations("rabbitmq").valid(client)}
     everything = dict.fromkeys(("configure", "write", "read"), ".*")
     return (
         json.dumps(
@@ -300,10 +331,10 @@ def _definitions(cloud: Cloud, vault: Vault) -> str:
                         "tags": [],
                         "limits": {},
                     }
-                    for user in vhosts
+                    for user in users
                 ],
                 "vhosts": [{"name": vhost, "default_queue_type": "quorum"} for vhost in vhosts.values()],
-                "permissions": [{"user": user, "vhost": vhost, **everything} for user, vhost in vhosts.items()],
+                "permissions": [{"user": user, "vhost": vhost, **everything} for user, vhost in users.items()],
             },
             indent=1,
         )
@@ -367,6 +398,7 @@ def _unit(host: Host, hosts: Iterable[Host]) -> str:
             ("WorkingDirectory", "/var/lib/rabbitmq"),
             ("ExecStartPre", f"/usr/bin/python3 {_BROKER} enter rabbit@{host.name} {others}".rstrip()),
             ("ExecStart", "/usr/lib/rabbitmq/bin/rabbitmq-server"),
+            ("ExecReload", f"/usr/lib/rabbitmq/bin/rabbitmqctl import_definitions {_DEFINITIONS}"),
             # After a blackout a broker waits for its peers' Mnesia tables. Callers apply their own timeout.
             ("TimeoutStartSec", "infinity"),
             ("TimeoutStopSec", "60"),

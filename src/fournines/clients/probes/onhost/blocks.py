@@ -153,7 +153,7 @@ def failure(code: int) -> tuple[str, str]:
 def pool(request: dict[str, Any]) -> Generator[Any]:
     """Open the pool with the host's own configuration and keyring."""
     rados: Any = importlib.import_module("rados")
-    # In an external Ceph, Cinder's user and pool may have other names.
+    # In an external Ceph or after a rotation, Cinder's user and pool may have other names.
     with contextlib.suppress(FileNotFoundError), open("/etc/ceph/fournines-names.json", encoding="utf-8") as file:
         request = {**request, **json.load(file)}
     conf = {"rbd_cache": "false", "client_mount_timeout": "30"}

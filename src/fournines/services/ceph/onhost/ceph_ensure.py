@@ -4,6 +4,7 @@ ceph_ensure.py apply   applies the desired state, a JSON object on standard inpu
                check   reads an array of such objects, and prints [converged, differences] for each
 
 users       entity -> {key, caps: daemon type -> capability}
+retired     entities to remove
 osds        [{id, uuid, key, class: optional}]
 racks       host -> its rack
 min_client  the oldest release that clients may have; it is only ever raised
@@ -30,8 +31,10 @@ Changes = Iterator[tuple[str, str, Command, bytes]]
 """(object name, description, command, the command's input) for each change."""
 
 
-def users(cluster: Cluster, wanted: dict[str, Any]) -> Changes:
+def users(cluster: Cluster, wanted: dict[str, Any], retired: Iterable[str]) -> Changes:
     have = {each["entity"]: each for each in cluster.must("auth ls")["auth_dump"]}
+    for entity in have.keys() & retired:
+        yield entity, "removed", {"prefix": "auth rm", "entity": entity}, b""
     for entity, user in wanted.items():
         now = have.get(entity)
         if now is None or now["key"] != user["key"] or now["caps"] != user["caps"]:
@@ -131,7 +134,7 @@ def pools(cluster: Cluster, wanted: dict[str, Any], default_rule: str) -> Change
 
 def changes(cluster: Cluster, wanted: dict[str, Any]) -> Iterator[Changes]:
     """Groups of changes, to be applied in order: pools need the rule."""
-    yield users(cluster, wanted.get("users", {}))
+    yield users(cluster, wanted.get("users", {}), wanted.get("retired", ()))
     yield osds(cluster, wanted.get("osds", []))
     if with_class := [osd for osd in wanted.get("osds", []) if "class" in osd]:
         yield classes(cluster, with_class)

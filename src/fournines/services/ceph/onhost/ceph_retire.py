@@ -1,7 +1,9 @@
 """Drains and purges the OSDs that were removed from the cloud file. Needs the admin key.
 
 ceph_retire.py drained|drain WANTED[,WANTED...] DOMAIN SIZE      check, or mark all other OSDs out and wait
-               forgotten|forget WANTED[,WANTED...] DOMAIN SIZE   check, or purge them
+               misfit|out WANTED[,WANTED...] DOMAIN SIZE         print why they must stay; or mark them out, and print
+                                                                 why they are still needed
+               forgotten|forget WANTED[,WANTED...] DOMAIN SIZE   check, or purge them and remove empty CRUSH hosts
                stranded WANTED[,WANTED...] HOST[,HOST...]        exits 0 if other hosts run undrained OSDs
 """
 
@@ -34,16 +36,18 @@ def failure_domains(cluster: Cluster, domain: str) -> dict[int, str]:
     return found
 
 
-def check_capacity(cluster: Cluster, leaving: set[int], domain: str, size: int) -> None:
-    """Exit with the reason if the remaining OSDs have too few failure domains or too little space."""
+def empty_hosts(cluster: Cluster) -> list[str]:
+    nodes = cluster.must("osd tree")["nodes"]
+    return [node["name"] for node in nodes if node["type"] == "host" and not node.get("children")]
+
+
+def misfit(cluster: Cluster, leaving: set[int], domain: str, size: int) -> str:
+    """The reason, if the remaining OSDs have too few failure domains or too little space."""
     where = failure_domains(cluster, domain)
     left = {inside for osd, inside in where.items() if osd not in leaving}
     if len(left) < size:
         going = ", ".join(f"osd.{osd}" for osd in sorted(leaving))
-        sys.exit(
-            f"refused: without {going} only {len(left)} {domain}s are left "
-            f"for {size} replicas. Put the disks back into the cloud file, or add {domain}s first"
-        )
+        return f"without {going} only {len(left)} {domain}s are left for {size} replicas. Add {domain}s first"
     nodes = cluster.must("osd df", mgr=True)["nodes"]
     for name in (None, *sorted(classes_in_use(cluster))):
         use = [node for node in nodes if name in (None, node.get("device_class"))]
@@ -51,7 +55,8 @@ def check_capacity(cluster: Cluster, leaving: set[int], domain: str, size: int) 
         data = sum(node["kb_used"] for node in use)
         if room and data > NEARFULL * room and any(node["id"] in leaving for node in use):
             what = f"data in the class {name}" if name else "data"
-            sys.exit(f"refused: {data >> 20} GiB of {what}, but only {room >> 20} GiB would remain. Add disks first")
+            return f"{data >> 20} GiB of {what}, but only {room >> 20} GiB would remain. Add disks first"
+    return ""
 
 
 def drain_blocker(cluster: Cluster, leaving: set[int]) -> str:
@@ -87,6 +92,17 @@ def stranded(cluster: Cluster, leaving: set[int], hosts: set[str]) -> int:
     return 0
 
 
+def forget(cluster: Cluster, leaving: set[int]) -> None:
+    if leaving:
+        # The OSDs of a removed host may still be running.
+        cluster.must("osd stop", ids=[str(osd) for osd in sorted(leaving)])
+    for osd in sorted(leaving):
+        cluster.must("osd purge-actual", id=osd, yes_i_really_mean_it=True)
+    # This also drops a host's `noout`, which would be a health warning.
+    for host in empty_hosts(cluster):
+        cluster.must("osd crush rm", name=host)
+
+
 def main() -> int:
     what, numbers, domain, *size = sys.argv[1:]
     wanted = {int(number) for number in numbers.split(",") if number}
@@ -96,25 +112,27 @@ def main() -> int:
         if what == "stranded":
             return stranded(cluster, leaving, set(domain.split(",")))
         if what == "forgotten":
-            print("OSDs not yet purged:", sorted(leaving))
-            return 1 if leaving else 0
-        if not leaving:
+            print("not yet purged:", *(left := [*(f"osd.{osd}" for osd in sorted(leaving)), *empty_hosts(cluster)]))
+            return 1 if left else 0
+        if what == "forget":
+            forget(cluster, leaving)
+        if what == "forget" or not leaving:
             return 0
-        ids = [str(osd) for osd in sorted(leaving)]
         if what == "drained":
             print(left := drain_blocker(cluster, leaving))
             return 1 if left else 0
-        if what == "drain":
-            check_capacity(cluster, leaving, domain, int(size[0]))
-            cluster.must("osd out", ids=ids)
-            while left := drain_blocker(cluster, leaving):
-                print(left, flush=True)
-                time.sleep(2)
+        why = misfit(cluster, leaving, domain, int(size[0]))
+        if what == "misfit":
+            print(why)
             return 0
-        # The OSDs of a removed host may still be running.
-        cluster.must("osd stop", ids=ids)
-        for osd in sorted(leaving):
-            cluster.must("osd purge-actual", id=osd, yes_i_really_mean_it=True)
+        if why:
+            sys.exit(f"refused: {why}, or put the disks back into the cloud file")
+        cluster.must("osd out", ids=[str(osd) for osd in sorted(leaving)])
+        while left := drain_blocker(cluster, leaving):
+            print(left, flush=True)
+            if what == "out":
+                break
+            time.sleep(2)
         return 0
 
 

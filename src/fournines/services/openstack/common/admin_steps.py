@@ -16,6 +16,8 @@ from fournines.state import Vault
 
 STACK_ADMIN = ("heat", "heat_domain_admin")
 """(domain, user) of the only service account outside the default domain."""
+TRUSTEE = "heat"
+"""The user whom stacks trust. It outlives rotations, because deleting it would delete the trusts."""
 
 
 def url(cloud: Cloud, name: str) -> str:

@@ -83,6 +83,11 @@ class Worker:
     """A folder of temporary files. It is emptied before each start, since a killed daemon leaves its files behind."""
 
 
+def wsgi_module(name: str) -> str:
+    """The path of an application's module. Unlike the scripts in /usr/bin, it also exists in later releases."""
+    return f"/usr/lib/python3/dist-packages/{name.replace('.', '/')}.py"
+
+
 def single_process_worker(unit: str, program: str, arguments: str, scratch: str | None = None) -> Worker:
     """A daemon that the on-host `program` runs in one process, where upstream uses several."""
     file = File(path=f"/usr/local/lib/fournines/{program}", content=on_host(program))
@@ -131,7 +136,7 @@ class OpenStack(Service):
         reads = list(files)
         for client in self._ceph_clients(cloud):
             yield from ceph.client_files(cloud, host, vault, client.user, self.user)
-            reads += [ceph.CONF, ceph.keyring_path(client.user)]
+            reads += [ceph.CONF, ceph.keyring_of(vault, client.user)]
         reads = list(dict.fromkeys(reads))
         groups = tuple(self.oslo_groups(cloud))
         for path, sections in files.items():
@@ -208,8 +213,7 @@ class OpenStack(Service):
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         if self.database:
-            yield database.create(cloud, vault, self.database)
-            yield database.migrate(cloud, self.database)
+            yield from database.steps(cloud, vault, self.database)
         if clients := self._ceph_clients(cloud):
             pools = [pool for client in clients for pool in client.pools]
             users = {f"client.{client.user}": client.caps for client in clients}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
@@ -84,11 +84,17 @@ def django_options(cloud: Cloud) -> dict[str, object]:
     return {"read_default_file": EXTERNAL_CNF, "init_command": _session(cloud)} if external_server(cloud) else {}
 
 
+def login(vault: Vault, service: str) -> tuple[str, str]:
+    """The user and password with which the service connects."""
+    user = vault.generations("database").name(service)
+    return user, vault.password(f"database {user}")
+
+
 def url(cloud: Cloud, vault: Vault, service: str, schema: str | None = None) -> str:
     """SQLAlchemy URL through the local HAProxy, or to the external server. Without these timeouts PyMySQL hangs for
     minutes on a dead peer."""
     timers = cloud.timers
-    password = vault.password(f"database {service}")
+    user, password = login(vault, service)
     address, more = "127.0.0.1:3306", ""
     if server := external_server(cloud):
         address = f"{server.address}:{server.port}"
@@ -96,7 +102,7 @@ def url(cloud: Cloud, vault: Vault, service: str, schema: str | None = None) -> 
         more = f"&init_command={_session(cloud).replace(' ', '+')}"
         more += f"&ssl_ca={EXTERNAL_CA}" if server.ca_file else ""
     return (
-        f"mysql+pymysql://{service}:{password}@{address}/{schema or service}?charset=utf8{more}"
+        f"mysql+pymysql://{user}:{password}@{address}/{schema or service}?charset=utf8{more}"
         f"&connect_timeout={timers.database_connect:g}"
         f"&read_timeout={timers.database_read:g}&write_timeout={timers.database_read:g}"
     )
@@ -114,9 +120,28 @@ def oslo_options(cloud: Cloud, vault: Vault, service: str, schema: str | None = 
     }
 
 
-def create(cloud: Cloud, vault: Vault, database: Database) -> Step:
-    """The step that creates the databases and their user."""
-    user, schemas = database.service, database.schemas
+def steps(cloud: Cloud, vault: Vault, database: Database) -> Iterable[Step]:
+    """The steps that converge the databases, their users and their schema."""
+    yield from (create(cloud, vault, database, user) for user in vault.generations("database").valid(database.service))
+    yield from drop_retired(cloud, vault, database.service)
+    yield migrate(cloud, database)
+
+
+def drop_retired(cloud: Cloud, vault: Vault, service: str) -> Iterable[Step]:
+    """The step that drops the service's users of earlier generations, if it has any."""
+    if users := [f"'{user}'" for user in vault.generations("database").invalid(service)]:
+        query = f"SELECT count(*) FROM mysql.global_priv WHERE host = '%' AND user IN ({', '.join(users)})"
+        yield Step(
+            name=f"drop the retired database users of {service}",
+            host=hosts(cloud)[0].name,
+            done=sql(f"the retired users of {service} to be dropped", query, "0"),
+            run=write("".join(f"DROP USER IF EXISTS {user}@'%';" for user in users)),
+        )
+
+
+def create(cloud: Cloud, vault: Vault, database: Database, user: str | None = None) -> Step:
+    """The step that creates the databases and one user, by default the one with the service's name."""
+    user, schemas = user or database.service, database.schemas
     password = vault.password(f"database {user}")
     names = ", ".join(f"'{schema}'" for schema in schemas)
     grants = "".join(
@@ -124,11 +149,11 @@ def create(cloud: Cloud, vault: Vault, database: Database) -> Step:
         for schema in schemas
     )
     return Step(
-        name=f"create the {user} database",
+        name=f"create the {user} database" if user == database.service else f"create the database user {user}",
         host=hosts(cloud)[0].name,
         when="before",
         done=sql(
-            f"the {user} database",
+            f"the {database.service} database",
             "SELECT count(*) FROM information_schema.schemata s JOIN mysql.db d ON d.db = s.schema_name"
             f" WHERE s.schema_name IN ({names}) AND d.user = '{user}'",
             str(len(schemas)),
@@ -178,6 +203,11 @@ def first_facts(by_host: Mapping[str, Mapping[str, Any]]) -> Mapping[str, Any]:
         if facts:
             return facts
     return {}
+
+
+def manage(cloud: Cloud, database: Database, command: str) -> Command:
+    """For the first of `hosts`: runs a shell command on existing databases as `migrate` runs its own."""
+    return migrate(cloud, replace(database, upgrade=command)).run
 
 
 def migrate(cloud: Cloud, database: Database) -> Step:

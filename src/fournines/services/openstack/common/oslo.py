@@ -58,7 +58,7 @@ def transport_url(cloud: Cloud, vault: Vault, service: str) -> str:
     """The service's own virtual host on all brokers. Not the VIP: the client fails over by itself."""
     if server := external_broker.server(cloud):
         return external_broker.transport_url(server)
-    login = f"{service}:{vault.password(rabbitmq.account(service))}"
+    login = ":".join(rabbitmq.login(vault, service))
     members = (f"{login}@{host.management}:{rabbitmq.PORT}" for host in cloud.services["rabbitmq"].hosts)
     return f"rabbit://{','.join(members)}/{service}"
 
@@ -106,6 +106,7 @@ def messaging(cloud: Cloud) -> Sections:
 
 def login(cloud: Cloud, vault: Vault, user: str) -> Options:
     """The options of keystoneauth's password plugin for a service user."""
+    user = vault.generations("keystone").name(user)
     return {
         "auth_type": "password",
         "auth_url": cloud.url("keystone"),

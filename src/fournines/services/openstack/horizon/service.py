@@ -15,7 +15,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
-from fournines.services import Options, Service
+from fournines.services import Options, Service, Upgrade
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.base import NEEDS
 from fournines.services.openstack.common.daily_jobs import daily
@@ -74,6 +74,7 @@ class Horizon(Service):
         conf=None,
         migrate=f"{_MANAGE} migrate --noinput",
     )
+    upgrade = Upgrade(packages=("openstack-dashboard", *(each.package for each in plugins.PLUGINS)))
     log_units = ("horizon.service", "horizon-clearsessions.service")
     jobs = ("horizon-clearsessions.service",)
 
@@ -132,5 +133,4 @@ class Horizon(Service):
         return Http(awaits="Horizon to respond", url=f"http://{host.management}:{PORT}/auth/login/", timeout=5)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        yield database.create(cloud, vault, self.database)
-        yield database.migrate(cloud, self.database)
+        yield from database.steps(cloud, vault, self.database)

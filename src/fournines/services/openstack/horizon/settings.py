@@ -80,8 +80,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
             "default": {
                 "ENGINE": "django.db.backends.mysql",
                 "NAME": "horizon",
-                "USER": "horizon",
-                "PASSWORD": vault.password("database horizon"),
+                **dict(zip(("USER", "PASSWORD"), database.login(vault, "horizon"), strict=True)),
                 **database.django_server(cloud),
                 # One connection per request, so that none outlives a failover of the writer.
                 "CONN_MAX_AGE": 0,

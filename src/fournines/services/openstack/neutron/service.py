@@ -10,7 +10,7 @@ from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.offers import Complaint
 from fournines.model.resources import Resource
 from fournines.model.steps import Command, Obstacle, Step
-from fournines.services import Options, Remark, Said
+from fournines.services import Options, Remark, Said, Upgrade
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED
 from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
@@ -91,6 +91,11 @@ class Neutron(OpenStack):
         migrate=f"neutron-db-manage {_ARGUMENTS} upgrade heads",
         # Running agents ignore an update whose revision is not above the one that they have cached.
         after_restore="UPDATE neutron.standardattributes SET revision_number = revision_number + UNIX_TIMESTAMP()",
+    )
+    upgrade = Upgrade(
+        packages=("neutron-",),
+        check=f"neutron-status {_ARGUMENTS} upgrade check",
+        expand=f"neutron-db-manage {_ARGUMENTS} upgrade --expand",
     )
     log_units = ("neutron-api.service", "neutron-workers.service", f"{_PERIODIC}.service")
     helpers = (f"{_PERIODIC}.service",)

@@ -19,7 +19,7 @@ from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.common.uwsgi import ARENAS
 from fournines.services.openstack.neutron import openvswitch
-from fournines.services.openstack.nova import huge_pages, libvirt, pci, pinning
+from fournines.services.openstack.nova import guest_keys, huge_pages, libvirt, pci, pinning
 from fournines.services.openstack.nova import service as nova
 from fournines.services.openstack.nova.onhost.virtualization import REMEDY
 from fournines.services.openstack.nova.options import CPU_MODES, PER_HOST, NovaComputeOptions, options_on
@@ -207,8 +207,8 @@ def _rbd(cloud: Cloud, vault: Vault) -> oslo.Options:
         "images_type": "rbd",
         "images_rbd_pool": ceph.pool_name(cloud, "vms"),
         "images_rbd_ceph_conf": ceph.CONF,
-        "rbd_user": ceph.user_name(cloud, "nova"),
-        "rbd_secret_uuid": ceph.secret_uuid(vault, "nova"),
+        "rbd_user": ceph.login(cloud, vault, "nova"),
+        "rbd_secret_uuid": guest_keys.current(vault, "nova").uuid,
         "disk_cachemodes": ["network=writeback"],
         "hw_disk_discard": "unmap",
     }

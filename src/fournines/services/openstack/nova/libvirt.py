@@ -16,7 +16,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Certificate, Service
 from fournines.services.ceph import cluster as ceph
-from fournines.services.openstack import cinder_backends
+from fournines.services.openstack.nova import guest_keys
 from fournines.services.render import unit
 from fournines.services.tls import pem_file
 from fournines.state import Vault
@@ -24,13 +24,13 @@ from fournines.state import Vault
 DETECTED_CONF = "/run/fournines-found/virtualization.conf"
 """Options for nova-compute that depend on the result of `PROBE`."""
 UNIT = "libvirtd.service"
-_CEPH_USERS = ("nova", "cinder")
 """The Ceph users that open guest disks: one for Nova's pool, one for volumes."""
 _TLS_PORT = 16514
 _MIGRATION_PORTS = (49152, 49215)
 _CONSOLE_PORTS = (6100, 6799)
 """Between the ports of Nova's console proxy and of the OSDs, since one host may have all roles."""
 _PKI = "/etc/pki"
+_CA = f"{_PKI}/CA/cacert.pem"
 _CONF = "/etc/libvirt/libvirtd.conf"
 _QEMU_CONF = "/etc/libvirt/qemu.conf"
 PROBE = "/usr/local/lib/fournines/virtualization.py"
@@ -76,14 +76,9 @@ class Libvirt(Service):
         libvirtd, qemu = self.certificates(cloud, host)
         yield from _certificate_files(vault, libvirtd, qemu)
         if ceph.used(cloud):
-            yield Directory(path="/etc/libvirt/secrets", mode=0o700)
-            secrets = {ceph.secret_uuid(vault, user): user for user in _CEPH_USERS}
-            for backend in cinder_backends.in_own_ceph(cloud).values():
-                secrets[backend.secret_uuid or ceph.secret_uuid(vault, backend.user)] = backend.user
-            for secret_id, user in secrets.items():
-                files = list(_secret(cloud, vault, user, secret_id))
-                yield from files
-                reads += [file.path for file in files]
+            keys = tuple(guest_keys.resources(cloud, vault))
+            yield from keys
+            reads += [each.path for each in keys if isinstance(each, File)]
         yield File(path=_SYSTEM_UNIT, content=_unit(host))
         yield Unit(name="virtlogd.socket")
         yield Directory(path="/etc/systemd/system/virtlogd.service.d")
@@ -93,7 +88,7 @@ class Libvirt(Service):
         # A reload keeps its open logs. A restart would lose those of running guests.
         yield Unit(name="virtlogd.service", reload_reads=(_LOG_DROP_IN,))
         # Guests survive a restart. QEMU reads its certificates at each migration, libvirtd only at start.
-        yield Unit(name=UNIT, reads=(*reads, libvirtd.path))
+        yield Unit(name=UNIT, reads=(*reads, libvirtd.path, _CA))
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate, Certificate]:
         """One for libvirtd, and one for QEMU's migration stream.
@@ -115,19 +110,6 @@ def _certificate_name(host: str) -> str:
     return f"libvirt-{host}"
 
 
-def _secret(cloud: Cloud, vault: Vault, user: str, secret_id: str) -> Iterable[File]:
-    """A Ceph key as a libvirt secret, in the files that libvirtd loads at start."""
-    # Each secret needs a unique usage name.
-    usage = f"client.{user}" if secret_id == ceph.secret_uuid(vault, user) else f"client.{user} {secret_id}"
-    definition = (
-        f"<secret ephemeral='no' private='yes'><uuid>{secret_id}</uuid>"
-        f"<usage type='ceph'><name>{usage}</name></usage></secret>\n"
-    )
-    base = f"/etc/libvirt/secrets/{secret_id}"
-    yield File(path=f"{base}.xml", content=definition, mode=0o600)
-    yield File(path=f"{base}.base64", content=ceph.client_key(cloud, vault, user), mode=0o600, secret=True)
-
-
 def _certificate_files(vault: Vault, libvirtd: Certificate, qemu: Certificate) -> Iterable[Resource]:
     """The files that libvirt and QEMU expect. For each, the server and client names link to a single PEM file."""
     authority = vault.ca()
@@ -137,7 +119,7 @@ def _certificate_files(vault: Vault, libvirtd: Certificate, qemu: Certificate) -
     yield Directory(path=f"{_PKI}/qemu")
     yield pem_file(vault, libvirtd)
     yield pem_file(vault, qemu, readers="libvirt-qemu")
-    yield File(path=f"{_PKI}/CA/cacert.pem", content=authority)
+    yield File(path=_CA, content=authority)
     yield File(path=f"{_PKI}/qemu/ca-cert.pem", content=authority)
     for end in ("server", "client"):
         for path in (f"libvirt/{end}cert", f"libvirt/private/{end}key"):

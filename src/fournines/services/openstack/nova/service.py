@@ -9,13 +9,13 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.steps import Command, Obstacle, Step
-from fournines.services import Options, Remark, Said
+from fournines.services import Options, Remark, Said, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED
 from fournines.services.openstack import barbican
 from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
-from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
+from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker, wsgi_module
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.nova import flavors, pci, scheduling
@@ -95,6 +95,12 @@ class Nova(OpenStack):
         purge="nova-manage db archive_deleted_rows --all-cells --until-complete --purge"
         f' --before "$(date -I -d-{RETENTION_DAYS}days)"; test $? -le 1',
     )
+    upgrade = Upgrade(
+        packages=("nova-",),
+        check="nova-status upgrade check",
+        together=("nova-conductor.service", "nova-scheduler.service"),
+        online="nova-manage db online_data_migrations",
+    )
     heartbeat = ("nova.services", "last_seen_up")
     log_units = tuple(
         f"nova-{each}.service" for each in ("api", "api-metadata", "conductor", "scheduler", "novncproxy", "purge")
@@ -144,7 +150,7 @@ class Nova(OpenStack):
         yield Api(
             unit="nova-api",
             endpoint="nova",
-            application="/usr/bin/nova-api-wsgi",
+            application=wsgi_module("nova.wsgi.osapi_compute"),
             processes=options.api_processes or sizes(cloud).nova_api_processes,
             threads=1,
             warm_up="GET /v2.1/servers/detail",
@@ -152,7 +158,7 @@ class Nova(OpenStack):
         yield Api(
             unit="nova-api-metadata",
             endpoint="nova-metadata",
-            application="/usr/bin/nova-metadata-wsgi",
+            application=wsgi_module("nova.wsgi.metadata"),
             processes=options.metadata_processes or sizes(cloud).metadata_processes,
             threads=1,
         )
@@ -252,6 +258,8 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
             "server_proxyclient_address": host.management,
         },
         **barbican.client_sections(cloud, vault, user),
+        # At its start, a daemon pins RPC to the version of the oldest compute service.
+        "upgrade_levels": {"compute": "auto"},
         "oslo_concurrency": {"lock_path": "/run/lock/nova"},
     }
 
@@ -319,9 +327,8 @@ def _removed_but_running(cloud: Cloud) -> Iterable[Obstacle]:
         "SELECT CONCAT(host, ' is not a compute host in the cloud file, but Nova still uses it: ', guests, ' guests')"
         f" FROM (SELECT s.host, s.disabled, ({guests}) guests FROM {hosts} AND s.deleted = 0) there"
         " WHERE guests > 0 OR NOT disabled",
-        "its guests would lose their networks and disks. Put the host back into the file, move its guests with nines "
-        f"maintain HOST, power it off, remove it from the file, and retry after {down} s. To remove only a role, see "
-        "docs/operations.md",
+        "its guests would lose their networks and disks. Put the host back into the file, and run nines "
+        "decommission HOST first. To remove only a role, see docs/operations.md",
     )
     hosts = removed_hosts.running(cloud, "nova.services", "last_seen_up", down, "nova-scheduler", Nova.name)
     yield from database.obstacles(

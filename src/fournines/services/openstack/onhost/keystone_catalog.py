@@ -2,7 +2,7 @@
 
 keystone_catalog.py < {keystone, password, region, services: [SERVICE]}
 
-SERVICE     {user, password, roles (in the project `service`), name, type, url, public (URL for external clients)}
+SERVICE     {users: name -> password, roles (in the project `service`), name, type, url, public (external URL)}
 """
 
 from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
@@ -13,9 +13,8 @@ project = ensure("project", {}, name="service", domain_id="default")
 roles = {name: ensure("role", {}, name=name) for name in ("admin", "service")}
 users: dict[str, str] = {}
 for service in request["services"]:
-    name = service["user"]
-    if name not in users:
-        users[name] = ensure_user(name, service["password"], "default")
+    for name in service["users"].keys() - users.keys():
+        users[name] = ensure_user(name, service["users"][name], "default")
         url = f"{request['keystone']}/projects/{project}/users/{users[name]}/roles"
         assigned = {role["id"] for role in call_api("GET", url)["roles"]}
         for role, role_id in roles.items():

@@ -103,9 +103,8 @@ def migration_environment(conf: str, member: str) -> "dict[str, str]":
 def migrate(service: str, package: str, conf: str, command: str, upgrade: str, *words: str) -> None:
     fresh = begin_fresh_install(service, [word for word in words if ">" not in word])
     member = sql("SELECT @@bind_address")[0]
-    program(
-        "su", "-s", "/bin/sh", service, "-c", command if fresh else upgrade, env=migration_environment(conf, member)
-    )
+    as_service = ("su", "-s", "/bin/sh", service, "-c", command if fresh else upgrade)
+    sys.stdout.buffer.write(program(*as_service, env=migration_environment(conf, member)))
     for source, copy in (word.split(">") for word in words if ">" in word):
         # Including the rows, since one of them holds the schema's version.
         if fresh:

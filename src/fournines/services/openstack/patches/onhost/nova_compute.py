@@ -45,10 +45,10 @@ def main(*more: Callable[[], None]) -> "int | None":
     serve = service.serve
 
     # Patched this late because the manager's module reads the configuration on import.
-    def serve_guarded(server: Any) -> None:
+    def serve_guarded(server: Any, **options: Any) -> None:
         for name in GUARDED_METHODS:
             setattr(server.manager, name, drop_if_stale(server.manager, name, objects.Instance.get_by_uuid))
-        serve(server)
+        serve(server, **options)
 
     service.serve = serve_guarded
     recover_node_uuid()

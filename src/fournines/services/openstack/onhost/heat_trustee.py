@@ -1,0 +1,11 @@
+"""Sets the password of Heat's trustee, and then its description, which shows that this was done. Idempotent.
+
+heat_trustee.py < {keystone, password, user, user_password, description}
+"""
+
+from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.onhost.keystone_objects import ensure_user
+
+log_in()
+user = ensure_user(request["user"], request["user_password"], "default")
+call_api("PATCH", f"{request['keystone']}/users/{user}", {"user": {"description": request["description"]}})
