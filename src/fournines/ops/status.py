@@ -18,6 +18,7 @@ from fournines.ops import certs
 from fournines.ops.facts import PACEMAKER, vip_holders
 from fournines.ops.maintain import in_maintenance
 from fournines.ops.quorum import quorum as quorum_of
+from fournines.ops.secrets import summary as secrets
 from fournines.ops.update import pending
 from fournines.parallel import parallel
 from fournines.services import Remark, catalogue
@@ -53,7 +54,7 @@ def of(
     vips = [{"address": address, "holders": vip_holders(views, cloud, address)[0]} for address in addresses]
     hosts = {host.name: _host(host, views[host.name], powers.get(host.name)) for host in cloud.hosts}
     quorum = _quorum(cloud, views)
-    remarks = [*_remarks(cloud, views), *more]
+    remarks = [*_remarks(cloud, views), *secrets.remarks(state.vault()), *more]
     certificates, certificate_problems = certs.check(cloud, state.vault(), views)
     clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
     # Cloud-wide problems come first.

@@ -1,0 +1,91 @@
+from __future__ import annotations
+
+import json
+import textwrap
+from collections.abc import Mapping, Sequence
+from enum import StrEnum
+from functools import partial
+from typing import Annotated, Any
+
+import typer
+
+from fournines.cli.options import CloudOption, JsonOption, TolerateOption
+
+
+class Action(StrEnum):
+    ROTATE = "rotate"
+    RETIRE = "retire"
+
+
+def secrets(
+    action: Annotated[
+        Action | None,
+        typer.Argument(help="rotate: replace them. retire: delete old Ceph keys that guests no longer use."),
+    ] = None,
+    kinds: Annotated[
+        list[str] | None,
+        typer.Argument(metavar="[KIND]...", help="Rotate only these: keystone, database, rabbitmq, ceph, ca."),
+    ] = None,
+    yes: Annotated[bool, typer.Option("--yes", help="Do not pause until clients trust the new CA.")] = False,
+    tolerate: TolerateOption = 0,
+    cloud: CloudOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Show the age of the services' secrets, or rotate them without an outage.
+
+    Probes watch the APIs meanwhile. The same command continues an interrupted run.
+    """
+    from fournines.cli.build import build
+    from fournines.cli.clouds import connect
+    from fournines.cli.progress import watch
+    from fournines.deploy.lock import cloud_lock
+    from fournines.errors import NinesError
+    from fournines.events import silent
+    from fournines.ops import guard
+    from fournines.ops.maintain.site import Site
+    from fournines.ops.secrets import held, summary
+    from fournines.ops.secrets.run import Rotator
+    from fournines.state.rotation import KINDS, Kind
+
+    if unknown := {*(kinds or ())} - {*(KINDS if action is Action.ROTATE else ())}:
+        raise typer.BadParameter(f"{min(unknown)}: only rotate takes kinds: {', '.join(KINDS)}", param_hint="KIND")
+    chosen: list[Kind] = [kind for kind in KINDS if kind in (kinds or ())]
+    resolved, state, fleet = connect(cloud, gather=action is not None)
+    vault, done = state.vault(), None
+    if action:
+        with cloud_lock(resolved, state, fleet, f"secrets {action}"), watch(f"secrets {resolved.name}") as observer:
+            converge = partial(build, resolved, state, fleet, observer, always_verify=False)
+            rotator = Rotator(Site(resolved, fleet, vault, observer), state, converge, tolerate)
+            done = rotator.rotate(chosen, ca_trusted=yes) if action is Action.ROTATE else rotator.retire()
+        if not done.finished:
+            remedy = f"give clients {vault.ca_file}, which has both CAs; then: nines secrets rotate --yes"
+            raise NinesError("paused: the APIs present the new CA next", remedy, code="SECRETS-CA-UNCONFIRMED")
+    guests = done.held if done else held.holders(Site(resolved, fleet, vault, silent))
+    data = {
+        "cloud": resolved.name,
+        "rotated": summary.rotated(resolved, vault),
+        "phase": vault.rotation().phase,
+        "held": {user: guests.get(user, []) for user in vault.generations("ceph").held},
+        "requests": done and done.requests,
+    }
+    typer.echo(
+        json.dumps(data) if as_json else "\n".join([*lines(data), *([guard.summary(done.requests)] if done else [])])
+    )
+
+
+def lines(data: Mapping[str, Any]) -> list[str]:
+    def holding(user: str, guests: Sequence[str]) -> str:
+        if not guests:
+            return f"No guest uses the old Ceph key client.{user}: nines secrets retire"
+        remedy = "Live-migrate them, or shelve stopped ones; then: nines secrets retire"
+        return "\n  ".join([f"The old Ceph key client.{user} stays valid for:", *guests, *textwrap.wrap(remedy, 78)])
+
+    times = {
+        kind: f"rotated {at[:16].replace('T', ' ')} UTC" if at else "never rotated"
+        for kind, at in data["rotated"].items()
+    }
+    return [
+        *(f"{kind:<9} {text}" for kind, text in times.items()),
+        *([f"A rotation is in the phase {data['phase']}: nines secrets rotate"] if data["phase"] else []),
+        *(holding(user, guests) for user, guests in data["held"].items()),
+    ]

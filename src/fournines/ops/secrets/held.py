@@ -1,0 +1,40 @@
+"""Finds the guests that still use a Ceph key of an earlier generation."""
+
+from __future__ import annotations
+
+import re
+
+from fournines.deploy.transport import run_parallel
+from fournines.model.steps import Command
+from fournines.ops.facts import members
+from fournines.ops.maintain.site import Site
+from fournines.services.openstack.common import database
+from fournines.services.openstack.nova import guest_keys
+
+_UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_RUNNING = """for file in /run/libvirt/qemu/*.xml; do
+  if [ -e "$file" ]; then grep -h -e '<uuid>' -e "<secret type='ceph'" "$file" | tr -d '\\n'; echo; fi
+done"""
+"""A line for each running guest: its UUID, then those of its secrets."""
+_ATTACHED = (
+    "SELECT i.uuid, JSON_VALUE(b.connection_info, '$.data.secret_uuid') FROM nova.block_device_mapping b"
+    " JOIN nova.instances i ON i.uuid = b.instance_uuid WHERE NOT b.deleted AND NOT i.deleted AND i.host IS NOT NULL"
+)
+"""Nova starts a guest with the secret that it recorded when the volume was attached."""
+
+
+def holders(site: Site) -> dict[str, list[str]]:
+    """Old Ceph user -> the IDs of its guests. Raises HostError unless every compute host responds."""
+    cloud = site.cloud
+    users = {key.uuid: key.user for key in guest_keys.outdated(cloud, site.vault)}
+    if not users or "nova" not in cloud.services:
+        return {}
+    running = Command(awaits="", argv=("sh", "-ec", _RUNNING), timeout=60)
+    attached = Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=_ATTACHED, timeout=120)
+    outputs = run_parallel({host: lambda h=host: site.run(h, running) for host in members(cloud, "libvirt")})
+    found: dict[str, set[str]] = {}
+    for output in (*outputs.values(), site.run(database.hosts(cloud)[0].name, attached)):
+        for uuids in (re.findall(_UUID, line) for line in output.splitlines()):
+            for secret in users.keys() & uuids[1:]:
+                found.setdefault(users[secret], set()).add(uuids[0])
+    return {user: sorted(guests) for user, guests in sorted(found.items())}

@@ -1,0 +1,124 @@
+"""Takes a cloud through the phases of a rotation.
+
+The desired state follows from the phase in the vault, so each phase is one apply. A killed run resumes in its phase,
+and a plain `nines apply` in between is safe.
+"""
+
+from __future__ import annotations
+
+import datetime as dt
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
+
+from fournines.deploy import shared_state
+from fournines.deploy import stages as deploy
+from fournines.deploy.gather import look
+from fournines.errors import NinesError
+from fournines.events import Event
+from fournines.ops.guard import Guard, guarded, require_applied
+from fournines.ops.maintain.site import Site
+from fournines.ops.moved import restart_moved
+from fournines.ops.secrets.held import holders
+from fournines.ops.secrets.summary import rotatable
+from fournines.ops.update.pending import some
+from fournines.state import State
+from fournines.state.rotation import Kind, Rotation
+
+_STAGE = "secrets"
+_PHASES = {
+    "add": "1/3: servers accept the new secrets too",
+    "switch": "2/3: clients switch to the new secrets",
+    "retire": "3/3: servers delete the old secrets",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Rotated:
+    kinds: Sequence[Kind]
+    finished: bool
+    """False: paused until clients trust the new CA."""
+    held: Mapping[str, Sequence[str]]
+    """See `holders`."""
+    requests: Mapping[str, int]
+    """The probes' requests by outcome."""
+
+
+@dataclass(frozen=True, slots=True)
+class Rotator:
+    """The caller holds the cloud's lock. The methods raise NinesError."""
+
+    site: Site
+    state: State
+    converge: Callable[[], object]
+    """Applies the cloud file, and verifies the APIs."""
+    tolerated: int = 0
+
+    def rotate(self, kinds: Collection[Kind], *, ca_trusted: bool) -> Rotated:
+        """Continue the rotation in progress, or begin one of these kinds (empty: all).
+
+        `ca_trusted`: clients outside the cloud trust the new CA, or need not.
+        """
+        vault = self.site.vault
+        rotation = self._begun(kinds)
+        # Before the probes start, since they must trust the new CA.
+        vault.rotate(rotation)
+        with guarded(self.site, self.state, self.tolerated) as guard:
+            if rotation.phase == "add":
+                self._enter(rotation, guard)
+                if "ca" in rotation.kinds and not ca_trusted:
+                    return Rotated(rotation.kinds, False, {}, guard.probes.counts())
+                rotation = rotation.switched()
+            if rotation.phase == "switch":
+                self._enter(rotation, guard)
+                restart_moved(self.site)
+            return self._retire(rotation, guard)
+
+    def retire(self) -> Rotated:
+        """Delete the old Ceph keys that guests no longer use."""
+        rotation = self.site.vault.rotation()
+        if rotation.phase in ("add", "switch"):
+            raise _unfinished(rotation)
+        if rotation.phase is None:
+            require_applied(self.site, deploy.stages(self.site.cloud, self.site.vault))
+        with guarded(self.site, self.state, self.tolerated) as guard:
+            return self._retire(rotation, guard)
+
+    def _begun(self, kinds: Collection[Kind]) -> Rotation:
+        cloud, vault = self.site.cloud, self.site.vault
+        rotation, possible = vault.rotation(), rotatable(cloud)
+        if rotation.phase:
+            if kinds and {*kinds} != {*rotation.kinds}:
+                raise _unfinished(rotation)
+            return rotation
+        if foreign := [kind for kind in kinds if kind not in possible]:
+            message, remedy = f"{cloud.name} has no secrets of the kind {foreign[0]}", f"choose from {some(possible)}"
+            raise NinesError(message, remedy, code="SECRETS-NOT-OURS")
+        require_applied(self.site, deploy.stages(cloud, vault))
+        return rotation.added(kinds or possible, dt.datetime.now(dt.UTC))
+
+    def _retire(self, rotation: Rotation, guard: Guard) -> Rotated:
+        # This also recreates a deleted key that a restored database names.
+        held = holders(self.site)
+        self._enter(rotation := rotation.retired(held), guard)
+        self.site.vault.rotate(rotation.finished())
+        shared_state.publish(self.site.cloud, self.state, self.site.fleet)
+        return Rotated(rotation.kinds, True, held, guard.probes.counts())
+
+    def _enter(self, rotation: Rotation, guard: Guard) -> None:
+        site, began, text = self.site, time.monotonic(), _PHASES[str(rotation.phase)]
+        site.observer(Event("start", _STAGE, text))
+        site.vault.rotate(rotation)
+        self.converge()
+        # An apply leaves a member stale if the others cannot do without it.
+        states = look(deploy.stages(site.cloud, site.vault), site.fleet)
+        if stale := [f"{each.subject} on {host}" for host, state in states.items() for each in state.changes]:
+            remedy = "see nines plan, then run it again"
+            raise NinesError(f"not converged: {some(stale)}", remedy, code="SECRETS-NOT-CONVERGED")
+        guard.judge(f"the phase {rotation.phase}")
+        site.observer(Event("done", _STAGE, text, seconds=time.monotonic() - began))
+
+
+def _unfinished(rotation: Rotation) -> NinesError:
+    message = f"the rotation of {', '.join(rotation.kinds) or 'ceph'} has not finished"
+    return NinesError(message, "continue it with nines secrets rotate", code="SECRETS-UNFINISHED")

@@ -1,0 +1,37 @@
+"""What the vault says about rotations. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fournines.model.cloud import Cloud
+from fournines.services import Remark
+from fournines.services.external import is_external
+from fournines.state import Vault
+from fournines.state.rotation import KINDS, Kind, time_of
+
+
+def rotatable(cloud: Cloud) -> list[Kind]:
+    """The kinds whose secrets nines creates in this cloud. It does so in an external database too."""
+
+    def own(service: str) -> bool:
+        return service in cloud.services and not is_external(cloud, service)
+
+    present = {"keystone": own("keystone"), "database": "galera" in cloud.services, "ca": True}
+    return [kind for kind in KINDS if present.get(kind, own(kind))]
+
+
+def rotated(cloud: Cloud, vault: Vault) -> dict[Kind, str | None]:
+    """When the secrets that clients use were created (ISO 8601); None if they were never rotated."""
+    labels: dict[Kind, str] = {kind: vault.generations(kind).current for kind in rotatable(cloud)}
+    return {kind: time_of(label).isoformat() if label else None for kind, label in labels.items()}
+
+
+def remarks(vault: Vault) -> Iterable[Remark]:
+    """Notes for `nines status`, not problems: the cloud works in every phase."""
+    rotation = vault.rotation()
+    if rotation.phase:
+        yield Remark(f"a rotation is in the phase {rotation.phase}: nines secrets rotate", code="SECRETS-UNFINISHED")
+    elif held := rotation.of("ceph").held:
+        users = ", ".join(f"client.{user}" for user in held)
+        yield Remark(f"old Ceph keys stay valid for guests ({users}): nines secrets", code="SECRETS-KEY-HELD")
