@@ -52,6 +52,8 @@ def shared_install(rack, followers):
             yield
         finally:
             stop.set()
+    for donor in followers:
+        (_root(rack.machine(donor)) / _HOOK).unlink(missing_ok=True)
     for each in copies:
         each.result()
 

@@ -31,11 +31,8 @@ class Done:
     seconds: float
 
 
-def enter(site: Site, host: str, batch: Collection[str] = ()) -> Done:
-    """Drain the host. `batch`: compute hosts that may be in maintenance along with it.
-
-    Raises NinesError when refused, with nothing changed; or midway, with a remedy that says how to resume or undo.
-    """
+def require_drainable(site: Site, host: str, batch: Collection[str] = ()) -> None:
+    """Raise NinesError if `enter` would be refused. Changes nothing."""
     began = time.monotonic()
     site.observer(Event("start", "look", "checking that the host can be drained"))
     views = site.look()
@@ -44,10 +41,18 @@ def enter(site: Site, host: str, batch: Collection[str] = ()) -> Done:
         raise refused
     if unreadable := unknown(site.cloud, views):
         raise _state_unknown("another host", unreadable)
-    own = duties(site.cloud, host)
-    for duty in own:
+    for duty in duties(site.cloud, host):
         duty.possible(site, host, views)
     site.observer(Event("done", "look", "the host can be drained", seconds=time.monotonic() - began))
+
+
+def enter(site: Site, host: str, batch: Collection[str] = ()) -> Done:
+    """Drain the host. `batch`: compute hosts that may be in maintenance along with it.
+
+    Raises NinesError when refused, with nothing changed; or midway, with a remedy that says how to resume or undo.
+    """
+    began, own = time.monotonic(), duties(site.cloud, host)
+    require_drainable(site, host, batch)
     left: list[str] = []
     for duty in own:
         site.observer(Event("start", duty.name, "draining", host=host))
