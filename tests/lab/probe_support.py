@@ -31,7 +31,7 @@ def probe_during(
     probes = [probe for probe in every if not probe.guest_path]
     api = api_of(lab.cloud, lab.state.vault())
     # The names that probes create are unique only within a run.
-    rows.remove(lab.fleet["c1"], probes)
+    rows.remove(lab.fleet[lab.cloud.having("control")[0].name], probes)
     objects.ready(api, probes)
     beats = tuple(replace(Beat.of(probe, SPEED), deadline_s=deadline_s) for probe in probes)
     file = folder / f"samples-{time.monotonic_ns()}.jsonl"

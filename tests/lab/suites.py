@@ -75,6 +75,18 @@ SUITES = {
         "package updates of all hosts under probes",
         ("update",),
     ),
+    "secrets": (
+        "rotation of all secrets and the CA under probes",
+        ("secrets",),
+    ),
+    "growth": (
+        "bare hosts are added, replaced and removed",
+        ("growth",),
+    ),
+    "release": (
+        "Placement, Cinder and Nova go to Debian's next suite",
+        ("release",),
+    ),
     "upgrade": (
         "a lab built by the release, upgraded by apply",
         ("upgrade",),
