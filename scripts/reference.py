@@ -15,7 +15,7 @@ import json
 import re
 import sys
 import textwrap
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from pathlib import Path
@@ -354,13 +354,22 @@ def command_line() -> Iterator[str]:
         "[exit codes](#exit-codes) and the [JSON output](json.md)."
     )
     yield table(("Verb", "Purpose"), ((f"[`{name}`](#{name})", verbs[name].help.splitlines()[0]) for name in verbs))
+    rows = {
+        name: [_parameter(name, each, typer.Context(command)) for each in command.params]
+        for name, command in verbs.items()
+    }
+    shared = [row for row, count in Counter(row for own in rows.values() for row in own).items() if count > 2]
+    yield "## Common arguments"
+    yield table(("Argument", "Description"), shared)
     for name, command in verbs.items():
         context = typer.Context(command)
         yield f"## {name}"
         yield f"```\nnines {name} {' '.join(command.collect_usage_pieces(context))}\n```"
         yield from map(_one_line, command.help.split("\n\n"))
-        if command.params:
-            yield table(("Argument", "Description"), (_parameter(name, each, context) for each in command.params))
+        if own := [row for row in rows[name] if row not in shared]:
+            yield table(("Argument", "Description"), own)
+        if common := [row[0] for row in rows[name] if row in shared]:
+            yield f"Common arguments: {'; '.join(common)}."
     yield "## Exit codes"
     yield table(("Exit", "Meaning"), ((str(code), meaning) for code, meaning in EXIT_CODES.items()))
 

@@ -111,12 +111,12 @@ def summary(requests: Mapping[str, int]) -> str:
 
 
 @contextlib.contextmanager
-def guarded(site: Site, state: State, tolerated: int) -> Generator[Guard]:
-    """Raises DrillError if the probes cannot start."""
+def guarded(site: Site, state: State, tolerated: int, notes: Collection[str] = ()) -> Generator[Guard]:
+    """`notes`: codes of status lines that count as problems here. Raises DrillError if the probes cannot start."""
 
     def problems() -> dict[str, str]:
         lines = status.of(site.cloud, state, {}, site.look())["lines"]
-        return {line["code"]: line["text"] for line in lines if line["problem"]}
+        return {line["code"]: line["text"] for line in lines if line["problem"] or line["code"] in notes}
 
     known = problems()
     with _probing(site.cloud, state) as probes:

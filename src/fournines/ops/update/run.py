@@ -73,7 +73,7 @@ def update(
     unfinished = [name for name, each in waiting.items() if each.phase]
     if not unfinished:
         require_applied(site, stages)
-    with guarded(site, state, limits.errors) as guard:
+    with guarded(site, state, limits.errors, ["PATCH-CODE-CHANGED"]) as guard:
         while waiting:
             names = unfinished or _next(site, [*waiting], done, limits)
             write_private(working, json.dumps(names))

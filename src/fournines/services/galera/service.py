@@ -80,7 +80,7 @@ class Galera(Service):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         placement = cloud.services[self.name]
         options = settings(cloud)
-        hosts = placement.hosts
+        hosts, probe = placement.hosts, vault.generations("database").name(_PROBE)
         yield File(
             path=_CNF,
             content=template(
@@ -105,7 +105,7 @@ class Galera(Service):
         yield File(path=_MEMBER_CONF, content=json.dumps({"name": host.name, "members": members}, indent=1) + "\n")
         yield File(
             path=_PROBE_CONF,
-            content="[client]\nhost = 127.0.0.1\nuser = {}\npassword = {}\n".format(*database.login(vault, _PROBE)),
+            content=f"[client]\nhost = 127.0.0.1\nuser = {probe}\npassword = {_probe_password(vault, probe)}\n",
             mode=0o600,
             secret=True,
         )
@@ -168,7 +168,7 @@ class Galera(Service):
             yield from external.steps(cloud, vault)
             return
         for user in vault.generations("database").valid(_PROBE):
-            password = vault.password(f"database {user}")
+            password = _probe_password(vault, user)
             yield Step(
                 name=f"create the database user {user}, which finds the writer",
                 host=cloud.services[self.name].hosts[0].name,
@@ -249,6 +249,10 @@ sleep() {
     [ "$1" = 10 ] || command sleep "$@"
 }
 """
+
+
+def _probe_password(vault: Vault, user: str) -> str:
+    return vault.password(f"database nines{user.removeprefix(_PROBE)}")
 
 
 def _provider_options(timers: Timers, options: GaleraOptions, authority: str) -> str:
