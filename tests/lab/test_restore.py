@@ -9,6 +9,7 @@ from ipaddress import IPv4Address
 
 import botocore.session
 import pytest
+from drill_support import failed_audits
 from everyday_support import connect
 from guest_responses import Responses
 from kills import kill_at, kill_at_random
@@ -174,3 +175,11 @@ def test_new_controllers_are_restored_from_only_the_archive_and_its_key(site, ke
     assert all(rows(site, host) >= before for host in controllers(site))
     site.wait_healthy()
     site.nines("verify", "--within", "600", timeout=1500)
+
+
+def test_the_drill_keeps_every_row_from_before_its_backup(site):
+    report = site.json("drill", "data-loss", "--speed", "0.1", timeout=1800, exits=(0, 7))
+    assert failed_audits(report) == []
+    errors = {probe["name"]: probe["errors"] for probe in report["probes"]}
+    assert errors["write"] > 0
+    assert errors["guest-http"] == 0

@@ -245,8 +245,12 @@ class Run:
                 t0, noise, books = probing.t0, probing.stop(), probing.books
         notes += phase_notes
         samples = sampled.read(results.samples)
+        # A restore returns to the backup that the injection begins with.
+        durable = [sample for sample in samples if sample.end < marks.inject] if fault.loses_data else samples
         acknowledged = {
-            probe.name: tuple(sample.ack for sample in samples if sample.ack and sample.probe == probe.name)
+            probe.name: tuple(
+                it.ack for it in (durable if probe.rows else samples) if it.ack and it.probe == probe.name
+            )
             for probe in probes
             if probe.writes
         }
@@ -361,6 +365,7 @@ class Run:
         self._emit("start", "heal")
         parallel(booted, hosts)
         heal = results.done("heal", fault=fault.name, hosts=names)
+        fault.recover(self.observer)
         self._heal()
         parallel(booted, hosts)
         healed = results.done("healed", fault=fault.name, hosts=names)

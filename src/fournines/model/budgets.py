@@ -27,7 +27,7 @@ CLASSES: Mapping[Letter, str] = MappingProxyType(
         "O": "loss of one OSD",
         "Q": "Ceph quorum loss: storage may stop, must lose no data and resumes unattended; the rest is unaffected",
         "S": "Open vSwitch failure on a network or compute host",
-        "X": "quorum loss: service may stop, must not corrupt data, and recovers unattended within 10 min of repair",
+        "X": "quorum or data loss: service may stop, must not corrupt data, and is back within 10 min of the repair",
         "-": "null drill: no fault, only measurement noise",
     }
 )

@@ -70,7 +70,8 @@ class Site:
         Raises DrillError (unknown fault, class or probe; no possible fault; unhealthy cloud), HostError, LockedError.
         """
         probes_of(self.cloud, requested)
-        chosen = [named(name) for name in dict.fromkeys(faults)] if faults else list(catalogue().values())
+        harmless = [fault for fault in catalogue().values() if not fault.loses_data]
+        chosen = [named(name) for name in dict.fromkeys(faults)] if faults else harmless
         wanted = letters(classes)
         with cloud_lock(self.cloud, self.state, self.fleet, "prove"):
             if previous := Folder.resumable(self.state.results):

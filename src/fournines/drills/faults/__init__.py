@@ -21,6 +21,7 @@ from typing import ClassVar, Literal
 from fournines.drills.faults._timer import HEALED_AFTER_S as HEALED_AFTER_S
 from fournines.drills.faults._timer import undo_all as undo_all
 from fournines.errors import DrillError, HostError
+from fournines.events import Observer
 from fournines.hosts import FENCE_SETTLE_S, Fleet, Host, Mains, Power, run
 from fournines.model.cloud import Cloud
 from fournines.model.columns import Letter
@@ -73,6 +74,8 @@ class Fault(ABC):
     """The target's guest processes die, but none of its daemons."""
     blocks: ClassVar[bool] = False
     """No failover is possible: the affected service must stay stopped until the heal."""
+    loses_data: ClassVar[bool] = False
+    """Database writes from its injection on may be lost, and `recover` must follow. Campaigns omit it."""
     unfenced: ClassVar[bool] = False
     """The target cannot be fenced."""
     target: ClassVar[str] = ""
@@ -121,6 +124,10 @@ class Fault(ABC):
     @abstractmethod
     def heal(self, targets: Sequence[Host]) -> None:
         """Undo the fault, and return once it is undone. Idempotent. Raises HostError."""
+
+    def recover(self, observer: Observer) -> None:
+        """What an operator must do before the heal; only in a drill that is not interrupted. Raises NinesError."""
+        return
 
 
 def switched_on(host: Host) -> bool:

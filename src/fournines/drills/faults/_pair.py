@@ -91,7 +91,11 @@ class Pair(Fault):
 
 
 def both(one: Fault, other: Fault, *, may_stop: bool = False) -> Pair:
-    """Combine two faults. `may_stop`: together they exceed the cloud's redundancy."""
+    """Combine two faults. `may_stop`: together they exceed the cloud's redundancy. Raises DrillError."""
+    if alone := [fault.name for fault in (one, other) if fault.loses_data]:
+        raise DrillError(
+            f"{alone[0]} cannot be combined with another fault", "drill it alone", code="TARGET-UNSUITABLE"
+        )
     heavier = max((one, other), key=lambda fault: SEVERITY.index(fault.letter))
     letter_of_both: Letter = "X" if may_stop else heavier.letter
 

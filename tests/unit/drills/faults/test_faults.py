@@ -60,7 +60,13 @@ def test_storage_faults_specialise_other_faults() -> None:
         assert isinstance(fault, type(named(like)))
         assert (fault.target, fault.letter) == (target, letter)
         assert named(like).target == "", "the base fault has no default target"
-    assert [name for name, fault in catalogue().items() if fault.blocks] == ["power-and-bmc-loss", "two-storage-hosts"]
+    blocking = {name: fault.loses_data for name, fault in catalogue().items() if fault.blocks}
+    assert blocking == {
+        "controller-disks-loss": True,
+        "data-loss": True,
+        "power-and-bmc-loss": False,
+        "two-storage-hosts": False,
+    }
     unnoticed = ["dns-gone", "fence-device-dead", "null", "standby"]
     assert [name for name, fault in catalogue().items() if not fault.injures] == unnoticed
 
