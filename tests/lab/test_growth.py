@@ -70,7 +70,7 @@ def test_two_controllers_are_added_at_once(site, guest):
 
 
 def test_the_dead_first_controller_is_replaced(site, guest):
-    site.nines("power", "off", "c1", "--force")
+    rack(HOSTS).machine("c1").cut_mains()
     site.nines("decommission", "c1", "--yes")
     change(site, "c4 c2 c3 s1 s2 s3 s4 g1 g2")
     assert registered(site) == ["c2", "c3", "c4", "g1", "g2"]

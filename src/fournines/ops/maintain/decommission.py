@@ -72,10 +72,13 @@ def _is_up(site: Site, host: str) -> bool:
 def _is_running(site: Site, host: str) -> bool:
     if _responds(site, host):
         return True
-    # A killed run may have begun the shutdown.
-    remedy = f"it does not accept commands either; if it is dead: nines power off {host} --force"
-    site.wait(_STAGE, 120, lambda: f"{host} to be powered off" * _powered(site, host), remedy)
-    return False
+
+    # It may be booting after a fence, or a killed run may have begun its shutdown.
+    def undecided() -> str:
+        return f"{host} to respond or be powered off" if _powered(site, host) and not _responds(site, host) else ""
+
+    site.wait(_STAGE, ANSWER_S, undecided, f"if it is dead: nines power off {host} --force")
+    return _responds(site, host)
 
 
 def _move_data(site: Site, host: str, mon: str) -> None:

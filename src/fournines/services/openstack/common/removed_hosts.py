@@ -16,11 +16,12 @@ def names(cloud: Cloud, *services: str) -> str:
 
 
 def stale(cloud: Cloud, columns: str, table: str, heartbeat: str, *services: str) -> str:
-    """Selects the daemons outside the hosts of `services` whose `heartbeat` column is older than `service_down`."""
+    """Selects the daemons outside the hosts of `services` whose `heartbeat` column is older than `service_down`.
+    Nova's APIs have rows too, and never send a heartbeat."""
     return (
         f"SELECT {columns} FROM {table} s"
         f" WHERE s.deleted = 0 AND SUBSTRING_INDEX(s.host, '@', 1) NOT IN ({names(cloud, *services)})"
-        f" AND s.{heartbeat} < UTC_TIMESTAMP() - INTERVAL {cloud.timers.service_down} SECOND"
+        f" AND COALESCE(s.{heartbeat}, s.created_at) < UTC_TIMESTAMP() - INTERVAL {cloud.timers.service_down} SECOND"
     )
 
 
