@@ -11,20 +11,19 @@ import requests
 from everyday_support import connect
 from kills import kill_at, kill_at_random
 from probe_support import failed_requests, probe_during
-from running_lab import RunningLab, error_codes, status_lines, wait_available
+from running_lab import error_codes, status_lines, wait_available
 
 from fournines.clients.demo.ask import ask
 
-pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.timeout(2700)]
+pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.heat, pytest.mark.timeout(2700)]
 
 STACK = {"heat_template_version": "2021-04-16", "resources": {"word": {"type": "OS::Heat::RandomString"}}}
 
 
 @pytest.fixture(scope="module")
-def site(built_lab, tmp_path_factory):
-    found = RunningLab(built_lab.edited_file(tmp_path_factory.mktemp("secrets"), services="  heat: {}\n"))
-    found.nines("apply", timeout=1500)
-    return found
+def site(built_lab):
+    """Without the repairs of the fixture `lab`, which would converge an unfinished rotation."""
+    return built_lab
 
 
 @pytest.fixture

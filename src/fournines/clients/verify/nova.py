@@ -21,14 +21,26 @@ _CONTROL = ("nova-conductor", "nova-scheduler")
 _COMPUTE = "nova-compute"
 
 
+def delete_servers(at: Client, name: str) -> None:
+    """Also those that appear meanwhile, from a request that had timed out."""
+    compute, deleted = at.sdk.compute, set[str]()
+
+    def gone() -> bool:
+        found = {server.id for server in compute.servers(details=False, name=f"^{name}$")}
+        for server in found - deleted:
+            compute.delete_server(server)
+            deleted.add(server)
+        return not found
+
+    at.wait(gone, "a server to be deleted")
+
+
 class Nova(Trip):
     name = "nova"
 
     def clean(self, at: Client) -> None:
         compute = at.sdk.compute
-        for server in compute.servers(details=False, name=f"^{_SERVER}$"):
-            compute.delete_server(server)
-        at.wait(lambda: not list(compute.servers(details=False, name=f"^{_SERVER}$")), "a server to be deleted")
+        delete_servers(at, _SERVER)
         for flavor in compute.flavors(details=False, is_public=None):
             if flavor.name == NAME:
                 compute.delete_flavor(flavor)

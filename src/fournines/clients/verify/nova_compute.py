@@ -6,6 +6,7 @@ from typing import Any
 
 from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import want
+from fournines.clients.verify.nova import delete_servers
 
 _NAME = f"{NAME}-resize"
 """Of the guest and its image. Its flavors have a suffix."""
@@ -18,9 +19,7 @@ class NovaCompute(Trip):
 
     def clean(self, at: Client) -> None:
         compute = at.sdk.compute
-        for server in compute.servers(details=False, name=f"^{_NAME}$"):
-            compute.delete_server(server)
-        at.wait(lambda: not list(compute.servers(details=False, name=f"^{_NAME}$")), "a guest to be deleted")
+        delete_servers(at, _NAME)
         for flavor in compute.flavors(details=False, is_public=None):
             if flavor.name.startswith(_NAME):
                 compute.delete_flavor(flavor)

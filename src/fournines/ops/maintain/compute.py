@@ -23,6 +23,7 @@ AT_ONCE = 2
 """Nova migrates one guest at a time (`max_concurrent_live_migrations`); the second is queued and ready."""
 MIGRATION_S = 1800.0
 """The timeout of one migration. Nova also aborts a migration eventually, by its own timeouts."""
+CLEANUP_S = 120.0
 _POLL_S = 1.0
 _ASYNCHRONOUS = "2.34"
 """From this microversion on, Nova responds at once and runs its pre-checks asynchronously."""
@@ -66,6 +67,7 @@ class Compute(Duty):
         sdk = site.client().sdk
         _enable(sdk, host, reason=REASON)
         cold = _Drain(site, sdk, host).all()
+        _await_cleanup(site, sdk, host)
         if cold and not _destinations(api_read(lambda: list(sdk.compute.services(binary=SERVICE))), host):
             staying = {guest.id: "no other compute host is enabled and up" for guest in cold}
         else:
@@ -147,6 +149,21 @@ class _Drain:
         except failures():
             found = []
         return f"migration status {found[0].status}" if found else "Nova gave no reason"
+
+
+def _await_cleanup(site: Site, sdk: Any, host: str) -> None:
+    """A guest has its new host before the source has released its resources. A shutdown in between would leave the
+    migration running and its allocation in Placement."""
+
+    def left() -> str:
+        found = api_read(lambda: list(sdk.compute.migrations(source_compute=host, status="running")))
+        return f"{host} to finish migrations: {len(found)}" if found else ""
+
+    try:
+        site.wait("compute", CLEANUP_S, left, "")
+    except WaitError as error:
+        # An earlier crash leaves such a record for good.
+        site.note("compute", error.message, host)
 
 
 def _destinations(services: Sequence[Any], host: str) -> list[Any]:

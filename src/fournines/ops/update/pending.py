@@ -43,7 +43,8 @@ class Pending:
 
 def ask(fleet: Fleet, host: str, *words: str, timeout: float = 3600) -> Any:
     """Run `onhost/package_updates.py`. Raises HostError."""
-    command = ("nice", "python3", "-IS", "-", *words)
+    # `status` asks often, and can do without the answer.
+    command = (*["nice"] * (words[0] == "brief"), "python3", "-IS", "-", *words)
     return json.loads(run(get_host(fleet, host), command, stdin=on_host("package_updates.py"), timeout=timeout))
 
 

@@ -36,6 +36,8 @@ from fournines.state import State
 
 _RESTART = "restart"
 """The mark of a host with new packages. The first controller also has one for each unfinished project."""
+_INSTALLED = ".installed"
+"""The suffix of a further mark, for a project that all hosts have."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,11 +81,14 @@ class Upgrader:
         if not (todo := [project for project in self.every if project.name in waiting]):
             return [], {}
         with guarded(self.site, state, tolerated) as guard:
-            for project in (project for project in todo if project.name not in self._marks(self._first)):
+            marks = self._marks(self._first)
+            for project in (project for project in todo if project.name not in marks):
                 self._check(project)
                 self._manage(project, "online migrations", project.upgrade.online)
             for project in todo:
-                self._roll_out(project, guard)
+                if waiting[project.name] or f"{project.name}{_INSTALLED}" not in marks:
+                    self._roll_out(project, guard)
+                    self._mark(self._first, f"{project.name}{_INSTALLED}")
             self._restart_all(guard)
             for project in todo:
                 if project.upgrade.expand:
@@ -91,7 +96,8 @@ class Upgrader:
                 self._manage(project, "online migrations", project.upgrade.online)
             converge()
             guard.judge("the migrations")
-            self._shell(self._first, 'cd "$0" && rm -f -- "$@"', *(project.name for project in todo))
+            done = (f"{project.name}{suffix}" for project in todo for suffix in (_INSTALLED, ""))
+            self._shell(self._first, 'cd "$0" && rm -f -- "$@"', *done)
             return [project.name for project in todo], guard.probes.counts()
 
     def _roll_out(self, project: Project, guard: Guard) -> None:

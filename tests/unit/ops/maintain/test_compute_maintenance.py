@@ -32,6 +32,8 @@ class Nova:
     """The peak number of concurrent migrations."""
     cold: list[str] = field(default_factory=list[str])
     """The guests whose cold migration was requested."""
+    cleaning: int = 0
+    """The number of polls until the source has finished its migrations."""
 
     def guest(self, name: str, status: str = "ACTIVE", power: int = 1) -> None:
         self.guests[name] = SimpleNamespace(
@@ -78,6 +80,9 @@ class Nova:
         self.guests[name].status = "SHUTOFF"
 
     def migrations(self, **query: str) -> list[Any]:
+        if query == {"source_compute": "g1", "status": "running"}:
+            self.cleaning = max(0, self.cleaning - 1)
+            return [SimpleNamespace(status="running")] * self.cleaning
         if query:
             waiting = (name for name, guest in self.guests.items() if guest.status == "VERIFY_RESIZE")
             return [SimpleNamespace(server_id=name, status="finished") for name in waiting]
@@ -130,6 +135,13 @@ def test_running_guests_migrate_a_few_at_a_time_and_suspended_ones_stay(at: Fake
     assert {event.text.split()[0] for event in seen} == set("abcde")
     assert all(event.kind == "wait" and event.seconds is not None for event in seen)
     assert list(compute.Compute().take(at, "g1")) == list(left), "idempotent"
+
+
+def test_the_drain_ends_only_when_the_source_has_cleaned_up(at: FakeSite) -> None:
+    at.nova.guest("a")
+    at.nova.cleaning = 2
+    compute.Compute().take(at, "g1")
+    assert at.nova.cleaning == 0
 
 
 def states(at: FakeSite) -> dict[str, tuple[str, str]]:
