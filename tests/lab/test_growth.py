@@ -71,20 +71,20 @@ def test_two_controllers_are_added_at_once(site, guest):
 
 def test_the_dead_first_controller_is_replaced(site, guest):
     rack(HOSTS).machine("c1").cut_mains()
-    site.nines("decommission", "c1", "--yes")
+    site.nines("remove", "c1", "--yes")
     change(site, "c4 c2 c3 s1 s2 s3 s4 g1 g2")
     assert registered(site) == ["c2", "c3", "c4", "g1", "g2"]
 
 
 def test_a_compute_host_and_a_storage_host_are_removed(site, guest):
     for point in ("placement groups", " s1 +shutting down"):
-        kill_at(site, point, "decommission", "s1", "--yes")
-    site.nines("decommission", "s1", "--yes", timeout=1800)
+        kill_at(site, point, "remove", "s1", "--yes")
+    site.nines("remove", "s1", "--yes", timeout=1800)
     change(site, "c4 c2 c3 s2 s3 s4 g1 g2")
     assert (
         storage_hosts(site) == sorted(each["name"] for each in ceph(site, "mon", "dump")["mons"]) == ["s2", "s3", "s4"]
     )
-    site.nines("decommission", "g1", "--yes", timeout=1800)
+    site.nines("remove", "g1", "--yes", timeout=1800)
     change(site, "c4 c2 c3 s2 s3 s4 g2")
     assert registered(site) == ["c2", "c3", "c4", "g2"]
     assert site.json("plan")["empty"]
@@ -92,5 +92,5 @@ def test_a_compute_host_and_a_storage_host_are_removed(site, guest):
 
 @pytest.mark.parametrize(("host", "code"), [("s2", "DECOMMISSION-REFUSED"), ("g2", "MAINTAIN-NO-COMPUTE-HOST")])
 def test_a_host_that_is_needed_stays(site, host, code):
-    assert error_codes(site.nines("decommission", host, "--yes", exits=(1,)).stderr) == {code}
+    assert error_codes(site.nines("remove", host, "--yes", exits=(1,)).stderr) == {code}
     assert site.json("status")["maintenance"] == {}

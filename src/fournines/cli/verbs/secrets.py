@@ -31,7 +31,7 @@ def secrets(
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Show the age of the services' secrets, or rotate them without an outage.
+    """Show the age of the services' secrets, or rotate them.
 
     Probes watch the APIs meanwhile. The same command continues an interrupted run.
     """

@@ -16,7 +16,7 @@ def upgrade(
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Upgrade OpenStack to the release in site.openstack, without an outage.
+    """Upgrade OpenStack to the release in site.openstack.
 
     One service and one host at a time, while probes watch the APIs. There is no downgrade: take a backup first. The
     same command continues an interrupted run.

@@ -83,7 +83,7 @@ class Fault(ABC):
 
     @property
     def injures(self) -> bool:
-        return self.silences or self.severs or self.ends_guests or bool(self.stops)
+        return self.silences or self.severs or self.ends_guests or self.loses_data or bool(self.stops)
 
     @property
     def kind(self) -> str:

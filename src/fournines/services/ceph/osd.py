@@ -144,7 +144,7 @@ class CephOsd(Service):
         return Obstacle(
             host=mon,
             found=Command(awaits="", argv=("python3", "-c", source, "stranded", wanted, hosts), timeout=20),
-            remedy="put it back into the cloud file, and run nines decommission HOST first. If the host is dead, power "
+            remedy="put it back into the cloud file, and run nines remove HOST first. If the host is dead, power "
             "it off",
         )
 

@@ -15,6 +15,7 @@ class Osds:
 
     def __init__(self) -> None:
         self.up = {0: True, 1: True, 2: False}
+        self.hosts = {"s1": 0, "s4": 1}
 
     def __enter__(self) -> Osds:
         return self
@@ -25,7 +26,16 @@ class Osds:
     def must(self, prefix: str, **words: Any) -> Any:
         if prefix == "osd dump":
             return {"osds": [{"osd": osd} for osd in self.up]}
-        if prefix == "osd stop":
+        if prefix == "osd tree":
+            return {
+                "nodes": [
+                    {"name": name, "type": "host", "children": [*{osd} & {*self.up}]}
+                    for name, osd in self.hosts.items()
+                ]
+            }
+        if prefix == "osd crush rm":
+            del self.hosts[words["name"]]
+        elif prefix == "osd stop":
             self.up.update(dict.fromkeys(map(int, words["ids"]), False))
         elif prefix == "osd purge-actual":
             assert not self.up.pop(words["id"]), "osd.1 is not `down`."
@@ -76,4 +86,4 @@ def test_osds_are_stopped_before_they_are_purged(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(ceph_retire, "Cluster", lambda: osds)
     monkeypatch.setattr(sys, "argv", ["ceph_retire.py", "forget", "0", "host", "3"])
     assert ceph_retire.main() == 0
-    assert osds.up == {0: True}
+    assert (osds.up, osds.hosts) == ({0: True}, {"s1": 0})

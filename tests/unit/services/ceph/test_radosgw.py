@@ -55,7 +55,7 @@ def test_keystone_offers_gateways_no_http2(cloud: Cloud, vault: Vault) -> None:
 
 def test_the_catalogue_lists_swift_and_s3(cloud: Cloud, vault: Vault) -> None:
     enter = next(step for step in catalogue()["keystone"].steps(cloud, vault) if "endpoints" in step.name)
-    listed = [each for each in json.loads(enter.run.stdin)["services"] if each["user"] == "radosgw"]
+    listed = [each for each in json.loads(enter.run.stdin)["services"] if "radosgw" in each["users"]]
     assert [(each["name"], each["type"], each["url"]) for each in listed] == [
         ("radosgw", "object-store", f"https://{cloud.vip}:8080/swift/v1/AUTH_%(project_id)s"),
         ("s3", "s3", f"https://{cloud.vip}:8080"),

@@ -64,6 +64,6 @@ def test_metadata_requests_are_rate_limited(cloud: Cloud, vault: Vault, service:
 def test_glance_and_placement_have_no_admin_role(cloud: Cloud, vault: Vault) -> None:
     """If Glance is tricked into serving a file such as its own configuration, the password gives no admin role."""
     enter = next(step for step in catalogue()["keystone"].steps(cloud, vault) if "endpoints" in step.name)
-    roles = {each["user"]: each["roles"] for each in json.loads(enter.run.stdin)["services"]}
+    roles = {user: each["roles"] for each in json.loads(enter.run.stdin)["services"] for user in each["users"]}
     assert roles["glance"] == roles["placement"] == ["service"]
     assert roles["nova"] == ["admin", "service"]

@@ -328,7 +328,7 @@ def _removed_but_running(cloud: Cloud) -> Iterable[Obstacle]:
         f" FROM (SELECT s.host, s.disabled, ({guests}) guests FROM {hosts} AND s.deleted = 0) there"
         " WHERE guests > 0 OR NOT disabled",
         "its guests would lose their networks and disks. Put the host back into the file, and run nines "
-        "decommission HOST first. To remove only a role, see docs/operations.md",
+        "remove HOST first. To remove only a role, see docs/operations.md",
     )
     hosts = removed_hosts.running(cloud, "nova.services", "last_seen_up", down, "nova-scheduler", Nova.name)
     yield from database.obstacles(

@@ -10,13 +10,13 @@ from fournines.cli import completion
 from fournines.cli.options import CloudOption, JsonOption
 
 
-def decommission(
+def remove(
     host: Annotated[str, typer.Argument(help="The host.", autocompletion=completion.hosts)],
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Move all guests and data off a host, and shut it down.
+    """Decommission a host: move its guests and data, shut it down.
 
     Then remove it from the cloud file, and run nines apply. Also for a dead host. Idempotent.
     """
@@ -35,7 +35,7 @@ def decommission(
         sys.stdin and sys.stdin.isatty() and typer.confirm(f"Empty {name} and shut it down?", err=True)
     ):
         raise NinesError("not confirmed: nothing was changed", "confirm, or add --yes", code="DECOMMISSION-UNCONFIRMED")
-    with cloud_lock(resolved, state, fleet, f"decommission {name}"), watch(f"decommission {name}") as observer:
+    with cloud_lock(resolved, state, fleet, f"remove {name}"), watch(f"remove {name}") as observer:
         procedure.decommission(Site(resolved, fleet, state.vault(), observer), name)
     text = f"{name} is empty and off. Remove it from the cloud file, and run nines apply."
     typer.echo(json.dumps({"cloud": resolved.name, "host": name}) if as_json else text)
