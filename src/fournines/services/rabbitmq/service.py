@@ -133,10 +133,10 @@ class Rabbitmq(Service):
         yield Directory(path="/etc/systemd/system/epmd.socket.d")
         yield File(path=_EPMD, content=_epmd(host))
         yield Unit(name="epmd.socket", reads=(_EPMD,))
-        # The broker reloads its certificate for each connection; see `_environment`.
+        # The broker reloads its certificate for each connection (see `_environment`), but between nodes not the CA.
         yield Unit(
             name="rabbitmq-server.service",
-            reads=(_CONF, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT),
+            reads=(_CONF, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT, authority_file(cloud)),
             reload_reads=(_DEFINITIONS,),
         )
 
