@@ -236,7 +236,7 @@ def check_cloud(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Proble
 def _check_release(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Problem]:
     if (release := cloud.package_source.openstack) is None:
         return
-    if cloud.provider == "lab":
+    if not cloud.profile.operator_hosts:
         message = "site.openstack: a lab's hosts have no apt sources of their own; remove it"
         yield Problem(place(root, ("site", "openstack"), key=True), message, code="FILE-MISPLACED-KEY")
     known = [name for name in cloud.services if getattr(offers[name], "upgrade", None)]

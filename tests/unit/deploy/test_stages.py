@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import threading
 from collections.abc import Callable, Iterable, Mapping
@@ -182,11 +183,15 @@ def test_the_base_stage(lab: Cloud, vault: Vault, host: LocalHost, monkeypatch: 
     done = stage.steps[0].done
     assert isinstance(done, Command)
     argv = tuple(word.replace("/etc/ssl/certs/ca-certificates.crt", str(bundle)) for word in done.argv)
-    check = replace(done, argv=argv).as_data()
+    own = host.path("/own")
+    check = replace(done, argv=(*argv[:-1], str(own))).as_data()
+    own.write_text(vault.ca())
     bundle.write_text("another\n")
     assert not host.ask("wait", check=check, bound=0)["ok"]
     bundle.write_text("another\n" + vault.ca() + "one more\n")
     assert host.ask("wait", check=check, bound=30)["ok"]
+    os.utime(bundle, (0, 0))
+    assert not host.ask("wait", check=check, bound=0)["ok"], "an older bundle may still hold a retired CA"
 
 
 def as_provider(lab: Cloud, provider: str) -> Cloud:

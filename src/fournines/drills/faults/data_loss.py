@@ -37,7 +37,7 @@ class DataLoss(Fault):
     means: Means
 
     def equipped(self, means: Means, names: Sequence[str]) -> Fault:
-        if means.cloud.provider != "lab" or NAME not in means.cloud.services:
+        if means.cloud.profile.operator_hosts or NAME not in means.cloud.services:
             message, remedy = (
                 f"{self.name} needs a lab with backups",
                 "add services.backup to a lab; see docs/backup.md",
