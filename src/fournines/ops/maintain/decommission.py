@@ -41,7 +41,7 @@ def decommission(site: Site, host: str) -> None:
     _require_no_guests(site, host)
     if running:
         site.observer(Event("start", _STAGE, "shutting down", host))
-        site.end_uptime(host, "poweroff")
+        site.shut_down(host, "poweroff")
         site.wait(_STAGE, ANSWER_S, lambda: f"{host} to shut down" * _is_up(site, host), f"check the console of {host}")
     if cloud.host(host).roles - {"storage"}:
         # Until then, `apply` refuses to cut off daemons that Nova or Neutron take to be alive.

@@ -81,7 +81,7 @@ class Site:
 
         return call(get_host(self.fleet, host), request, timeout=timeout, progress=progress)
 
-    def end_uptime(self, host: str, how: Literal["reboot", "poweroff"]) -> None:
+    def shut_down(self, host: str, how: Literal["reboot", "poweroff"]) -> None:
         """Begin a graceful reboot or shutdown. No error if a killed run has already begun it."""
         # Delayed, so that the command returns first.
         argv = ("systemd-run", "--quiet", "--on-active=1", "--timer-property=AccuracySec=100ms", "systemctl", how)

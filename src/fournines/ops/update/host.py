@@ -112,7 +112,7 @@ class HostUpdate:
     def _reboot(self, boot: str) -> None:
         began = time.monotonic()
         self.site.observer(Event("start", STAGE, "rebooting", self.host))
-        self.site.end_uptime(self.host, "reboot")
+        self.site.shut_down(self.host, "reboot")
         self.await_boot(after=boot)
         self.site.observer(Event("done", STAGE, "rebooted", self.host, time.monotonic() - began))
 
