@@ -86,6 +86,8 @@ class Upgrader:
                 self._check(project)
                 self._manage(project, "online migrations", project.upgrade.online)
             for project in todo:
+                self._mark(self._first, project.name)
+            for project in todo:
                 if waiting[project.name] or f"{project.name}{_INSTALLED}" not in marks:
                     self._roll_out(project, guard)
                     self._mark(self._first, f"{project.name}{_INSTALLED}")
@@ -106,11 +108,13 @@ class Upgrader:
         found = run_parallel({host: lambda h=host: self._pending(project, h, "download") for host in project.members})
         old = {host for host, pending in found.items() if pending != []}
         controllers = [host for host in project.members if "control" in cloud.host(host).roles]
-        self._mark(self._first, project.name)
 
         def upgrade(host: str) -> None:
             if host in old:
                 self._install(project, host)
+            # Debian's maintainer scripts edit some of the cloud's files, also after the run has been killed.
+            resources = desired_state(self.stages)[host].data()
+            self.site.call(project.name, host, {"op": "write", "resources": resources}, WRITE_TIMEOUT)
             if host == self._first:
                 self._lead(project, [name for name in controllers if name in old and name != host])
             self._run(host, project.members[host], "start")
@@ -130,9 +134,6 @@ class Upgrader:
         self._systemctl(project.name, host, "stop", [unit for each in project.members[host] for unit in each.units])
         site.observer(Event("start", project.name, "installing", host))
         site.call(project.name, host, {"op": "upgrade", "packages": project.packages(host)}, WRITE_TIMEOUT)
-        # Debian's maintainer scripts edit some of the cloud's files.
-        resources = desired_state(self.stages)[host].data()
-        site.call(project.name, host, {"op": "write", "resources": resources}, WRITE_TIMEOUT)
 
     def _lead(self, project: Project, old_controllers: Sequence[str]) -> None:
         """What the first controller does before its daemons start."""
