@@ -21,10 +21,12 @@ DEADLINE_S, SPEED = 20.0, 0.25
 """Deadline and rate factor of the probes. The tests check for lost requests, not latency. Twice this rate saturates
 slow cores during restarts.
 """
+BESIDE_GUARD = {"deadline_s": 75, "speed": 0.06}
+"""For a verb that runs read probes itself. At SPEED, both together overload two cores, and HAProxy sheds requests."""
 
 
 def probe_during(
-    lab: RunningLab, folder: Path, action: Callable[[], object], deadline_s: float = DEADLINE_S
+    lab: RunningLab, folder: Path, action: Callable[[], object], deadline_s: float = DEADLINE_S, speed: float = SPEED
 ) -> list[Sample]:
     """Probe every API during the action, and for 4 s before and after it. Returns the samples."""
     every = [probe for probe in probes_of(lab.cloud) if isinstance(probe, ApiProbe)]
@@ -33,7 +35,7 @@ def probe_during(
     # The names that probes create are unique only within a run.
     rows.remove(lab.fleet[lab.cloud.having("control")[0].name], probes)
     objects.ready(api, probes)
-    beats = tuple(replace(Beat.of(probe, SPEED), deadline_s=deadline_s) for probe in probes)
+    beats = tuple(replace(Beat.of(probe, speed), deadline_s=deadline_s) for probe in probes)
     file = folder / f"samples-{time.monotonic_ns()}.jsonl"
     with ProbeFleet(Plan(api=api, beats=beats, samples=file)) as probing:
         time.sleep(4)
@@ -41,7 +43,9 @@ def probe_during(
         time.sleep(4)
         probing.stop()
     objects.remove(api, probes)
-    return list(samples.read(file))
+    seen = list(samples.read(file))
+    print(f"{len(seen)} requests, {sum(not each.ok for each in seen)} failed")
+    return seen
 
 
 def failed_requests(seen: list[Sample], only: str = "") -> list[str]:

@@ -6,6 +6,7 @@ import csv
 import json
 import re
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -100,15 +101,19 @@ class RunningLab:
     def nines(
         self, *args: str, file: Path | None = None, timeout: float = 600, exits: Sequence[int] = (0,)
     ) -> subprocess.CompletedProcess[str]:
-        """Run `nines` on this cloud. Fails the test unless the exit code is in `exits`."""
-        done = subprocess.run(
-            [NINES, *args, "--cloud", str(file or self.file)],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=timeout,
-            check=False,
-        )
+        """Run `nines` on this cloud. Fails the test unless the exit code is in `exits`.
+
+        Its progress is in $TMPDIR/nines-progress-* while it runs, and then in the test's output.
+        """
+        argv = [NINES, *args, "--cloud", str(file or self.file)]
+        with tempfile.NamedTemporaryFile(prefix="nines-progress-") as progress:
+            streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": progress}
+            print(time.strftime("%T"), "nines", *args)
+            try:
+                done = subprocess.run(argv, **streams, text=True, timeout=timeout, check=False)
+            finally:
+                print(errors := Path(progress.name).read_text(), end="", flush=True)
+        done.stderr = errors
         assert done.returncode in exits, f"nines {' '.join(args)}: exit {done.returncode}\n{done.stdout}{done.stderr}"
         return done
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 from growing_site import boot_of_the_guest, declare, installed, rack
-from kills import kill_at
+from kills import kill_at_random
 from running_lab import error_codes
 from shared_install import shared_install
 
@@ -77,13 +77,13 @@ def test_the_dead_first_controller_is_replaced(site, guest):
 
 
 def test_a_compute_host_and_a_storage_host_are_removed(site, guest):
-    for point in ("placement groups", " s1 +shutting down"):
-        kill_at(site, point, "remove", "s1", "--yes")
+    kill_at_random(site, 4, "remove", "s1", "--yes", after=("moving its data",) * 3 + ("draining", "shutting down"))
     site.nines("remove", "s1", "--yes", timeout=1800)
     change(site, "c4 c2 c3 s2 s3 s4 g1 g2")
     assert (
         storage_hosts(site) == sorted(each["name"] for each in ceph(site, "mon", "dump")["mons"]) == ["s2", "s3", "s4"]
     )
+    kill_at_random(site, 4, "remove", "g1", "--yes", after=("draining",) * 3 + ("shutting down", "heartbeats"))
     site.nines("remove", "g1", "--yes", timeout=1800)
     change(site, "c4 c2 c3 s2 s3 s4 g2")
     assert registered(site) == ["c2", "c3", "c4", "g2"]

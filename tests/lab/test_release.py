@@ -2,7 +2,7 @@
 
 import pytest
 from growing_site import boot_of_the_guest, declare, installed, rack
-from kills import kill_at
+from kills import kill_at, kill_at_random
 from running_lab import error_codes, status_lines, write_edited
 from shared_install import shared_install
 
@@ -11,6 +11,10 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(2700)]
 HOSTS = ("c4", "c2", "c3", "s2", "s3", "s4", "g2")
 """Those that the suite `growth` ends with, so that with --keep this one continues there."""
 SERVICES = ["placement", "cinder", "nova"]
+POINTS = (
+    *(f"{name} +c4 +{step}" for name in SERVICES[1:] for step in ("installing", "schema migration", "start ")),
+    *(" g2 +installing", " c4 +restart ", " g2 +restart ", "] apply"),
+)
 
 
 @pytest.fixture(scope="module")
@@ -44,11 +48,12 @@ def test_declaring_the_release_installs_nothing(site):
     assert site.json("update", "c2", "--dry-run")["pending"] == {}
 
 
-def test_the_upgrade_loses_no_request_also_after_a_kill(site):
+def test_the_upgrade_loses_no_request_also_after_kills(site):
     """By its own probes: two cores have no room for more."""
     guest = boot_of_the_guest(site)
     kill_at(site, " c2 +installing", "upgrade")
     assert status_lines(site.json("status", exits=(0, 1)), "UPGRADE-UNFINISHED")
+    kill_at_random(site, 6, "upgrade", after=POINTS)
     done = site.json("upgrade", timeout=2600)
     assert (done["upgraded"], done["requests"]["error"]) == (SERVICES, 0)
     assert boot_of_the_guest(site) == guest

@@ -10,7 +10,7 @@ import pytest
 import requests
 from everyday_support import connect
 from kills import kill_at, kill_at_random
-from probe_support import failed_requests, probe_during
+from probe_support import BESIDE_GUARD, failed_requests, probe_during
 from running_lab import error_codes, status_lines, wait_available
 
 from fournines.clients.demo.ask import ask
@@ -60,7 +60,7 @@ def test_the_rotation_pauses_until_clients_trust_the_new_ca(site, admin, tmp_pat
         paused = site.nines("secrets", "rotate", timeout=1800, exits=(1,))
         assert error_codes(paused.stderr) == {"SECRETS-CA-UNCONFIRMED"}
 
-    assert failed_requests(probe_during(site, tmp_path, first_phase, deadline_s=75)) == []
+    assert failed_requests(probe_during(site, tmp_path, first_phase, **BESIDE_GUARD)) == []
     with socket.create_connection((site.cloud.vip, 5000)) as plain:
         ssl.create_default_context(cadata=old_ca).wrap_socket(plain, server_hostname=site.cloud.vip).close()
     assert status_lines(site.json("status", exits=(0, 1)), "SECRETS-UNFINISHED")
@@ -75,7 +75,7 @@ def test_it_finishes_without_a_failed_request(site, tmp_path):
         kill_at(site, "3/3", *command)
         assert site.json(*command, timeout=1800)["phase"] is None
 
-    assert failed_requests(probe_during(site, tmp_path, rest, deadline_s=75)) == []
+    assert failed_requests(probe_during(site, tmp_path, rest, **BESIDE_GUARD)) == []
     assert guest(site) == boot
 
 
@@ -91,7 +91,8 @@ def test_the_old_secrets_are_refused(site):
         assert {user.split()[0].partition(".")[2] for user in users} == {label}
     sessions = sql(site, "SELECT DISTINCT user FROM information_schema.processlist")
     assert {user for user in sessions if not user.endswith(label)} <= {"root", "system user", "mysql"}
-    assert {name for name in ceph_clients(site) if not name.endswith(label)} == {"nova", "cinder"}
+    # The demo guest boots from a volume, so it holds only Cinder's key.
+    assert {name for name in ceph_clients(site) if not name.endswith(label)} == {"cinder"}
     authority = vault.ca()
     assert authority.count("BEGIN") == 1
     for host in ("c1", "g1"):
@@ -102,15 +103,16 @@ def test_the_old_secrets_are_refused(site):
 def test_stacks_keep_their_trusts(site, admin):
     admin.orchestration.create_stack(name="after", template=STACK)
     trustees = "SELECT u.name FROM keystone.trust t JOIN keystone.local_user u ON u.user_id = t.trustee_user_id"
+    trustees += " WHERE t.deleted_at IS NULL"
     assert sql(site, f"SELECT name, count(*) FROM ({trustees}) trustees GROUP BY name") == {"heat\t2"}
 
 
 def test_live_migration_releases_the_old_ceph_keys(site):
     demo, boot = site.json("demo"), guest(site)
-    assert site.json("secrets")["held"] == {"cinder": [demo["server"]], "nova": [demo["server"]]}
+    assert site.json("secrets")["held"] == {"cinder": [demo["server"]]}
     site.nines("maintain", demo["host"])
     site.nines("maintain", demo["host"], "--done")
-    assert site.json("secrets")["held"] == {"cinder": [], "nova": []}
+    assert site.json("secrets")["held"] == {"cinder": []}
     assert site.json("secrets", "retire", timeout=1500)["held"] == {}
     assert not {"nova", "cinder"} & ceph_clients(site)
     assert guest(site) == boot

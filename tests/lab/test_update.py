@@ -4,8 +4,8 @@ from ipaddress import IPv4Address
 from pathlib import Path
 
 import pytest
-from kills import kill_at
-from probe_support import failed_requests, probe_during
+from kills import kill_at_random
+from probe_support import BESIDE_GUARD, failed_requests, probe_during
 from repack import SUFFIX
 from running_lab import error_codes, status_lines
 
@@ -29,6 +29,10 @@ PACKAGES = {
     "g2": UNUSED,
 }
 """In the order of the update."""
+POINTS = (
+    *(" s2 +installing", " s2 +rebooting", " c3 +installing", " c3 .*restart ", " c2 +draining", " c1 +rebooting"),
+    *(" n1 +draining", " g1 +draining", " g1 +restoring", "] apply"),
+)
 
 
 def offer(lab, packages):
@@ -54,19 +58,10 @@ def test_all_hosts_are_updated_without_a_failed_request_also_after_kills(lab, tm
     assert error_codes(lab.nines("update", file=unapplied, exits=(1,)).stderr) == {"ROLLOUT-NOT-APPLIED"}
 
     def update():
-        for point in (
-            " s2 +installing",
-            " s2 .*rebooted",
-            " c3 .*restart ",
-            " c2 +draining",
-            "c1 to boot",
-            " g1 +restoring",
-        ):
-            kill_at(lab, point, "update")
-        done = lab.json("update", timeout=1800)
-        assert [(each["host"], each["drained"]) for each in done["updated"]][-1] == ("g2", False)
+        kill_at_random(lab, 6, "update", after=POINTS)
+        lab.nines("update", timeout=1800)
 
-    assert failed_requests(probe_during(lab, tmp_path, update, deadline_s=75)) == []
+    assert failed_requests(probe_during(lab, tmp_path, update, **BESIDE_GUARD)) == []
     assert ask(address, timeout=30).boot_id == guest
     rebooted = {host for host, boot in boot_ids(lab).items() if boot != boots[host]}
     assert rebooted == {host for host, name in PACKAGES.items() if name == LIBRARY}
@@ -88,4 +83,5 @@ def test_the_update_stops_at_a_host_whose_package_fails(lab):
         lab.on("n2", "rm", hook)
     assert list(lab.json("update", "n2", "g2", "--dry-run")["pending"]) == ["n2", "g2"]
     assert len(status_lines(lab.json("status", exits=(0, 1)), "UPDATE-UNFINISHED")) == 1
-    assert [each["host"] for each in lab.json("update", "n2", "g2")["updated"]] == ["n2", "g2"]
+    updated = lab.json("update", "n2", "g2")["updated"]
+    assert [(each["host"], each["drained"]) for each in updated] == [("n2", False), ("g2", False)]
