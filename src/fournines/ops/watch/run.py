@@ -1,4 +1,4 @@
-"""The main loop of `nines watch`: probe and serve metrics until a signal arrives."""
+"""The main loop of `nines watch`: probe, and serve the metrics and the page, until a signal arrives."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ from fournines.errors import DrillError, NinesError
 from fournines.model.cloud import Cloud
 from fournines.model.names import WATCH_PREFIX
 from fournines.ops.watch import backups, certificates
+from fournines.ops.watch.history.recorder import Recorder
+from fournines.ops.watch.history.store import History, saved
+from fournines.ops.watch.inspector import Inspector
 from fournines.ops.watch.metrics import Metrics
+from fournines.ops.watch.page.render import Page
 from fournines.ops.watch.probers import ContinuousProbers
 from fournines.ops.watch.serve import Listen, served
 from fournines.state import State
@@ -71,8 +75,9 @@ def watch(
     requested: Collection[str] = (),
     issued: certificates.Issued = dict,
     newest_backup: backups.Newest | None = None,
+    inspector: Inspector | None = None,
 ) -> None:
-    """Run until SIGINT or SIGTERM. Main thread only. `report` receives a line once the probes run.
+    """Run until SIGINT or SIGTERM. Main thread only. `report` receives the URLs once the probes run, and warnings.
 
     Raises NinesError (cannot listen) and DrillError (a prober failed to start, or died). A cloud that is down is a
     measurement, not an error.
@@ -80,9 +85,12 @@ def watch(
     probes = watchable_probes(cloud, requested)
     metrics = Metrics(cloud.name, probes)
     beats = tuple(Beat.of(probe, speed) for probe in probes)
+    recorder = Recorder({beat.probe: beat.deadline_s for beat in beats})
     with (
         until_signal(),
-        served(metrics.registry, listen) as url,
+        saved(History(State(cloud.name).folder / "watch"), report) as history,
+        contextlib.closing(inspector) if inspector else contextlib.nullcontext(),
+        served(metrics.registry, listen, page := Page(cloud, beats, history, inspector)) as url,
         certificates.watched(cloud.name, api.endpoints, issued, metrics.registry),
         backups.watched(cloud.name, newest_backup, metrics.registry),
         tempfile.TemporaryDirectory(prefix="nines-watch-") as folder,
@@ -92,9 +100,13 @@ def watch(
     ):
         rate = sum(1 / beat.interval_s for beat in beats)
         report(f"{cloud.name}: {len(probes)} probes, {rate:.1f} requests a second, {url}")
+        report(f"status page: {url.removesuffix('metrics')}")
         while True:
             for sample in probers.samples():
                 metrics.take(sample)
+                page.take(sample)
+                for span in recorder.spans(sample):
+                    history.add(sample.probe, span)
 
 
 @contextlib.contextmanager

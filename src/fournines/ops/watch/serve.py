@@ -1,15 +1,19 @@
-"""Serves /metrics with prometheus_client's HTTP server, in the text format or OpenMetrics as negotiated."""
+"""Serves the page and /metrics with prometheus_client's HTTP server. Only GET and OPTIONS are accepted."""
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Generator
+import ipaddress
+from collections.abc import Generator, Iterable
 from dataclasses import dataclass
-from typing import Self
+from typing import Self, cast
+from urllib.parse import urlsplit
+from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from prometheus_client import CollectorRegistry, start_http_server
 
 from fournines.errors import NinesError
+from fournines.ops.watch.page.render import Page
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,8 +41,8 @@ class Listen:
 
 
 @contextlib.contextmanager
-def served(registry: CollectorRegistry, listen: Listen) -> Generator[str]:
-    """Serve the registry for the duration of this block, and yield the URL. Raises NinesError."""
+def served(registry: CollectorRegistry, listen: Listen, page: Page | None = None) -> Generator[str]:
+    """Serve for the duration of this block, and yield the URL of the metrics. Raises NinesError."""
     try:
         server, thread = start_http_server(listen.port, listen.host, registry)
     except OSError as error:
@@ -48,8 +52,50 @@ def served(registry: CollectorRegistry, listen: Listen) -> Generator[str]:
             code="WATCH-LISTEN-FAILED",
         ) from None
     try:
+        if page:
+            loopback = _is_loopback(str(server.server_address[0]))
+            server.set_app(_with_page(cast(WSGIApplication, server.get_app()), page, listen, loopback))
         yield f"http://{Listen(listen.host, int(server.server_port))}/metrics"
     finally:
         server.shutdown()
         server.server_close()
         thread.join(5)
+
+
+def _with_page(metrics: WSGIApplication, page: Page, listen: Listen, loopback: bool) -> WSGIApplication:
+    """Browsers get the page at `/`. Scrapers get the metrics at any path."""
+
+    def application(request: WSGIEnvironment, respond: StartResponse) -> Iterable[bytes]:
+        browser = "text/html" in request.get("HTTP_ACCEPT", "")
+        if not (browser and request["REQUEST_METHOD"] == "GET" and request["PATH_INFO"] == "/"):
+            return metrics(request, respond)
+        if loopback and not _is_local(request.get("HTTP_HOST", ""), listen):
+            respond("403 Forbidden", [("Content-Type", "text/plain")])
+            return [b"Open this page as localhost. A reverse proxy must send the header Host: localhost.\n"]
+        body = page.html().encode(errors="replace")
+        headers = {
+            "Content-Type": "text/html; charset=utf-8",
+            "Content-Security-Policy": page.policy,
+            "Cache-Control": "no-store",
+            "X-Content-Type-Options": "nosniff",
+        }
+        respond("200 OK", [*headers.items()])
+        return [body]
+
+    return application
+
+
+def _is_local(host_header: str, listen: Listen) -> bool:
+    """Guards against DNS rebinding, by which a web site could read a page on loopback."""
+    try:
+        name = urlsplit(f"//{host_header}").hostname or ""
+    except ValueError:
+        return False
+    return name in ("localhost", listen.host.lower()) or _is_loopback(name)
+
+
+def _is_loopback(address: str) -> bool:
+    try:
+        return ipaddress.ip_address(address).is_loopback
+    except ValueError:
+        return False

@@ -191,6 +191,24 @@ def test_a_cloud_that_is_down_is_measured_and_a_dead_prober_is_an_error(
     assert "prober.err" not in stderr_text, "the log is deleted with the temporary folder"
 
 
+def test_the_page_works_without_any_host(environment: dict[str, str], down_cloud: str) -> None:
+    process = nines(environment, "-c", down_cloud, "--listen", "127.0.0.1:0")
+    try:
+        assert process.stderr
+        url = next(line for line in process.stderr if line.startswith("status page")).split()[-1]
+        page, ends = "", time.monotonic() + 60
+        while not ("No host could be inspected" in page and 'class="state down"' in page):
+            assert time.monotonic() < ends, page
+            time.sleep(0.2)
+            with urllib.request.urlopen(urllib.request.Request(url, headers={"Accept": "text/html"})) as response:
+                page = response.read().decode()
+        assert '<article class="unreachable"' in page
+    finally:
+        process.terminate()
+    assert ended(process) == (0, "")
+    assert " down " in "".join(path.read_text() for path in State("nobody").folder.glob("watch/*.log"))
+
+
 def test_interrupted_while_it_starts(environment: dict[str, str], down_cloud: str) -> None:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))

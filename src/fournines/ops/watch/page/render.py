@@ -1,0 +1,114 @@
+"""Renders the status page: one response with inline CSS, SVG and script. All text is escaped."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import time
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from importlib import resources
+
+from jinja2 import Environment, StrictUndefined
+
+from fournines import __version__
+from fournines.clients.prober.run import Beat
+from fournines.clients.prober.samples import Sample
+from fournines.clients.probes import catalogue
+from fournines.model.cloud import Cloud
+from fournines.ops.watch.history.budget import Budget, Period
+from fournines.ops.watch.history.recorder import conclusive
+from fournines.ops.watch.history.store import History
+from fournines.ops.watch.history.timeline import HOUR_S, Span, Totals
+from fournines.ops.watch.inspector import Inspector
+from fournines.ops.watch.page import formatting
+from fournines.ops.watch.page.topology import topology
+
+_OVERDUE_S = 5.0
+"""A probe's state is unknown once its next result is this late."""
+
+
+@dataclass(frozen=True, slots=True)
+class _ProbeRow:
+    beat: Beat
+    state: str
+    detail: str
+    spans: list[Span]
+
+    @property
+    def totals(self) -> Totals:
+        return Totals(*(sum(span.end - span.start for span in self.spans if span.up == up) for up in (True, False)))
+
+
+class Page:
+    """Call `take` from one thread; `html` may be called from others."""
+
+    def __init__(
+        self,
+        cloud: Cloud,
+        beats: Sequence[Beat],
+        history: History,
+        inspector: Inspector | None,
+        clock: Callable[[], float] = time.time,
+    ) -> None:
+        self._cloud, self._beats, self._history, self._inspector, self._clock = cloud, beats, history, inspector, clock
+        self._latest: dict[str, tuple[Sample, float]] = {}
+        folder = resources.files("fournines.ops.watch.page")
+        html, style, script = ((folder / name).read_text("utf-8") for name in ("page.html", "style.css", "refresh.js"))
+        environment = Environment(autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True)
+        self._template = environment.from_string(
+            html, {"style": style, "script": script, "fmt": formatting, "version": __version__}
+        )
+        self.policy = (
+            f"default-src 'none'; style-src {_hash(style)}; script-src {_hash(script)}; connect-src 'self'; "
+            "img-src data:; base-uri 'none'; form-action 'none'"
+        )
+        """The Content-Security-Policy."""
+
+    def take(self, sample: Sample) -> None:
+        # A hung request times out after later ones have succeeded.
+        if sample.probe not in self._latest or sample.seq > self._latest[sample.probe][0].seq:
+            self._latest[sample.probe] = sample, self._clock()
+
+    def html(self) -> str:
+        inspections = self._inspector.latest() if self._inspector else {}
+        now = int(self._clock())
+        probes = [
+            _ProbeRow(beat, *self._state(beat), self._history.spans(beat.probe, now - HOUR_S, now))
+            for beat in self._beats
+        ]
+        return self._template.render(
+            cloud=self._cloud,
+            now=now,
+            probes=probes,
+            probe_counts=Counter(row.state for row in probes),
+            service_of={name: probe.service for name, probe in catalogue().items()},
+            month=self._budgets(Period.month(now), now),
+            year=self._budgets(Period.year(now), now),
+            warnings=self._history.warnings(),
+            inspector=self._inspector,
+            topology=topology(self._cloud, inspections),
+        )
+
+    def _state(self, beat: Beat) -> tuple[str, str]:
+        if beat.probe not in self._latest:
+            return "unknown", "no result yet"
+        sample, received = self._latest[beat.probe]
+        if abs(self._clock() - received) > beat.interval_s + beat.deadline_s + _OVERDUE_S:
+            return "unknown", "no recent result"
+        if not conclusive(sample, beat.deadline_s):
+            return "unknown", "the prober was late"
+        if sample.ok:
+            return "up", f"{sample.latency * 1000:.0f} ms"
+        return "down", f"timed out after {beat.deadline_s:g} s" if sample.slow else sample.error or ""
+
+    def _budgets(self, period: Period, now: int) -> tuple[Period, dict[str, Budget]]:
+        """Includes probes that ran earlier in the period, so that dropping a probe does not hide its downtime."""
+        totals = {beat.probe: Totals() for beat in self._beats} | self._history.totals(period.start, now)
+        allowed_s = period.allowed_s(self._cloud.sla)
+        return period, {probe: Budget(allowed_s, now - period.start, each) for probe, each in totals.items()}
+
+
+def _hash(source: str) -> str:
+    return f"'sha256-{base64.b64encode(hashlib.sha256(source.encode()).digest()).decode()}'"
