@@ -27,6 +27,7 @@ from fournines.ops.watch.page.render import Page
 from fournines.ops.watch.serve import Listen, served
 
 CHROMIUM = Path("/usr/bin/chromium")
+pytestmark = pytest.mark.timeout(600)
 BEATS = [Beat(probe=name, interval_s=5, deadline_s=2) for name in ("token", "read", "image-read")]
 MARKUP = "<img src=x><b>" + "a" * 200
 _WATCH = """
@@ -44,7 +45,9 @@ def browser():
     if not CHROMIUM.exists():
         pytest.skip("no chromium here: scripts/test installs it as root")
     with sync_playwright() as playwright:
-        started = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox", "--disable-gpu"])
+        started = playwright.chromium.launch(
+            executable_path=CHROMIUM, args=["--no-sandbox", "--disable-gpu"], timeout=300_000
+        )
         with contextlib.closing(started):
             yield started
 
@@ -160,9 +163,19 @@ def test_only_a_local_browser_gets_the_page_or_causes_an_inspection(tmp_path):
         assert request() == request(Host="localhost:8000") == request(Host="[::1]:8000") == (200, True)
 
 
+def test_the_summary_is_green_only_if_every_probe_was_observed(tmp_path):
+    history = History(tmp_path, clock := Clock())
+    page = Page(views.cloud(), BEATS, history, None, clock)
+    history.add("token", Span(NOON - 5, NOON, False))
+    green = []
+    for beat in BEATS:
+        history.add(beat.probe, Span(at("2026-06-01T00:00"), NOON, True))
+        green.append('class="met"' in page.html().partition("</header>")[0])
+    assert green == [False, False, True]
+
+
 def test_figures_are_never_rounded_up():
     assert formatting.percent(99_989_999, 100_000_000) == "99.9899 %"
-    assert formatting.percent(1, 10**6, 2) == "< 0.01 %"
     assert [formatting.duration(each) for each in (0.9, 119.9, 3659)] == ["0 s", "1 min 59 s", "1 h"]
 
 

@@ -18,10 +18,9 @@ def duration(seconds: float) -> str:
     return " ".join(parts) or "0 s"
 
 
-def percent(part: int, whole: int, digits: int = 4) -> str:
-    scale = 10**digits
-    steps = part * 100 * scale // whole if whole else 0
-    return f"< {1 / scale:g} %" if part and not steps else f"{steps / scale:.8g} %"
+def percent(part: int, whole: int) -> str:
+    """To four decimals."""
+    return f"{part * 10**6 // whole / 10**4:.8g} %"
 
 
 def clock(when: float) -> str:
