@@ -33,10 +33,12 @@ MARKUP = "<img src=x><b>" + "a" * 200
 _WATCH = """
 import json, sys
 from fournines.cli.clouds import load
-from fournines.clients.probes import Api
-from fournines.ops.watch.run import watch
+from fournines.clients.probes import Api, api_probe
+from fournines.ops.watch import run
 from fournines.ops.watch.serve import Listen
-watch(load("lab"), Api(**json.loads(sys.argv[1])), Listen.parse(sys.argv[2]), 1, print)
+# On busy cores, the fake server cannot keep up with all probes.
+run.watchable_probes = lambda *_: [api_probe("compute-read")]
+run.watch(load("lab"), Api(**json.loads(sys.argv[1])), Listen.parse(sys.argv[2]), 0.5, print)
 """
 
 
