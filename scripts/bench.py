@@ -100,14 +100,14 @@ def failed_requests(report: dict[str, Any]) -> int:
 def power_loss(report: dict[str, Any]) -> None:
     """Print the longest read and write outages, at failover and at failback."""
     wanted = (
-        ("fault", "power loss, worst read", "6 s", False),
+        ("failover", "power loss, worst read", "6 s", False),
         ("failback", "  reads at failback", "2 s", False),
-        ("fault", "power loss, worst write", "10 s", True),
+        ("failover", "power loss, worst write", "10 s", True),
         ("failback", "  writes at failback", "2 s", True),
     )
     for phase, what, target, writes in wanted:
         outages = {
-            probe["name"]: probe["phases"][phase]["outage"]
+            probe["name"]: probe[phase]
             for probe in report["probes"]
             if bool(catalogue_of_probes()[probe["name"]].rows) == writes
         }

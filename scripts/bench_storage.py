@@ -110,7 +110,7 @@ def clone(file: Path) -> None:
 
 
 def stall(report: dict[str, Any], probe: str) -> str:
-    outage = next(each for each in report["probes"] if each["name"] == probe)["outage"]
+    outage = next(each for each in report["probes"] if each["name"] == probe)["interruption"]
     return f"{outage['lower_s']:.2f} - {outage['upper_s']:.2f} s"
 
 

@@ -394,11 +394,14 @@ def budget_tables() -> Iterator[str]:
         "applies again at fail-back. [Drills](../drills.md) describes the faults and how outages are measured."
     )
     yield "## Budgets"
-    yield "In seconds. 0: no request may fail. ∞: requests may fail for as long as the fault lasts."
+    yield (
+        "The defaults, in seconds; a cloud file may [set its own](../drills.md#your-own-budgets). "
+        "0: no request may fail. ∞: requests may fail for as long as the fault lasts."
+    )
     rows = []
     for letter in budgets.CLASSES:
         seconds = (budgets.budget([letter], [column]) for column in budgets.COLUMNS)
-        rows.append((letter, *("∞" if each is None else f"{each:g}" for each in seconds)))
+        rows.append((budgets.label(letter), *("∞" if each is None else f"{each:g}" for each in seconds)))
     yield table(("Class", *(f"`{column}`" for column in budgets.COLUMNS)), rows)
     yield "## Columns"
     columns = COLUMN_DESCRIPTIONS.items()
@@ -417,9 +420,12 @@ def _classes() -> Iterator[str]:
     yield "## Fault classes"
     yield table(
         ("Class", "Meaning", "Faults"),
-        ((letter, _capitalized(text), _spans(fixed[letter])) for letter, text in budgets.CLASSES.items()),
+        (
+            (budgets.label(letter), _capitalized(text), _spans(fixed[letter]))
+            for letter, text in budgets.CLASSES.items()
+        ),
     )
-    roles = ", ".join(f"{letter} ({role})" for role, letter in budgets.ROLES.items())
+    roles = ", ".join(f"{budgets.NAMES[letter]} ({role})" for role, letter in budgets.ROLES.items())
     yield f"A fault that silences a host also has the class of each of its roles: {roles}. The largest budget applies."
     yield "### Faults that target a daemon"
     yield "The class of these faults depends on the daemon. A service's name stands for its main daemon."
@@ -428,7 +434,7 @@ def _classes() -> Iterator[str]:
         targets[tuple(fault.letter_of(service.fault_class(unit)) for fault in by_daemon.values())].append(name)
     yield table(
         (*(f"`{name}`" for name in by_daemon), "Target"),
-        ((*letters, _spans(names)) for letters, names in sorted(targets.items())),
+        ((*map(budgets.NAMES.get, letters), _spans(names)) for letters, names in sorted(targets.items())),
     )
 
 

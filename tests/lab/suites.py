@@ -33,7 +33,7 @@ SUITES = {
     ),
     "drills": (
         "drills of controllers, their audits, up after kill -9",
-        ("audits", "verifier", "drills"),
+        ("audits", "verifier", "upper_bound", "drills"),
     ),
     "campaign": (
         "a short campaign, drills of storage",

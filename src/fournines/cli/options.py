@@ -58,6 +58,17 @@ ProbeOption = Annotated[
     list[str] | None,
     typer.Option("--probe", metavar="NAME", help="Also run this optional probe, such as create-to-answer. Repeatable."),
 ]
+FocusOption = Annotated[
+    str | None,
+    typer.Option(
+        "--focus",
+        metavar="SERVICE",
+        help="Probe this service, such as nova, often and the others seldom. Also takes a probe's name.",
+    ),
+]
+FailOverBudgetOption = Annotated[
+    bool, typer.Option("--fail-over-budget", help="Exit 1 if a budget is missed. An inconclusive one does not count.")
+]
 
 
 def speed_option(show_default: str | Literal[True] = True) -> Any:

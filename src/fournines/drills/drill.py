@@ -27,7 +27,7 @@ from typing import Any
 from fournines.clients.demo import possible
 from fournines.clients.demo.find import Guest, find
 from fournines.clients.prober import samples as sampled
-from fournines.clients.prober.run import Beat, Plan
+from fournines.clients.prober.run import Plan
 from fournines.clients.prober.samples import Sample
 from fournines.clients.prober.selection import api_of, probes_of, supported_by_guest
 from fournines.clients.probes import GUEST, Api, Connections, HostProbe, Probe
@@ -39,6 +39,7 @@ from fournines.drills.audits import Evidence, Verdict, audit_all
 from fournines.drills.bounds import bound, floor
 from fournines.drills.faults import Fault, booted, undo_all
 from fournines.drills.fleet import ProbeFleet
+from fournines.drills.focus import beat_of, check_focus
 from fournines.drills.forecast import Forecast, forecast
 from fournines.drills.heal_guard import always_healed
 from fournines.drills.healthy import await_healthy
@@ -57,6 +58,7 @@ from fournines.drills.windows import Windows
 from fournines.errors import DrillError
 from fournines.events import Event, Observer, silent
 from fournines.hosts import Fleet, Host
+from fournines.model.budgets import budget
 from fournines.model.cloud import Cloud
 from fournines.ops.facts import Views
 from fournines.parallel import parallel
@@ -81,17 +83,20 @@ def drill(
     aside: Callable[[Views], Collection[str]] = lambda views: (),
     connections: Connections = "fresh",
     requested: Collection[str] = (),
+    focus: str | None = None,
 ) -> Report:
     """Run one drill and return its report. Takes the cloud's lock, so the caller must not hold it.
 
     `target`: see `targets.resolve`; `none` for a harmless fault. `speed` multiplies the probes' rates. `results`: the
     evidence folder, by default a new one. `on_forecast` receives the expected outages just before the fault. `aside`
     returns the hosts in maintenance. `connections`: how API clients connect. `requested`: names of opt-in probes.
+    `focus`: a service or probe to measure finely, at the expense of the others.
 
     Blocks. In the main thread, SIGINT, SIGTERM and SIGHUP raise KeyboardInterrupt. Raises DrillError (unhealthy cloud,
     host in maintenance, unknown target, errors in the baseline, dead prober), LockedError, or HostError (the fault
     could not be injected or healed). The fault is healed in every case.
     """
+    check_focus(focus, probes_of(cloud, requested))
     folder = results.folder if results else None
     with (
         cloud_lock(cloud, state, fleet, f"drill {fault.name}"),
@@ -118,6 +123,7 @@ def drill(
             in_maintenance=aside,
             connections=connections,
             requested=requested,
+            focus=focus,
             undo=lambda: undo_all(fleet[host.name] for host in cloud.hosts),
             pace=lambda: now(cloud),
             neighbours=lambda note, file: monitoring(cloud, state, note, file),
@@ -166,6 +172,7 @@ class Run:
     """How the APIs' clients connect."""
     requested: Collection[str] = ()
     """Names of opt-in probes."""
+    focus: str | None = None
     undo: Callable[[], None] = lambda: None
     """Undoes leftovers of other faults."""
     pace: Callable[[], float] = lambda: 1
@@ -220,6 +227,7 @@ class Run:
             probes = [each for each in every if not isinstance(each, HostProbe) or each.name in remote]
             probes, older = supported_by_guest(api, probes)
             notes += older
+            check_focus(self.focus, probes, notes)
             leftovers = Leftovers(
                 probes=probes,
                 api=self.api,
@@ -230,7 +238,9 @@ class Run:
             )
             leftovers.clear()
             healed.callback(leftovers.remove_guests, notes.append)
-            beats = tuple(Beat.of(probe, self.speed) for probe in probes)
+            letters, own = classes(fault, names, self.cloud), self.cloud.budgets
+            beats = tuple(beat_of(each, self.speed, self.focus, budget(letters, each.columns, own)) for each in probes)
+            assigned = [replace(each, beat=beats[probes.index(each.probe)]) for each in assigned]
             here = tuple(beat for beat in beats if beat.probe not in remote)
             plan = Plan(api=api, beats=here, samples=results.samples, connections=self.connections)
             failover = max([bound(self.cloud.timers, lost, probe, 0) for probe in probes], default=0)
@@ -276,7 +286,6 @@ class Run:
         except DrillError as error:
             notes.append(f"{error.message}; the next drill removes them")
         timers = self.cloud.timers
-        letters = classes(fault, names, self.cloud)
         probe_reports = tuple(
             probe_report(
                 probe,
@@ -287,6 +296,9 @@ class Run:
                 lost,
                 beat.interval_s,
                 fault.bounded and not fault.blocks,
+                budgets=own,
+                deadline_s=beat.deadline_s,
+                focus=self.focus,
             )
             for probe, beat in zip(probes, beats, strict=True)
         )
@@ -308,6 +320,8 @@ class Run:
             marks=marks,
             t0=t0,
             results=str(results.folder),
+            letters=tuple(sorted(letters)),
+            focus=self.focus,
         )
         results.write_report(report.as_json())
         return report

@@ -74,7 +74,7 @@ def forecast(
             Expected(
                 probe,
                 most if (fault.bounded and not fault.blocks) or not most else None,
-                budget(letters, probe.columns),
+                budget(letters, probe.columns, cloud.budgets),
             )
         )
     roles = {role for name in hosts for role in cloud.host(name).roles}

@@ -1,22 +1,21 @@
-"""A drill's report, as data (the `--json` contract) and as text."""
+"""A drill's report, as data: the `--json` contract."""
 
 from __future__ import annotations
 
-import io
 import math
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import median
 from typing import Any, Literal
-
-from rich.console import Console
-from rich.table import Table
 
 from fournines.clients.prober.samples import Noise, Sample
 from fournines.clients.probes import Connections, Probe
 from fournines.drills.audits import Verdict
 from fournines.drills.bounds import Part, bound
+from fournines.drills.budget_rule import BudgetVerdict, Reason, combined, judge
+from fournines.drills.focus import in_background
+from fournines.drills.interruptions import interruptions, longest
 from fournines.drills.outages import (
     INFREQUENT_S,
     Bounds,
@@ -29,9 +28,10 @@ from fournines.drills.outages import (
     union,
     worst,
 )
+from fournines.drills.report_text import render
 from fournines.errors import DrillError
-from fournines.model.budgets import budget
-from fournines.model.columns import Letter
+from fournines.model.budgets import NAMES, budget
+from fournines.model.columns import Letter, OwnBudgets
 from fournines.model.timers import Timers
 
 Phase = Literal["baseline", "fault", "failback"]
@@ -81,7 +81,17 @@ class ProbeReport:
     slow: int
     """Requests that timed out."""
     outage: Bounds
-    """The worst outage of the drill, which is compared with the budget."""
+    """The worst outage of the drill, in any phase. Zero if no request was bad."""
+    failover: Bounds
+    """The longest time without service until the heal, including what the samples cannot rule out."""
+    failback: Bounds
+    """The same after the heal."""
+    latency_max_s: float
+    """The longest wait of any request that ended after the fault."""
+    deadline_s: float | None
+    """None: not recorded."""
+    background: bool
+    """The drill's focus was on other probes."""
     budget_s: float | None
     bound_s: float | None
     """None: no timer bounds the outage, which may last until the heal."""
@@ -96,17 +106,49 @@ class ProbeReport:
     phases: Mapping[Phase, PhaseReport]
 
     @property
-    def budget_kept(self) -> bool | None:
-        """Whether every outage's upper bound is within the budget. An open-ended outage can fail by its lower bound.
+    def interruption(self) -> Bounds:
+        """The longer of `failover` and `failback`, which is compared with the budget."""
+        return longest((self.failover, self.failback))
 
-        None: unknown, not measured, or the fault class sets no limit.
-        """
+    @property
+    def verdict(self) -> BudgetVerdict | None:
+        """None: the fault class sets no limit."""
+        return self._judged()[0]
+
+    @property
+    def reason(self) -> Reason | None:
+        """Why the verdict is inconclusive."""
+        return self._judged()[1]
+
+    def _judged(self) -> tuple[BudgetVerdict | None, Reason | None]:
         if self.budget_s is None:
-            return None
-        lengths = [each.lower_s if each.upper_s is None else each.upper_s for each in self.outages]
-        if any(length > self.budget_s for length in lengths):
-            return False
-        return True if self.met and self.outage.upper_s is not None else None
+            return None, None
+        return judge(
+            self.budget_s,
+            self.interruption,
+            failed=bool(self.outages),
+            sampled=self.met,
+            latency_s=self.latency_max_s,
+            deadline_s=self.deadline_s,
+        )
+
+    @property
+    def budget_kept(self) -> bool | None:
+        """True: met. False: missed. None: inconclusive, or no budget."""
+        return None if self.verdict in (None, "inconclusive") else self.verdict == "met"
+
+    def verdict_as_json(self) -> dict[str, Any]:
+        """The verdict, and the figures that it follows from."""
+        return {
+            "verdict": self.verdict,
+            "reason": self.reason,
+            "interruption": self.interruption.as_json(),
+            "failover": self.failover.as_json(),
+            "failback": self.failback.as_json(),
+            "latency_max_s": round(self.latency_max_s, 3),
+            "interval_s": self.interval_s,
+            "deadline_s": self.deadline_s,
+        }
 
     @property
     def bound_held(self) -> bool | None:
@@ -128,7 +170,7 @@ class ProbeReport:
             "budget_s": self.budget_s,
             "bound_s": None if self.bound_s is None else round(self.bound_s, 3),
             "slow": self.slow,
-            "interval_s": self.interval_s,
+            **self.verdict_as_json(),
             "request_s": round(self.request_s, 4),
             "met": self.met,
             "budget_kept": self.budget_kept,
@@ -170,6 +212,17 @@ class Report:
     t0: float
     results: str
     """Folder of the evidence."""
+    letters: tuple[Letter, ...] = ()
+    """All classes whose budgets apply: a silenced host adds those of its roles."""
+    focus: str | None = None
+    """The service or probe of `--focus`."""
+
+    @property
+    def verdict(self) -> BudgetVerdict | None:
+        """The verdict on all budgets. Outside the focus only a miss counts. None: no budget applies."""
+        if self.void:
+            return "inconclusive"
+        return combined([one.verdict for one in self.probes if not one.background or one.verdict == "missed"])
 
     @property
     def ok(self) -> bool:
@@ -191,6 +244,9 @@ class Report:
             "probes": [probe.as_json(self.t0) for probe in self.probes],
             "audits": [audit.as_json() for audit in self.audits],
             "letter": self.letter,
+            "classes": [NAMES[letter] for letter in self.letters or (self.letter,)],
+            "focus": self.focus,
+            "budget_verdict": self.verdict,
             "hosts": list(self.hosts),
             "connections": self.connections,
             "void": list(self.void),
@@ -216,7 +272,7 @@ class Report:
 
     def text(self, width: int = 80, color: bool = False) -> str:
         """The report for a terminal."""
-        return _text(self, width, color)
+        return render(self, width, color)
 
 
 def probe_report(
@@ -228,6 +284,10 @@ def probe_report(
     lost: Collection[Part],
     interval_s: float,
     bounded: bool = True,
+    *,
+    budgets: OwnBudgets | None = None,
+    deadline_s: float | None = None,
+    focus: str | None = None,
 ) -> ProbeReport:
     """Evaluate one probe's samples. Pure. `bounded`: timers end the outage, rather than the heal."""
     most = bound(timers, lost, probe, baseline_latency(samples, marks))
@@ -238,7 +298,9 @@ def probe_report(
         samples=samples,
         marks=marks,
         interval_s=interval_s,
-        budget_s=budget(letters, probe.columns),
+        budget_s=budget(letters, probe.columns, budgets),
+        deadline_s=deadline_s or probe.deadline_s,
+        focus=focus,
         bound_s=most if bounded or not most else None,
     )
 
@@ -259,6 +321,8 @@ def evaluate_samples(
     interval_s: float,
     budget_s: float | None,
     bound_s: float | None,
+    deadline_s: float | None = None,
+    focus: str | None = None,
 ) -> ProbeReport:
     """Evaluate one probe's samples against its budget and bound. Pure, and needs only a drill's evidence.
 
@@ -266,7 +330,9 @@ def evaluate_samples(
     """
     samples = [sample for sample in samples if sample.end > marks.since]
     request_s = baseline_latency(samples, marks)
-    found = caused(outages(samples if stall_s is None else mark_stalls(samples, stall_s), request_s), marks.inject)
+    marked = samples if stall_s is None else mark_stalls(samples, stall_s)
+    found = caused(outages(marked, request_s), marks.inject)
+    failover, failback = interruptions(marked, found, marks.inject, marks.heal, marks.end)
     phases: dict[Phase, PhaseReport] = {}
     for phase, (start, end) in marks.spans().items():
         here = between(found, start, end)
@@ -274,7 +340,9 @@ def evaluate_samples(
     bad = [sample for sample in samples if not sample.ok]
     # With a bound of 0 there is no failover to miss, and a probe that saw an outage has overlapped it.
     over = marks.heal if bound_s is None else marks.inject + bound_s - request_s
-    sampled = interval_s <= INFREQUENT_S or bound_s == 0 or bool(found) or met(samples, marks.inject, over)
+    background = in_background(name, service, focus)
+    frequent = interval_s <= INFREQUENT_S and not background
+    sampled = frequent or bound_s == 0 or bool(found) or met(samples, marks.inject, over)
     return ProbeReport(
         name=name,
         service=service,
@@ -282,6 +350,11 @@ def evaluate_samples(
         errors=len(bad),
         slow=sum(sample.slow for sample in bad),
         outage=worst(found),
+        failover=failover,
+        failback=failback,
+        latency_max_s=max((sample.waited for sample in samples if sample.end > marks.inject), default=0.0),
+        deadline_s=deadline_s,
+        background=background,
         budget_s=budget_s,
         bound_s=bound_s,
         interval_s=interval_s,
@@ -323,70 +396,3 @@ def void_reasons(
                 f"{floor_s:.2f} s: the fault had no effect, or a clock is wrong"
             )
     return reasons
-
-
-def _seconds(value: float | None) -> str:
-    """At most five characters up to a quarter of an hour: the table must stay narrow in the worst case."""
-    return "?" if value is None else f"{value:.{2 if value < 99.9 else 1}f}"
-
-
-def _bounds(outage: Bounds) -> str:
-    return f"{_seconds(outage.lower_s)} - {_seconds(outage.upper_s)}"
-
-
-def _each(report: Report, count: Callable[[ProbeReport], int]) -> str:
-    """The nonzero counts by probe, such as `token 3, read 2`."""
-    return ", ".join(f"{probe.name} {number}" for probe in report.probes if (number := count(probe)))
-
-
-def _text(report: Report, width: int, color: bool) -> str:
-    out = io.StringIO()
-    console = Console(file=out, width=width, force_terminal=color, no_color=not color, highlight=False, emoji=False)
-    where = f" of {report.target} ({', '.join(report.hosts)})" if report.hosts else ""
-    console.print(f"drill {report.drill}{where}, fidelity: {report.fidelity}", markup=False)
-    table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
-    table.add_column("probe", no_wrap=True)
-    for heading in ("requests", "errors", "outage s", "fail-back s", "budget", "bound"):
-        table.add_column(heading, justify="right", no_wrap=True)
-    for probe in report.probes:
-        style = {True: "green", False: "red", None: "yellow"}[probe.budget_kept]
-        table.add_row(
-            probe.name,
-            str(probe.requests),
-            str(probe.errors),
-            f"[{style}]{_bounds(probe.outage) if probe.met else 'not sampled'}[/]",
-            _bounds(probe.phases["failback"].outage),
-            "-" if probe.budget_s is None else f"{probe.budget_s:g}",
-            "-" if probe.bound_s is None else f"{probe.bound_s:.2f}",
-        )
-    console.print(table)
-    kinds = sorted({kind for probe in report.probes for kind in probe.kinds})
-    for kind in kinds:
-        console.print(f"{kind}: {_each(report, lambda probe, kind=kind: probe.kinds.get(kind, 0))}", markup=False)
-    if flapping := _each(report, lambda probe: len(probe.outages) if len(probe.outages) > 1 else 0):
-        console.print(f"more than one outage: {flapping}", markup=False)
-    if any(probe.bound_held is False for probe in report.probes):
-        late = ", ".join(probe.name for probe in report.probes if probe.bound_held is False)
-        console.print(f"longer than the configured timers allow: {late}", markup=False)
-    intervals = sorted({probe.interval_s for probe in report.probes})
-    shortest = "; ".join(
-        f"{interval:.3g} s {', '.join(probe.name for probe in report.probes if probe.interval_s == interval)}"
-        for interval in intervals
-    )
-    console.print(
-        f"outage: lower - upper bound of the worst one. Resolution: {shortest}.\n"
-        f"prober: {report.noise.starts} requests on {report.connections} connections, "
-        f"start lag p99 {report.noise.p99_s * 1000:.0f} ms, max {report.noise.max_s * 1000:.0f} ms",
-        markup=False,
-    )
-    audits = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), show_header=False)
-    for audit in report.audits:
-        style = {"ok": "green", "fail": "red", "unknown": "yellow"}[audit.verdict]
-        audits.add_row("audit", audit.name, f"[{style}]{audit.verdict}[/]", audit.detail.replace("[", r"\["))
-    console.print(audits)
-    for note in report.notes:
-        console.print(f"note: {note}", markup=False)
-    for reason in report.void:
-        console.print(f"VOID: {reason}", markup=False)
-    console.print(f"evidence: {report.results}", markup=False, soft_wrap=True)
-    return "\n".join(line.rstrip() for line in out.getvalue().splitlines()) + "\n"

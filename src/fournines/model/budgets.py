@@ -11,7 +11,7 @@ from types import MappingProxyType
 from typing import get_args
 
 from fournines.model.cloud import Role
-from fournines.model.columns import Column, Letter
+from fournines.model.columns import ClassName, Column, Letter, OwnBudgets
 
 CLASSES: Mapping[Letter, str] = MappingProxyType(
     {
@@ -33,6 +33,10 @@ CLASSES: Mapping[Letter, str] = MappingProxyType(
 )
 """Fault class -> description. The text before a colon is the short title."""
 
+NAMES: Mapping[Letter, str] = MappingProxyType(dict(zip(CLASSES, (*get_args(ClassName), "no-fault"), strict=True)))
+"""Fault class -> its name in cloud files, options and output."""
+LETTERS: Mapping[str, Letter] = MappingProxyType({name: letter for letter, name in NAMES.items()})
+
 COLUMNS: tuple[Column, ...] = get_args(Column)
 
 _TABLE: Mapping[Letter, tuple[float | None, ...]] = {
@@ -45,7 +49,7 @@ _TABLE: Mapping[Letter, tuple[float | None, ...]] = {
     "G": (0, 0, 0, 60, 0, 0, 5, 15, 0, 0, 0),
     "H": (0, 0, 0, 10, 180, 180, 180, 180, 0, 0, 0),
     "N": (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0),
-    "O": (0, 0, 0, 5, 5, 2, 0, 0, 2, 2, 0),
+    "O": (0, 0, 0, 5, 5, 3, 0, 0, 3, 3, 0),
     "Q": (0, 0, 0, None, None, None, 0, 0, None, None, 0),
     "S": (0, 0, 0, 10, 0, 0, 6, 15, 0, 0, 0),
     "-": (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0),
@@ -56,9 +60,28 @@ ROLES: Mapping[Role, Letter] = MappingProxyType({"control": "D", "storage": "F",
 """The fault class of a power loss, by host role."""
 
 
-def budget(letters: Collection[Letter], columns: Collection[Column]) -> float | None:
-    """The largest budget, in seconds, among these fault classes and columns; None if any of them is unlimited."""
+def letter_of(word: str) -> Letter | None:
+    """The fault class with this name or letter, in any case."""
+    for letter, name in NAMES.items():
+        if word.lower() in (letter.lower(), name):
+            return letter
+    return None
+
+
+def label(letter: str) -> str:
+    """`controller-loss (D)`. An unknown letter, as in evidence of another version, is returned unchanged."""
+    known = letter_of(letter)
+    return f"{NAMES[known]} ({known})" if known else letter
+
+
+def budget(letters: Collection[Letter], columns: Collection[Column], own: OwnBudgets | None = None) -> float | None:
+    """The largest budget, in seconds, among these fault classes and columns; None if any of them is unlimited.
+
+    `own`: `Cloud.budgets`, which replace the defaults.
+    """
     found = [
-        None if letter == "X" else _TABLE[letter][COLUMNS.index(column)] for letter in letters for column in columns
+        (own or {}).get(letter, {}).get(column, None if letter == "X" else _TABLE[letter][COLUMNS.index(column)])
+        for letter in letters
+        for column in columns
     ]
     return None if None in found else max(each for each in found if each is not None)

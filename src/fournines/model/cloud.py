@@ -12,6 +12,7 @@ from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any, Literal, cast
 
+from fournines.model.columns import Column, Letter, OwnBudgets
 from fournines.model.disks import Disk
 from fournines.model.networks import FALLBACK, Network, PhysicalNetwork, ProviderNetwork, Public, PublicVip
 from fournines.model.overrides import Overrides, files_in
@@ -269,6 +270,8 @@ class Cloud:
     """Component kind -> the operator's overrides of its failure rates; see `fournines.design.predict.rates`."""
     accept: Mapping[str, str] = field(default_factory=dict[str, str])
     """Code of an accepted finding -> the operator's reason."""
+    budgets: OwnBudgets = field(default_factory=dict[Letter, "Mapping[Column, float]"], kw_only=True)
+    """The operator's outage budgets; see `fournines.model.budgets.budget`."""
     own_timers: Timers | None = None
     """The profile's timers with the operator's overrides; None without overrides."""
     open_ports: tuple[Port, ...] = ()

@@ -25,5 +25,23 @@ COLUMN_DESCRIPTIONS: Mapping[Column, str] = MappingProxyType(
 )
 Letter = Literal["A", "B", "C", "D", "E", "F", "G", "H", "N", "O", "Q", "S", "X", "-"]
 """A fault class: a row of the table. `-` is the null drill, which injects no fault."""
-SEVERITY: tuple[Letter, ...] = ("-", "N", "O", "A", "S", "B", "E", "C", "G", "F", "D", "H", "Q", "X")
+ClassName = Literal[
+    "replica-loss",
+    "load-balancer-failure",
+    "database-writer-loss",
+    "controller-loss",
+    "message-queue-loss",
+    "storage-host-loss",
+    "network-host-loss",
+    "compute-host-loss",
+    "invisible-fault",
+    "osd-loss",
+    "ceph-quorum-loss",
+    "vswitch-failure",
+    "quorum-or-data-loss",
+]
+"""The names of the fault classes whose budgets a cloud file may set, in the order of `Letter`."""
+OwnBudgets = Mapping[Letter, Mapping[Column, float]]
+"""The budgets that a cloud file sets, in seconds."""
+SEVERITY: tuple[Letter, ...] = ("-", "N", "A", "O", "S", "B", "E", "C", "G", "F", "D", "H", "Q", "X")
 """Fault classes by total budget, smallest first. The classes with unlimited budgets come last."""

@@ -11,6 +11,7 @@ from pydantic import ValidationError
 
 from fournines.errors import SpecError
 from fournines.model import resolve_networks
+from fournines.model.budgets import LETTERS
 from fournines.model.cloud import Bmc, Cloud, Host, Load, Public, Ssh
 from fournines.model.disks import LAB_DISK_GIGABYTES as LAB_DISK_GIGABYTES
 from fournines.model.disks import LAB_DISKS as LAB_DISKS
@@ -80,6 +81,7 @@ def resolve(spec: Spec, offers: Offers) -> Cloud:
         load=Load(**spec.load.model_dump()),
         rates=spec.rates.model_dump(exclude_none=True),
         accept=dict(spec.accept),
+        budgets={LETTERS[name]: dict(seconds) for name, seconds in spec.budgets.items()},
         own_timers=_timers(spec),
         open_ports=_open_ports(spec),
         public=_public(spec),

@@ -10,6 +10,7 @@ from typing import Any
 from fournines.drills.evidence import Drill, Evidence
 from fournines.drills.outages import Bounds, Outage
 from fournines.drills.report import ProbeReport
+from fournines.model.budgets import NAMES, letter_of
 from fournines.report.checks import Check, checks
 from fournines.report.classes import FaultClass, classes
 from fournines.report.forecast import Calibration, calibration
@@ -176,6 +177,7 @@ def _cut(cut: Covered) -> dict[str, Any]:
 def _class(each: FaultClass) -> dict[str, Any]:
     return {
         "letter": each.letter,
+        "name": NAMES[known] if (known := letter_of(each.letter)) else None,
         "title": each.title,
         "drills": each.drills,
         "faults": dict(each.faults),
@@ -231,6 +233,7 @@ def _probe(probe: ProbeReport, drill: Drill) -> dict[str, Any]:
         "requests": probe.requests,
         "errors": probe.errors,
         "outage": probe.outage.as_json(),
+        **probe.verdict_as_json(),
         "met": probe.met,
         "budget_s": probe.budget_s,
         "budget_kept": probe.budget_kept,

@@ -27,7 +27,7 @@ STATUS_LABELS: dict[DrillStatus, str] = {
     "unfinished": "unfinished",
     "void": "void, not counted",
     "over": "over budget",
-    "unknown": "unknown",
+    "unknown": "inconclusive",
     "kept": "within budget",
 }
 
@@ -76,7 +76,7 @@ def service(found: ServiceVerdict) -> str:
     """The service's verdict as a short label."""
     return {
         "over": f"over budget in {found.over} of {found.drills}",
-        "unknown": f"unknown in {found.unknown} of {found.drills}",
+        "unknown": f"inconclusive in {found.unknown} of {found.drills}",
         "kept": f"within budget in {found.kept} of {found.drills}",
         "unlimited": "no budget",
         "unmeasured": "not measured",
@@ -87,7 +87,7 @@ def worst(drill: Drill) -> str:
     """The longest outage of any probe: `token 3.45 to 5.00 s`."""
     probes = [probe for probe in drill.measured.probes if probe.outages] if drill.measured else []
     if not probes:
-        return "no outage"
+        return "no failed request"
     longest = max(
         probes, key=lambda probe: (probe.outage.upper_s is None, probe.outage.upper_s or probe.outage.lower_s)
     )

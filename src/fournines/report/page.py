@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from functools import cache
+from functools import cache, partial
 from importlib import resources
 from typing import get_args
 
@@ -15,8 +15,11 @@ from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
 from fournines import __version__
+from fournines.drills import report_text
+from fournines.drills.budget_rule import REASONS
 from fournines.drills.evidence import Drill, DrillStatus, Measured
 from fournines.drills.report import ProbeReport
+from fournines.model import budgets
 from fournines.report import formatting
 from fournines.report.document import Document
 from fournines.report.draw import lanes, scatter, strips
@@ -48,6 +51,9 @@ def page(report: Document) -> str:
             ],
             expanded=_expanded(drills),
             versions=_versions(campaign.versions) if campaign else (),
+            class_label=budgets.label,
+            reasons=REASONS,
+            by_impact=partial(sorted, key=report_text.by_impact),
             key=key,
             lane=_lane,
             combined_lane=_combined_lane,
@@ -78,7 +84,7 @@ def _environment() -> Environment:
 def _lane(found: Measured, probe: ProbeReport, out: str) -> Markup:
     times = f", {formatting.count(len(probe.outages), 'outage')}" if len(probe.outages) > 1 else ""
     since = f", first {formatting.plain(probe.outages[0].first_bad)} s after the fault" if probe.outages else ""
-    label = f"{probe.name}: outage {out}{' s' if probe.outages else ''}{times}{since}"
+    label = f"{probe.name}: outage {out}{' s' if probe.met else ''}{times}{since}"
     return lanes.lane(found, probe.outages, label)
 
 

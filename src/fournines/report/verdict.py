@@ -141,7 +141,7 @@ def headline(evidence: Evidence, found: Sequence[ServiceVerdict]) -> Headline:
         )
     if unknown:
         titles = ", ".join(each.title for each in unknown)
-        sentences.append(f"Unknown: the end of an outage was not observed for {titles}. This does not count as a pass.")
+        sentences.append(f"Inconclusive: {titles}. The samples show neither a met nor a missed budget.")
     if inconclusive:
         sentences.append(f"Unknown: an audit was inconclusive in {_drills(inconclusive)}.")
     if unfinished:
@@ -160,7 +160,7 @@ def headline(evidence: Evidence, found: Sequence[ServiceVerdict]) -> Headline:
     if not budgeted:
         return Headline("unsure", "These faults have no budget", tuple(sentences))
     if unknown or inconclusive or unfinished or broken:
-        return Headline("unsure", "Within budget where measured, but some results are unknown", tuple(sentences))
+        return Headline("unsure", "No budget was missed, but some results are unknown", tuple(sentences))
     if budgeted != measured:
         return Headline("good", "Every service with a budget recovered within it", tuple(sentences))
     return Headline("good", "Every service recovered within its budget", tuple(sentences))

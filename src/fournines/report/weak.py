@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from fournines.drills.budget_rule import REASONS
 from fournines.drills.evidence import Evidence
 from fournines.report.forecast import Calibration
 from fournines.report.verdict import ServiceVerdict, count
@@ -30,11 +31,7 @@ def weaknesses(
 def _all(evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Calibration) -> Iterator[Weakness]:
     if missing := [each.title for each in services if each.state == "unmeasured"]:
         yield Weakness(f"Not measured: {', '.join(missing)}", "No probe sent a request during a failover.")
-    if intervals := _longer_than_budgets(evidence):
-        yield Weakness(
-            f"{count(len(intervals), 'probe')} with an interval longer than the budget",
-            f"Within budget then only rules out outages longer than the interval: {_by_interval(intervals)}.",
-        )
+    yield from _inconclusive(evidence)
     valid = Counter(drill.fault for drill in evidence.drills if drill.valid)
     selected = evidence.campaign.asked.faults if evidence.campaign else ()
     if never := [fault for fault in selected if not valid[fault]]:
@@ -73,22 +70,12 @@ def _all(evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Ca
         yield Weakness("Predicted only: the largest cause of downtime", "; ".join(undrilled) + ".")
 
 
-def _longer_than_budgets(evidence: Evidence) -> Mapping[str, float]:
-    """Probe -> its longest request interval in seconds, over drills where it met a budget shorter than the interval."""
-    intervals: dict[str, float] = {}
-    for drill in evidence.drills:
-        for probe in drill.measured.probes if drill.measured and drill.valid and not drill.null else ():
-            if probe.budget_kept and probe.interval_s > (probe.budget_s or 0):
-                intervals[probe.name] = max(probe.interval_s, intervals.get(probe.name, 0))
-    return intervals
-
-
-def _by_interval(intervals: Mapping[str, float]) -> str:
-    """`20 s for dashboard, dhcp-renew; 5 s for token`."""
-    return "; ".join(
-        f"{interval:.3g} s for {', '.join(name for name in intervals if intervals[name] == interval)}"
-        for interval in sorted({*intervals.values()}, reverse=True)
-    )
+def _inconclusive(evidence: Evidence) -> Iterator[Weakness]:
+    """The probes with an inconclusive budget in any valid drill, by reason."""
+    measured = [drill.measured for drill in evidence.drills if drill.measured and drill.valid and not drill.null]
+    for reason, text in REASONS.items():
+        if names := sorted({probe.name for each in measured for probe in each.probes if probe.reason == reason}):
+            yield Weakness(f"Inconclusive: {text}", f"{count(len(names), 'probe')}: {', '.join(names)}.")
 
 
 def _costliest(service: ServiceVerdict) -> str:

@@ -7,7 +7,6 @@ import typer
 from cli_result import Nines
 
 from fournines.cli.verbs.prove import duration
-from fournines.model.budgets import CLASSES
 
 
 @pytest.mark.parametrize(
@@ -64,7 +63,7 @@ def test_an_unknown_class_lists_the_valid_ones(nines: Nines) -> None:
     result = nines("prove", "--drills", "3", "--classes", "o,Z")
     assert (result.code, result.codes) == (7, ["CAMPAIGN-CLASS-UNKNOWN"])
     assert ": Z\n" in result.err
-    assert f"O {CLASSES['O'].partition(':')[0]}" in " ".join(result.err.split())
+    assert "osd-loss (O)" in " ".join(result.err.split())
 
 
 def test_an_unknown_fault_suggests_the_closest_name(nines: Nines) -> None:

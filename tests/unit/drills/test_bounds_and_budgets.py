@@ -147,7 +147,8 @@ def test_storage_and_apis_are_independent(timers: Timers) -> None:
 
 def test_lab_storage_bounds() -> None:
     assert bound(LAB, {"osds", "copies"}, BLOCK_WRITE, 0.1) <= 15
-    assert bound(LAB, {"osd"}, BLOCK_WRITE, 0) <= 2 == budget({"O"}, ("volume-io",))
+    assert bound(LAB, {"osd"}, BLOCK_WRITE, 0) <= 2
+    assert budget({"O"}, ("volume-io",)) == 3
     assert budget({"Q"}, ("token",)) == 0, "storage without a quorum stops no API"
 
 

@@ -11,19 +11,21 @@ import threading
 import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import Any
 
 import pytest
 from fake_cloud import FakeCloud, Member, Mode
+from independent_client import drill_times, longest_outage, polling
 
 from fournines.clients.probes import Connections
 from fournines.clients.verify.run import Verified
 from fournines.deploy.gather import CheckResult
 from fournines.deploy.inspect import HostView, ServiceView
 from fournines.drills.drill import Run, drill
+from fournines.drills.evidence import read
 from fournines.drills.faults import Fault, named, undo_on
 from fournines.drills.forecast import Forecast
 from fournines.drills.heal_guard import always_healed
@@ -150,6 +152,25 @@ def test_a_drill(keystone: FakeCloud, tmp_path: Path) -> None:
         assert word in text
     if not report.void:  # on a busy machine the prober may stall, which rightly voids the drill
         assert report.exit_code == 0
+
+
+def test_a_focused_drill_with_own_budgets_and_a_second_client(keystone: FakeCloud, tmp_path: Path) -> None:
+    own = replace(cloud(), budgets={"D": {"token": 0, "write": 4.5, "read": 600}})
+    forecasts: list[Forecast] = []
+    run = run_of(keystone, tmp_path, Stop(keystone), "c3", cloud=own, focus="keystone", on_forecast=forecasts.append)
+    with polling(keystone.api(), ["read"]) as seen:
+        report = run()
+    probes = {probe.name: probe for probe in report.probes}
+    assert [probes[name].interval_s for name in ("token", "write", "image-read")] == [0.25, 0.5, 8]
+    assert probes["token"].requests > 4 * probes["image-read"].requests > 0
+    assert (probes["token"].verdict, probes["read"].verdict, probes["write"].deadline_s) == ("missed", "met", 4.5)
+    assert [each.budget_s for each in forecasts[0].probes] == [probe.budget_s for probe in report.probes]
+    assert {audit.verdict for audit in report.audits} == {"ok"}
+    assert 0 < longest_outage(seen["read"], *drill_times(tmp_path / "latest")) <= probes["read"].interruption.upper_s
+    stored = read(tmp_path / "latest").drills[0].measured
+    assert [(one.verdict, one.deadline_s, one.background) for one in stored.probes] == [
+        (one.verdict, one.deadline_s, one.background) for one in report.probes
+    ]
 
 
 def test_an_incomplete_final_inspection_is_repeated(keystone: FakeCloud, tmp_path: Path) -> None:

@@ -105,7 +105,7 @@ def test_an_infrequent_probe_must_overlap_the_failover(first: float, met: bool) 
     ]
     create = probes()["create-to-answer"]
     found = probe_report(create, taken, MARKS, {"D"}, LAB, EVERYTHING, 80)
-    assert (found.met, found.budget_kept) == (met, True if met else None)
+    assert (found.met, found.budget_kept, found.reason) == (met, None, "resolution" if met else "not-sampled")
     untouched = probe_report(create, taken, MARKS, {"D"}, LAB, (), 80)
     assert untouched.met, "there was no failover"
 
@@ -174,7 +174,7 @@ def test_json_and_text() -> None:
     assert data["connections"] == "kept"
     text = report(void=("the prober was late",)).text()
     for words in (
-        "18.75 - ?",
+        "4.25-4.55   18.75-?",
         "VOID: the prober was late",
         "c2 [10.0.0.10] carries it",
         "note: a note",
@@ -200,17 +200,23 @@ def test_the_text_fits_80_columns_in_the_worst_case() -> None:
             each,
             requests=9999,
             errors=9999,
-            outage=long,
-            phases={**each.phases, "failback": replace(each.phases["failback"], outage=long)},
+            failover=long,
+            failback=long,
+            budget_s=572,
+            interval_s=80,
+            bound_s=123.4,
         )
         for each in reports
     )
     text = replace(report(), probes=worst).text()
     lines = text.splitlines()
     assert max(map(len, lines)) <= 80
-    rows = lines[2 : 2 + len(reports)]
+    cells = ["571.3-573.4", "571.3-573.4", "2.00", "80.00", "572", "123.4", "inconclusive"]
+    rows = lines[3 : 3 + len(reports)]
     assert [row.split()[0] for row in rows] == list(probes())
-    assert all(row.split()[3:9] == ["571.3", "-", "573.4"] * 2 for row in rows), "on one line, and nothing cut off"
+    assert all(row.split()[1:] == cells for row in rows), "on one line, and nothing cut off"
+    wide = replace(report(), probes=worst).text(106).splitlines()
+    assert wide[3].split()[1:] == ["9999", "9999", *cells]
 
 
 def test_bounds_as_json() -> None:

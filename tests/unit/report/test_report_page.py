@@ -135,7 +135,7 @@ def test_unknown_void_and_unfinished_results_are_spelled_out(tmp_path: Path) -> 
     text = page(document(read(write_campaign(tmp_path, MIXED))))
     for fragment in (
         "Not safe",
-        "the end of an outage was not observed",
+        "start or end was not observed",
         "void, not counted",
         "1 unfinished",
         "the baseline is not clean",

@@ -183,12 +183,13 @@ def test_a_probe_interval_longer_than_the_budget_is_a_limitation(of: Of) -> None
     """On slow cores the token probe may run only every 5 s, which cannot verify a budget of 0 or 1 s."""
 
     def limitations(*drills: FakeDrill) -> list[str]:
-        return [f"{each.what}. {each.why}" for each in of(*drills).weak if "interval" in each.what]
+        return [f"{each.what}. {each.why}" for each in of(*drills).weak if "Inconclusive" in each.what]
 
     unnoticed = FakeDrill(fault="dns-gone", probes=("token", "read", "dashboard"), down={"read": [(0.0, 4.0)]})
     (weak,) = limitations(QUICK, unnoticed)
-    assert weak.startswith("2 probes "), "not the probe that was over budget"
-    assert weak.endswith("2 s for dashboard; 0.5 s for token.")
+    assert weak.endswith("2 probes: dashboard, token."), "not the probe that was over budget"
+    quiet = of(replace(unnoticed, down={}))
+    assert (quiet.headline.tone, quiet.evidence.drills[0].status) == ("unsure", "unknown")
     assert limitations(QUICK, NULL, replace(unnoticed, void=("samples are missing",))) == []
     assert "up to 2 s" in " ".join(of(QUICK, unnoticed).headline.sentences)
 

@@ -8,7 +8,15 @@ from typing import Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, ConnectionsOption, JsonOption, ProbeOption, speed_option
+from fournines.cli.options import (
+    CloudOption,
+    ConnectionsOption,
+    FailOverBudgetOption,
+    FocusOption,
+    JsonOption,
+    ProbeOption,
+    speed_option,
+)
 
 
 def drill(
@@ -39,13 +47,18 @@ def drill(
     ] = None,
     connections: ConnectionsOption = None,
     probe: ProbeOption = None,
-    speed: Annotated[float | None, speed_option("1, less in a lab with many hosts or slow cores")] = None,
+    focus: FocusOption = None,
+    fail_over_budget: FailOverBudgetOption = False,
+    speed: Annotated[
+        float | None, speed_option("1; without --focus, less in a lab with many hosts or slow cores")
+    ] = None,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
     """Inject a fault under load, heal it, and measure the outage.
 
-    Exit 0: every audit is ok. 1: an audit failed or was inconclusive. 7: the drill is void or could not run.
+    Exit 0: every audit is ok. 1: an audit failed or was inconclusive, or a budget was missed with
+    --fail-over-budget. 7: the drill is void or could not run.
     """
     from fournines.cli.clouds import connect
     from fournines.cli.progress import watch
@@ -70,13 +83,14 @@ def drill(
     with watch(f"drill {fault} on {resolved.name}") as observer:
         report = run(
             *(resolved, fleet, state, chosen, target or NO_TARGET, observer),
-            speed=speed or default_rate(resolved),
+            speed=speed or (1 if focus else default_rate(resolved)),
             aside=lambda views: in_maintenance(resolved, views),
             connections=connections or "fresh",
             requested=probe or (),
+            focus=focus,
         )
     if as_json:
         typer.echo(json.dumps(report.as_json()))
     else:
         typer.echo(report.text(min(shutil.get_terminal_size().columns, 120), sys.stdout.isatty()), nl=False)
-    raise typer.Exit(report.exit_code)
+    raise typer.Exit(report.exit_code or int(fail_over_budget and report.verdict == "missed"))

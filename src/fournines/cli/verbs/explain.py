@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fournines.cli.options import CloudOption
+
 if TYPE_CHECKING:
     from fournines.design.checks import Code
 
@@ -15,11 +17,16 @@ WIDTH = 80
 def explain(
     code: Annotated[
         str | None,
-        typer.Argument(help="A code such as SPOF-HOST or HOST-UNREACHABLE, in any case. Omit it to list all codes."),
+        typer.Argument(
+            help="A code such as SPOF-HOST or HOST-UNREACHABLE, in any case; or budgets, a fault class or a kind of "
+            "request. Omit it to list all codes."
+        ),
     ] = None,
+    cloud: CloudOption = None,
 ) -> None:
-    """Explain the code of an error, a status line or a finding."""
+    """Explain the code of an error, a status line or a finding; or a budget."""
     from fournines import codes
+    from fournines.cli import budget_help, clouds
     from fournines.design import checks
     from fournines.errors import NinesError
     from fournines.model.spec.problems import suggest
@@ -38,8 +45,10 @@ def explain(
         typer.echo(f"\n{_how_to_accept(finding)}")
     elif other := others.get(wanted):
         _print(other.code, other.title, other.why, other.fix)
+    elif budget_help.is_topic(code):
+        typer.echo(budget_help.explanation(code, clouds.load(cloud), WIDTH))
     else:
-        near = suggest(wanted, [*findings, *others])
+        near = suggest(wanted, [*findings, *others, *map(str.upper, budget_help.TOPICS)])
         # Without a near miss, `suggest` offers the first twelve of several hundred codes.
         hint = near if near.endswith("?") else ""
         raise NinesError(f"unknown code {code[:30]!r}{hint}", "`nines explain` lists all codes", code="CODE-UNKNOWN")

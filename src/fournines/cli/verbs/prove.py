@@ -8,7 +8,14 @@ from typing import Annotated
 
 import typer
 
-from fournines.cli.options import CloudOption, ConnectionsOption, JsonOption, ProbeOption
+from fournines.cli.options import (
+    CloudOption,
+    ConnectionsOption,
+    FailOverBudgetOption,
+    FocusOption,
+    JsonOption,
+    ProbeOption,
+)
 
 _UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
@@ -40,13 +47,19 @@ def prove(
     ] = None,
     classes: Annotated[
         str | None,
-        typer.Option("--classes", metavar="O,S", help="Only faults of these classes, each class equally often."),
+        typer.Option(
+            "--classes",
+            metavar="A,B,C",
+            help="Only faults of these classes, such as osd-loss or O, each class equally often.",
+        ),
     ] = None,
     double: Annotated[
         bool, typer.Option("--double", help="Inject a second, simultaneous fault in some drills.")
     ] = False,
     connections: ConnectionsOption = None,
     probe: ProbeOption = None,
+    focus: FocusOption = None,
+    fail_over_budget: FailOverBudgetOption = False,
     resume: Annotated[bool, typer.Option("--resume", help="Resume the newest unfinished campaign.")] = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
@@ -56,7 +69,8 @@ def prove(
     The seed determines each drill's fault, target, timing and load. Every drill waits for a healthy cloud. The first
     violation ends the campaign and leaves the cloud untouched for inspection. Ctrl-C heals; --resume continues.
 
-    Exit 0: success. 1: a violation, an inconclusive audit, or stopped early. 7: no drill was conclusive.
+    Exit 0: success. 1: a violation, an inconclusive audit, stopped early, or a missed budget with --fail-over-budget.
+    7: no drill was conclusive.
     """
     from fournines.cli.clouds import connect
     from fournines.cli.ticker import ticker
@@ -68,7 +82,7 @@ def prove(
     from fournines.model import find_cloud
     from fournines.model.site import without_url_passwords
 
-    if resume and (time or drills or seed is not None or faults or classes or double or connections or probe):
+    if resume and (time or drills or seed is not None or faults or classes or double or connections or probe or focus):
         raise typer.BadParameter("a resumed campaign keeps its original options", param_hint="--resume")
     if not resume and not (time or drills):
         raise typer.BadParameter("a limit is required, such as --for 8h or --drills 300", param_hint="--for")
@@ -85,10 +99,19 @@ def prove(
             seed = random.randrange(2**31) if seed is None else seed  # noqa: S311 - not a secret
             limits = Limits(drills, time)
             folder = site.begin(
-                spec, limits, seed, _listed(faults), double, connections or "fresh", probe or (), _listed(classes)
+                spec,
+                limits,
+                seed,
+                _listed(faults),
+                double,
+                connections or "fresh",
+                probe or (),
+                _listed(classes),
+                focus,
             )
         header = folder.header
         what = f"seed {header.seed}, {resolved.fidelity}, {header.connections} connections"
+        what += f", focus: {header.focus}" if header.focus else ""
         echo(f"campaign {folder.path.name} of {resolved.name}, {what}", out)
         echo(text.heading(), out)
 
@@ -114,6 +137,7 @@ def prove(
             "cloud": resolved.name,
             "fidelity": header.fidelity,
             "connections": header.connections,
+            "focus": header.focus,
             "seed": header.seed,
             "ended": ending.how != "stopped",
             "why": ending.why,
@@ -124,4 +148,4 @@ def prove(
         typer.echo(json.dumps(data))
     else:
         typer.echo("\n" + text.summary(outcomes, header.not_possible, ending, str(folder.path)))
-    raise typer.Exit(ending.exit_code(outcomes))
+    raise typer.Exit(ending.exit_code(outcomes) or int(fail_over_budget and any(each.over_budget for each in outcomes)))

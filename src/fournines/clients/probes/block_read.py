@@ -10,7 +10,7 @@ from fournines.clients.probes._blocks import BlockProbe, on_new_image
 
 class BlockRead(BlockProbe):
     name = "block-read"
-    # An outage is measured to within two intervals, and the budget for losing one OSD is 2 s.
+    # An outage is measured to within two intervals, and the budget for losing one OSD is 3 s.
     interval_s = 0.5
 
     def request(self) -> Mapping[str, Any]:

@@ -24,7 +24,7 @@ from fournines.drills.evidence.files import KindFile
 from fournines.drills.faults import Fault, named
 from fournines.drills.targets import LEADERS, NO_TARGET, role_selection
 from fournines.errors import DrillError, NinesError
-from fournines.model.budgets import CLASSES, ROLES
+from fournines.model.budgets import CLASSES, ROLES, label, letter_of
 from fournines.model.cloud import Cloud, Role
 from fournines.model.columns import Letter
 
@@ -70,15 +70,14 @@ class Impossible:
 
 
 def letters(words: Iterable[str]) -> list[Letter]:
-    """The requested fault classes, without duplicates. Raises DrillError for an unknown one."""
-    known: dict[str, Letter] = {letter: letter for letter in CLASSES}
-    try:
-        return [*dict.fromkeys(known[word.upper()] for word in words)]
-    except KeyError as error:
-        available = "; ".join(f"{letter} {title.partition(':')[0]}" for letter, title in CLASSES.items())
-        raise DrillError(
-            f"unknown fault class: {error.args[0]}", f"choose from: {available}", code="CAMPAIGN-CLASS-UNKNOWN"
-        ) from None
+    """The fault classes with these names or letters, without duplicates. Raises DrillError for an unknown one."""
+    found: dict[Letter, None] = {}
+    for word in words:
+        if not (letter := letter_of(word)):
+            available = ", ".join(map(label, CLASSES))
+            raise DrillError(f"unknown fault class: {word}", f"choose from: {available}", code="CAMPAIGN-CLASS-UNKNOWN")
+        found[letter] = None
+    return [*found]
 
 
 def kinds(
@@ -144,7 +143,7 @@ def _kind(cloud: Cloud, fault: Fault) -> Kind:
     elif fault.silences or fault.severs:
         pool = tuple(host.name for host in cloud.hosts if any(ROLES[role] == fault.letter for role in host.roles))
         if not pool:
-            raise NinesError(f"the cloud has no host of class {fault.letter}", code="CAMPAIGN-NO-TARGET")
+            raise NinesError(f"the cloud has no host of class {label(fault.letter)}", code="CAMPAIGN-NO-TARGET")
     elif members is not None:
         pool = members
     else:

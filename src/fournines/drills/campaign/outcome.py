@@ -16,6 +16,7 @@ from math import inf
 from typing import Any, Literal
 
 from fournines.drills.evidence.files import ErrorFile, PlanFile, ReportFile
+from fournines.drills.focus import in_background
 
 Result = Literal["ok", "fail", "void", "unknown", "error"]
 KILLED = "Killed"
@@ -54,6 +55,8 @@ class Outcome:
     worst: Worst | None = None
     over: tuple[str, ...] = ()
     """Probes whose outage exceeded their budget."""
+    inconclusive: tuple[str, ...] = ()
+    """Probes whose budget was neither met nor missed, those with an outage first. With a focus, only those in it."""
     audits: Mapping[str, int]
     """Verdict -> number of audits."""
     measured: bool
@@ -62,6 +65,11 @@ class Outcome:
     """Duration from the plan to the end of the drill."""
     interrupted: bool = False
     """Ended by a signal."""
+
+    @property
+    def over_budget(self) -> bool:
+        """Whether a valid measurement missed a budget."""
+        return self.measured and bool(self.over)
 
     @property
     def conclusive(self) -> bool:
@@ -77,6 +85,7 @@ class Outcome:
             "why": self.why,
             "worst": self.worst and self.worst.as_json(),
             "over_budget": list(self.over),
+            "inconclusive": list(self.inconclusive),
             "audits": dict(self.audits),
             "seconds": round(self.seconds, 1),
         }
@@ -96,6 +105,13 @@ def of_report(plan: PlanFile, report: ReportFile, seconds: float) -> Outcome:
         why="; ".join(failed or report.void or unknown),
         worst=max(worst, key=lambda each: each.length, default=None),
         over=tuple(each.name for each in report.probes if each.budget_kept is False),
+        inconclusive=tuple(
+            each.name
+            for each in sorted(report.probes, key=lambda each: not each.outages)
+            if each.budget_s is not None
+            and each.budget_kept is None
+            and not in_background(each.name, each.service, report.focus)
+        ),
         audits=Counter(str(each.verdict) for each in report.audits),
         measured=not report.void,
         seconds=seconds,

@@ -25,6 +25,7 @@ from fournines.drills.campaign.run import Campaign, Limits, heal_killed
 from fournines.drills.drill import drill
 from fournines.drills.evidence import BrokenError
 from fournines.drills.faults import Fault, catalogue, named
+from fournines.drills.focus import check_focus
 from fournines.drills.healthy import await_healthy
 from fournines.drills.request_rate import RecentRates, default_rate, now
 from fournines.drills.targets import LEADERS, NO_TARGET, means, resolve
@@ -32,6 +33,7 @@ from fournines.drills.windows import Windows
 from fournines.errors import DrillError, LockedError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet
+from fournines.model.budgets import label
 from fournines.model.cloud import Cloud
 from fournines.ops.facts import Views
 from fournines.ops.maintain import in_maintenance
@@ -61,6 +63,7 @@ class Site:
         connections: Connections = "fresh",
         requested: Sequence[str] = (),
         classes: Sequence[str] = (),
+        focus: str | None = None,
     ) -> Folder:
         """Inspect the cloud and create the folder of a new campaign.
 
@@ -69,7 +72,7 @@ class Site:
 
         Raises DrillError (unknown fault, class or probe; no possible fault; unhealthy cloud), HostError, LockedError.
         """
-        probes_of(self.cloud, requested)
+        check_focus(focus, probes_of(self.cloud, requested))
         harmless = [fault for fault in catalogue().values() if not fault.loses_data]
         chosen = [named(name) for name in dict.fromkeys(faults)] if faults else harmless
         wanted = letters(classes)
@@ -84,7 +87,7 @@ class Site:
             found, skipped = kinds(self.cloud, chosen, partial(self._check_target, views), wanted)
             why = "; ".join(dict.fromkeys(f"{each.fault}: {each.why}" for each in skipped))
             if lacking := [letter for letter in wanted if letter not in {kind.letter for kind in found}]:
-                what = f"no fault of class {', '.join(lacking)} is possible on this cloud"
+                what = f"no fault of class {', '.join(map(label, lacking))} is possible on this cloud"
                 raise DrillError(
                     f"{what}: {why}" if why else what,
                     "remove the class from --classes, or choose other --faults",
@@ -103,6 +106,7 @@ class Site:
             "double": double,
             "classes": wanted,
             "probes": [*requested],
+            "focus": focus,
             "asked": {"drills": limits.drills, "seconds": limits.seconds, "faults": [each.name for each in chosen]},
             "kinds": [each.as_json() for each in found],
             "not_possible": [each.as_json() for each in skipped],
@@ -149,7 +153,7 @@ class Site:
             folder=folder,
             choice=Choice(header.seed, found, self.cloud.timers, header.double, bool(header.classes)),
             limits=Limits(header.asked.drills, header.asked.seconds),
-            drill=partial(self._drill, header.connections, header.probes, changed),
+            drill=partial(self._drill, header.connections, header.probes, changed, focus=header.focus),
             heal=self._heal_locked,
             on_outcome=on_outcome,
             pause=self._pause,
@@ -173,6 +177,7 @@ class Site:
         changed: Callable[[], bool],
         planned: Planned,
         folder: DrillFolder,
+        focus: str | None = None,
     ) -> None:
         fault = named(planned.fault)
 
@@ -185,12 +190,13 @@ class Site:
                 planned.target,
                 observer,
                 planned.windows,
-                min(planned.speed, self.lately.share(default_rate(self.cloud))),
+                1 if focus else min(planned.speed, self.lately.share(default_rate(self.cloud))),
                 folder.results,
                 folder.record_forecast,
                 lambda views: in_maintenance(self.cloud, views),
                 connections,
                 requested,
+                focus,
             )
 
         with journaled(self.observer, folder.path / "events.jsonl") as observer:

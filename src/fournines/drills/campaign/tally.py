@@ -25,6 +25,8 @@ class Tally:
     """The nearest-rank p95 of those drills' worst upper bounds; None if unknown or without such a drill."""
     over: int
     """Number of drills with an outage over budget."""
+    only_over: int
+    """How many of them have the result `ok`."""
 
     @property
     def runs(self) -> int:
@@ -60,4 +62,5 @@ def _tally(fault: str, outcomes: Sequence[Outcome]) -> Tally:
         worst=worst[-1] if worst else None,
         p95_s=worst[rank].upper_s if worst else None,
         over=sum(bool(one.over) for one in measured),
+        only_over=sum(one.over_budget and one.result == "ok" for one in outcomes),
     )

@@ -16,25 +16,30 @@ from fournines.drills.campaign.tally import tallies
 from fournines.drills.evidence.files import ImpossibleFile
 
 WIDTH = 80
+_NAMED = 3
 _RESULTS: tuple[Result, ...] = get_args(Result)
 
 
 def heading() -> str:
     """The column headings for `line`."""
-    return _aligned(f"{'no.':>4} {'result':<7} {'time':>5} fault and target", "worst outage/budget s  audits ok")
+    return _aligned(f"{'no.':>4} {'result':<11} {'time':>5} fault and target", "worst outage/budget s  audits ok")
 
 
 def line(outcome: Outcome) -> str:
     """One drill. Further lines give the reason for a result other than ok, and the probes over budget: the longest
     outage may be within its budget while a shorter one is not."""
-    left = f"{outcome.number:>4} {outcome.result:<7} {outcome.seconds:>4.0f}s {outcome.fault} {outcome.target}"
+    result = "over budget" if outcome.result == "ok" and outcome.over_budget else outcome.result
+    left = f"{outcome.number:>4} {result:<11} {outcome.seconds:>4.0f}s {outcome.fault} {outcome.target}"
     right = ""
     if outcome.worst:
         audits = sum(outcome.audits.values())
-        right = f"{outcome.worst.probe} {_outage(outcome.worst)}  {outcome.audits.get('ok', 0)}/{audits}"
+        right = f"{_outage(outcome.worst)}  {outcome.audits.get('ok', 0)}/{audits}"
     lines = [_aligned(left, right)]
-    over = f"over budget: {', '.join(outcome.over)}" if outcome.over and outcome.measured else ""
-    for text in (outcome.why, over):
+    over = f"over budget: {', '.join(outcome.over)}" if outcome.over_budget else ""
+    names = outcome.inconclusive if outcome.measured else ()
+    more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
+    inconclusive = f"budget inconclusive: {', '.join(names[:_NAMED])}{more}" if names else ""
+    for text in (outcome.why, over, inconclusive):
         lines += textwrap.wrap(text, WIDTH, initial_indent=" " * 5, subsequent_indent=" " * 5)
     return "\n".join(lines)
 
@@ -45,17 +50,20 @@ def table(outcomes: Sequence[Outcome]) -> str:
     console = Console(file=out, width=WIDTH, no_color=True, highlight=False, emoji=False)
     grid = Table(box=None, pad_edge=False, padding=(0, 1, 0, 0))
     found = tallies(outcomes)
-    results = [result for result in _RESULTS if result == "ok" or any(each.results.get(result) for each in found)]
+    counts = [
+        {**each.results, "ok": each.results.get("ok", 0) - each.only_over, "over": each.only_over} for each in found
+    ]
+    results = [result for result in (*_RESULTS, "over") if result == "ok" or any(row.get(result) for row in counts)]
     # Long fault names wrap when the table is too wide.
     grid.add_column("fault")
     for title in ("runs", *results, "worst s", "p95 s", "budget"):
         grid.add_column(title, justify="right", no_wrap=True)
-    for each in found:
+    for each, row in zip(found, counts, strict=True):
         worst = each.worst
         grid.add_row(
             each.fault,
             str(each.runs),
-            *(str(each.results.get(result) or "-") for result in results),
+            *(str(row.get(result) or "-") for result in results),
             _seconds(worst.upper_s) if worst else "-",
             _seconds(each.p95_s) if worst else "-",
             _budget(worst) if worst else "-",
@@ -66,9 +74,10 @@ def table(outcomes: Sequence[Outcome]) -> str:
 
 def summary(outcomes: Sequence[Outcome], skipped: Iterable[ImpossibleFile], ending: Ending, folder: str) -> str:
     """The table, followed by budget overruns, skipped faults and how the campaign ended."""
-    lines = [table(outcomes), "worst, p95: upper bound of each drill's longest outage; budget: of the worst"]
+    lines = [table(outcomes), "worst, p95: upper bound of each drill's longest run of failed requests"]
+    lines.append("budget: of the worst; ok: audits passed, no budget missed; over: one missed")
     for each in outcomes:
-        if each.over and each.measured:
+        if each.over_budget:
             lines += textwrap.wrap(f"over budget in drill {each.number}: {', '.join(each.over)}", WIDTH)
     lines += _not_possible(skipped)
     lines += textwrap.wrap(f"{len(outcomes)} drills; {ending.why}", WIDTH)
@@ -94,14 +103,18 @@ def _not_possible(skipped: Iterable[ImpossibleFile]) -> Iterator[str]:
 
 
 def _aligned(left: str, right: str) -> str:
+    if right and len(left) + len(right) >= WIDTH:
+        return f"{left}\n{right.rjust(WIDTH)}"
     return f"{left} {right.rjust(WIDTH - len(left) - 1)}".rstrip()
 
 
 def _outage(worst: Worst) -> str:
-    return f"{_seconds(worst.upper_s)}/{_budget(worst)}"
+    return "no failed request" if worst.upper_s == 0 else f"{worst.probe} {_seconds(worst.upper_s)}/{_budget(worst)}"
 
 
 def _seconds(value: float | None) -> str:
+    if value == 0:
+        return "none"
     return "?" if value is None else f"{value:.{2 if value < 9.995 else 1}f}"
 
 

@@ -49,6 +49,8 @@ class ProbeFile(_File):
     budget_kept: bool | None
     bound_s: float | None
     interval_s: float
+    deadline_s: float | None = None
+    """Older versions did not record it, and always used the probe's own."""
     met: bool = True
     outage: BoundsFile
     """The worst outage as the drill recorded it. `recompute` compares it with the samples."""
@@ -77,6 +79,7 @@ class ReportFile(_File):
     hosts: tuple[str, ...]
     fidelity: str
     connections: str = "fresh"
+    focus: str | None = None
     probes: tuple[ProbeFile, ...]
     audits: tuple[AuditFile, ...]
     void: tuple[str, ...]
@@ -186,6 +189,7 @@ class CampaignFile(_File):
     classes: tuple[str, ...] = ()
     probes: tuple[str, ...] = ()
     """Optional probes that were enabled."""
+    focus: str | None = None
     kinds: tuple[KindFile, ...] = ()
     not_possible: tuple[ImpossibleFile, ...] = ()
 

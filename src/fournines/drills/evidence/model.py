@@ -20,7 +20,7 @@ broken       an evidence file is missing, unreadable or invalid
 unfinished   the drill has no report
 void         the measurement is invalid
 over         an outage exceeded the budget of the fault class
-unknown      the end of an outage was not observed, or an audit was inconclusive
+unknown      the end of an outage was not observed, or a budget or an audit was inconclusive
 kept         within budget, and every audit passed
 """
 
@@ -105,7 +105,8 @@ class Drill:
         if any(probe.budget_kept is False for probe in measured.probes):
             return "over"
         open_ended = any(probe.outage.upper_s is None for probe in measured.probes)
-        return "unknown" if open_ended or any(audit.verdict == "unknown" for audit in measured.audits) else "kept"
+        unsure = open_ended or any(one.verdict == "inconclusive" and not one.background for one in measured.probes)
+        return "unknown" if unsure or any(audit.verdict == "unknown" for audit in measured.audits) else "kept"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -34,6 +34,8 @@ def probes(report: ReportFile, samples: Sequence[Sample]) -> tuple[tuple[ProbeRe
             interval_s=probe.interval_s,
             budget_s=None if probe.budget_s is None else float(probe.budget_s),
             bound_s=probe.bound_s,
+            deadline_s=probe.deadline_s or (known[probe.name].deadline_s if probe.name in known else None),
+            focus=report.focus,
         )
         if not _same(one.outage, probe.outage):
             differs.append(f"{probe.name}: {_text(one.outage)} from samples, {_text(probe.outage)} in report.json")

@@ -76,6 +76,8 @@ def _problem(details: ErrorDetails, root: Node, schema: Mapping[str, Any], base:
     mark = place(root, full, key=on_key)
     if kind == "literal_error" and isinstance(value, str):
         noun = next((_NOUNS[part] for part in reversed(loc) if part in _NOUNS), "value")
+        if full[0] == "budgets":
+            noun = "fault class" if len(full) == 2 else "kind of request"
         possible = re.findall(r"'([^']*)'", str(details.get("ctx", {}).get("expected", "")))
         return Problem(mark, f"{where}: unknown {noun} {show(value)}", value, possible, code="FILE-UNKNOWN-NAME")
     return Problem(mark, f"{where}: {_sentence(details, value)}", code="FILE-BAD-VALUE")

@@ -12,6 +12,7 @@ from typing import Annotated, Any, Literal, cast
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Discriminator, Field
 
+from fournines.model.columns import ClassName, Column
 from fournines.model.spec.base import Model
 from fournines.model.spec.bmc import Bmc
 from fournines.model.spec.descriptions import Described
@@ -160,6 +161,9 @@ class Load(Model):
     """Peak number of concurrent requests on the busiest API."""
 
 
+_Budget = Annotated[float, Field(ge=0, le=86400, allow_inf_nan=False)]
+
+
 class Spec(Model):
     """A cloud: its hosts, networks, failure domains and services."""
 
@@ -205,6 +209,9 @@ class Spec(Model):
     timers: dict[str, object] = {}
     """Overrides of the failover timers. Labs and real hosts have different defaults. See `nines explain
     TIME-BUDGET`."""
+    budgets: dict[ClassName, Annotated[dict[Column, _Budget], BeforeValidator(none_as_empty)]] = {}
+    """Your own outage budgets in seconds, by fault class and kind of request: `controller-loss: {token: 10}`. The
+    others keep their defaults. See `nines explain budgets`."""
     accept: dict[FindingCode, Reason] = {}
     """Accepted findings of `nines check`: the code, and your reason. An accepted error does not block `nines up`."""
 
@@ -234,6 +241,10 @@ def json_schema(
         names = networks.pop("propertyNames")["enum"]
         networks["properties"] = dict.fromkeys(names, networks["additionalProperties"])
         networks |= {"additionalProperties": False, "required": ["management"]}
+    budgets = schema["properties"]["budgets"]
+    for level in (budgets["additionalProperties"], budgets):
+        level["properties"] = dict.fromkeys(level.pop("propertyNames")["enum"], level["additionalProperties"])
+        level["additionalProperties"] = False
     if timers is not None:
         schema["properties"]["timers"] |= {"properties": dict(timers), "additionalProperties": False}
     if services is None:

@@ -61,15 +61,21 @@ def test_a_campaign_cannot_resume_without_seed_or_kinds(site: Site, missing: str
 
 @pytest.mark.parametrize(
     ("written", "meant"),
-    [({"connections": "kept", "probes": ["create-to-answer"]}, ("kept", ("create-to-answer",))), ({}, ("fresh", ()))],
+    [
+        (
+            {"connections": "kept", "probes": ["create-to-answer"], "focus": "nova"},
+            ("kept", ("create-to-answer",), "nova"),
+        ),
+        ({}, ("fresh", (), None)),
+    ],
 )
 def test_a_resumed_campaign_keeps_its_connection_mode_and_probes(
-    written: dict[str, Any], meant: tuple[str, Any], site: Site, monkeypatch: pytest.MonkeyPatch
+    written: dict[str, Any], meant: tuple[Any, ...], site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     calls: list[Any] = []
 
     def drill(*args: object) -> None:
-        calls.append(args[-2:])
+        calls.append(args[-3:])
 
     monkeypatch.setattr(prepare, "drill", drill)
     now = configuration(stages.stages(CLOUD, site.state.vault()))
@@ -160,14 +166,15 @@ def healthy(site: Site, monkeypatch: pytest.MonkeyPatch) -> Site:
 
 
 def test_requested_classes_still_alternate_after_a_resume(healthy: Site) -> None:
-    healthy.begin("", Limits(40, None), 7, [], double=False, classes=["a", "S"])
+    healthy.begin("", Limits(40, None), 7, [], double=False, classes=["a", "vswitch-failure"], focus="nova")
+    assert healthy.resume().header.focus == "nova"
     choice = healthy.campaign(healthy.resume(), lambda outcome: None).choice
     drawn = [choice.planned(number) for number in range(1, 41)]
     assert Counter(named(each.fault).aimed(each.target).letter for each in drawn) == {"A": 20, "S": 20}
 
 
 def test_a_requested_class_without_a_possible_fault_is_an_error(healthy: Site) -> None:
-    with pytest.raises(DrillError, match="class S ") as caught:
+    with pytest.raises(DrillError, match="class vswitch-failure ") as caught:
         healthy.begin("", Limits(40, None), 7, ["osd-kill"], double=False, classes=["O", "S"])
     assert caught.value.code == "CAMPAIGN-NO-FAULTS"
     assert Folder.resumable(healthy.state.results) is None

@@ -117,3 +117,8 @@ def test_the_table_truncates_nothing() -> None:
     (head, *_) = text.splitlines()
     assert head.split() == ["fault", "runs", "ok", "fail", "void", "unknown", "worst", "s", "p95", "s", "budget"]
     assert table([outcome()]).splitlines()[0].split() == ["fault", "runs", "ok", "worst", "s", "p95", "s", "budget"]
+
+
+def test_a_drill_over_budget_is_not_counted_as_ok() -> None:
+    head, row = table([outcome(1), outcome(2, upper=20), outcome(3, upper=20)]).splitlines()
+    assert (head.split()[1:4], row.split()[1:4]) == (["runs", "ok", "over"], ["3", "1", "2"])
