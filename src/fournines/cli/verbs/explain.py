@@ -24,7 +24,7 @@ def explain(
     ] = None,
     cloud: CloudOption = None,
 ) -> None:
-    """Explain the code of an error, a status line or a finding; or a budget."""
+    """Explain a budget, or an error, status or finding code."""
     from fournines import codes
     from fournines.cli import budget_help, clouds
     from fournines.design import checks
