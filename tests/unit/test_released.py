@@ -94,4 +94,6 @@ def test_the_released_cloud_files_load(nines):
 
 @with_release
 def test_the_released_campaign_gives_the_same_outages(nines, tmp_path):
-    assert outages(nines, RELEASED / "8a3dc1c0/campaign", tmp_path) == OUTAGES["released"]
+    """The release said `kept` of four drills whose probes cannot resolve their budgets."""
+    drills = [[standing.replace("kept", "unknown"), found] for standing, found in OUTAGES["released"]["drills"]]
+    assert outages(nines, RELEASED / "8a3dc1c0/campaign", tmp_path) == OUTAGES["released"] | {"drills": drills}
