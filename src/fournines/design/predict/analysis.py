@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+import math
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 
@@ -50,6 +51,11 @@ class Analysis:
         """The exact fraction of time in which too few parts are up. Failover time is not included."""
         return self.importance.unavailability
 
+    @property
+    def unavailability_of_spofs(self) -> float:
+        """The fraction of time in which a single point of failure is down: a lower bound that needs no BDD."""
+        return 1 - math.prod(1 - self.probabilities[name] for name in self.structure.spofs)
+
     @cached_property
     def outages_per_year(self) -> float:
         """The frequency of the top event. Failovers are not included."""
@@ -61,10 +67,10 @@ class Analysis:
 
     def _by_kind(self, figure: Callable[[Part, Mapping[str, Rate]], float]) -> Callable[[Part], float]:
         """Memoize `figure` by kind of part, since all parts of one kind have the same rates."""
-        known: dict[tuple[str, str | None, bool], float] = {}
+        known: dict[Hashable, float] = {}
 
         def of(part: Part) -> float:
-            key = part.kind, part.of, bool(part.group)
+            key = part.rate_key
             if key not in known:
                 known[key] = figure(part, self.rates)
             return known[key]

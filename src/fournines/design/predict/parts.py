@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Literal
 
@@ -23,7 +23,7 @@ class Part:
     """Unique, and part of the JSON output: `host c1`, `galera on c1`, `feed a`, `all of galera at once`."""
     kind: Kind
     group: str
-    """Its common-cause group, such as `control hosts` or `galera`; empty if it has none."""
+    """Its common-cause group, such as `galera`; empty if it has none. For a host, its roles: `control hosts`."""
     loc: tuple[str, ...]
     """The key path in the cloud file."""
     of: Kind | None = None
@@ -32,6 +32,13 @@ class Part:
     """The host that the part is or runs on."""
     hosts: frozenset[str] = frozenset()
     """For a group of hosts: their names. A host with several roles may be in several groups."""
+    rate: str = ""
+    """For a group of hosts: the one rate, `hardware` or `system`, whose common cause it is."""
+
+    @property
+    def rate_key(self) -> Hashable:
+        """Equal for parts with the same rates and the same shares of them."""
+        return self.kind, self.of, bool(self.group), self.rate
 
     def unavailability(self, rates: Mapping[str, Rate]) -> float:
         """The fraction of time in which the part is down."""
@@ -48,7 +55,7 @@ class Part:
 
     def rates(self, rates: Mapping[str, Rate]) -> tuple[Rate, ...]:
         """The entries of `rates` that apply to this part."""
-        kind = self.of or self.kind
+        kind = self.rate or self.of or self.kind
         return tuple(rates[name] for name in _RATES.get(kind, (kind,)))
 
     def _share(self, rate: Rate) -> float:

@@ -4,8 +4,8 @@
 #   mttf_hours       mean time to failure (or per_year: failures per year)
 #   repair_hours     mean time to repair, for failures that need an operator
 #   restart_seconds  mean time to recover, for the fraction `coverage` of failures that recover automatically
-#   beta             common-cause fraction: failures that hit a whole group at once (the hosts of a role, the members of
-#                    a service, the feeds, the switches), such as a shared software bug or a human error
+#   beta             common-cause fraction: failures that hit a whole group at once (hardware: all hosts; system: the
+#                    hosts of a role; the members of a service; the feeds; the switches), such as a shared software bug
 #   counted          whether predictions include it; try `nines predict --set rates.site.counted=true`
 #   range            [low, high] failures per year, for the sensitivity analysis and the report's Monte Carlo draws
 #   repair_range     [low, high] of repair_hours, for the sensitivity analysis

@@ -3,7 +3,7 @@
     a service is down   when a dependency of all its members is down, or too few members are up
     a member is down    when its daemons, its host, its disks, or a dependency on the same host are down
     a host is down      when the host itself, its rack, all its feeds or all its switches are down
-    a group is down     after a common-cause failure of a role's hosts, a service's members, the feeds or the switches
+    a group is down     after a common-cause failure of hosts (`groups.py`), a service's members, feeds or switches
 
 Members that hold replicas are counted by failure domain (`Service.spread`). Soft needs are ignored, as are
 `Needs.changes` for read-only services. An external service is assumed never to fail.
@@ -25,7 +25,7 @@ from fournines.design.faulttree.nodes import TooManyNodesError
 from fournines.design.faulttree.singles import SinglesCache, singles
 from fournines.design.faulttree.tree import FaultTree, Gate
 from fournines.design.faulttree.tree import Kind as GateKind
-from fournines.design.predict.groups import host_groups
+from fournines.design.predict.groups import common_causes
 from fournines.design.predict.parts import Part
 from fournines.design.predict.public_path import with_public_path
 from fournines.design.predict.visible import Visible
@@ -63,17 +63,21 @@ class Structure:
         """Dependency -> for each member, the parts whose failure takes it down: daemons and disks, then its host."""
         return self.membership()
 
+    @property
+    def voters(self) -> int:
+        """The size of the largest quorum, which decides the size of the BDD."""
+        return max((len(each.hosts) for each in self.dependencies if each.strategy.alive == "majority"), default=0)
+
     @cached_property
     def bdd(self) -> Bdd:
         """Raises NinesError if the BDD is too large, without an attempt when there are too many voters."""
-        voters = max((len(each.hosts) for each in self.dependencies if each.strategy.alive == "majority"), default=0)
-        if voters <= _MAX_VOTERS:
+        if self.voters <= _MAX_VOTERS:
             try:
                 return Bdd.of(self.tree, hint=self.order)
             except TooManyNodesError:
                 pass
         raise NinesError(
-            f"a quorum of {voters} hosts is too large for an exact prediction ({self.tree.top})",
+            f"a quorum of {self.voters} hosts is too large for an exact prediction ({self.tree.top})",
             "limit the control role to seven hosts (nines explain QUORUM-MANY); `nines check` works with more",
             code="PREDICT-QUORUM-TOO-LARGE",
         )
@@ -105,7 +109,7 @@ class Structures:
         self._known: SinglesCache = {}
         self._sizes: dict[str, int] = {}
         self._sites = {host.name: _site(host) for host in self.cloud.hosts}
-        self._groups = host_groups(self.cloud)
+        self._groups = common_causes(self.cloud)
         self._members: dict[str, Sequence[Sequence[str]]] = {}
         self._on: dict[str, frozenset[str]] = {
             name: frozenset(host.name for host in placement.hosts) for name, placement in self.cloud.services.items()
@@ -263,22 +267,17 @@ class Structures:
         return self._gate(f"{host.name} down", "or", [self._host_part(host), self._site(host)])
 
     def _host_part(self, host: Host) -> str:
-        group = next((name for name, hosts in self._groups.items() if host.name in hosts), "")
-        return self._part(Part(f"host {host.name}", "host", group, ("hosts", host.name), host=host.name))
+        return self._part(Part(f"host {host.name}", "host", _roles(host), ("hosts", host.name), host=host.name))
 
     def _site(self, host: Host) -> str:
-        """The gate for the host's shared parts: its rack, all its feeds, all its switches, its roles' common causes."""
+        """The gate for the host's shared parts: its rack, all its feeds, all its switches, its common causes."""
         name = f"below {self._sites[host.name]}"
         if name not in self._gates:
-            inputs = [
-                self._part(Part(f"all {group} at once", "group", group, ("hosts",), of="host", hosts=hosts))
-                for group, hosts in self._groups.items()
-                if host.name in hosts
-            ]
+            inputs = [self._part(group) for group in self._groups if host.name in group.hosts]
             if host.rack:
                 inputs.append(self._part(Part(f"rack {host.rack}", "rack", "", ("racks", host.rack))))
             inputs += self._all_of("feed", host.feeds) + self._all_of("switch", host.switches)
-            self._gates[name] = Gate("or", tuple(inputs)) if inputs else Gate("constant")
+            self._gates[name] = Gate("or", tuple(inputs))
         return name
 
     def _all_of(self, kind: Literal["feed", "switch"], names: tuple[str, ...]) -> list[str]:
@@ -384,8 +383,11 @@ class Structures:
         return gates, parts
 
 
+def _roles(host: Host) -> str:
+    return f"{' and '.join(sorted(host.roles))} hosts"
+
+
 def _site(host: Host) -> str:
     """A key that is equal for hosts with the same shared parts. The most widely shared come first, for sorting."""
-    roles = f"{' and '.join(sorted(host.roles))} hosts"
-    shared = (" ".join(sorted(host.feeds)), host.rack or "", " ".join(sorted(host.switches)), roles)
+    shared = (" ".join(sorted(host.feeds)), host.rack or "", " ".join(sorted(host.switches)), _roles(host))
     return ", ".join(each for each in shared if each)

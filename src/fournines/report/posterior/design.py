@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from fournines.design.faulttree.cut_sets import CutSet
@@ -54,11 +54,11 @@ class _Kinds:
     def __init__(self, rates: Mapping[str, Rate], metric: Callable[[Part, Mapping[str, Rate]], float]) -> None:
         self.rates, self.metric = rates, metric
         self.off = {kind: replace(rate, counted=False) for kind, rate in rates.items()}
-        self.cache: dict[tuple[str, str | None, bool], Mapping[str, float]] = {}
+        self.cache: dict[Hashable, Mapping[str, float]] = {}
 
     def of(self, part: Part) -> Mapping[str, float]:
         """Kind of rate -> the part's metric with only that rate enabled. The same for all parts of a kind."""
-        key = part.kind, part.of, bool(part.group)
+        key = part.rate_key
         if key not in self.cache:
             self.cache[key] = {
                 rate.kind: self.metric(part, {**self.off, rate.kind: rate}) for rate in part.rates(self.rates)

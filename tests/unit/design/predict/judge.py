@@ -76,7 +76,7 @@ class Judge:
         return self._hosts[host.name]
 
     def _host(self, host: Host) -> bool:
-        groups = (f"all {each} at once" for each in role_groups(self.cloud, host))
+        groups = (f"all {each} at once" for each in role_groups(host))
         if not self.down.isdisjoint((f"host {host.name}", f"rack {host.rack}", *groups)):
             return False
         return self._one_left("feed", host.feeds) and self._one_left("switch", host.switches)
@@ -107,13 +107,9 @@ def domain(cloud: Cloud, host: Host) -> str | None:
     return host.rack if cloud.services["ceph"].options["failure_domain"] == "rack" else host.name
 
 
-def role_groups(cloud: Cloud, host: Host) -> Iterator[str]:
-    """Each role that the host shares with others, named with the roles that they all have, unless one is wider."""
-    for role in sorted(host.roles):
-        peers = cloud.having(role)
-        common = frozenset.intersection(*(peer.roles for peer in peers))
-        if len(peers) > 1 and all(len(cloud.having(other)) == len(peers) for other in common):
-            yield " and ".join(sorted(common)) + " hosts"
+def role_groups(host: Host) -> list[str]:
+    """All hosts, and those of each of this host's roles."""
+    return ["hosts", *(f"{role} hosts" for role in sorted(host.roles))]
 
 
 def feeds_or_switches(host: Host, kind: str) -> tuple[str, ...]:
@@ -125,7 +121,7 @@ def at_once(kind: str) -> str:
 
 
 def parts(cloud: Cloud) -> list[str]:
-    """Every part that can fail, including the common causes of groups with at least two members."""
+    """Every part that can fail, including the common causes."""
     return list(dict.fromkeys(chain(_components(cloud), common_causes(cloud))))
 
 
@@ -145,7 +141,7 @@ def _components(cloud: Cloud) -> Iterator[str]:
 
 def common_causes(cloud: Cloud) -> Iterator[str]:
     """The common-cause events."""
-    groups = [each for host in cloud.hosts for each in role_groups(cloud, host)]
+    groups = [each for host in cloud.hosts for each in role_groups(host)]
     yield from (f"all {each} at once" for each in dict.fromkeys(groups))
     for kind in ("feed", "switch"):
         if len({name for host in cloud.hosts for name in feeds_or_switches(host, kind)}) > 1:

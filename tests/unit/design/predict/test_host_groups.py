@@ -25,10 +25,9 @@ def test_an_extra_role_keeps_the_common_cause(tmp_path: Path) -> None:
     assert "all compute hosts at once" in spofs(mixed, "create-guest")
 
 
-def test_a_role_inside_another_group_is_not_counted_twice(tmp_path: Path) -> None:
-    cloud = lab_with(tmp_path, CONVERGED)
-    assert set(host_groups(cloud)) == {"network hosts", "compute hosts", "storage hosts"}
-    assert [each for each in spofs(cloud, "token") if "hosts" in each] == ["all network hosts at once"]
+def test_a_host_suffers_the_common_cause_of_each_of_its_roles(tmp_path: Path) -> None:
+    found = [each for each in spofs(lab_with(tmp_path, CONVERGED), "token") if "hosts" in each]
+    assert found == ["all control hosts at once", "all hosts at once", "all network hosts at once"]
 
 
 def test_a_public_vip_on_the_external_bridge_needs_open_vswitch(tmp_path: Path) -> None:

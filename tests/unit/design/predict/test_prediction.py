@@ -105,16 +105,15 @@ def test_an_automatically_restarted_daemon_is_down_for_seconds() -> None:
 def test_common_and_independent_failures_sum_to_the_rate() -> None:
     """A member's own and its group's unavailability sum to that of a part without a group."""
     found = analysed("token", "lab", *only(hardware=host(0.2), daemon=host(0.3)))
-    groups = {"host c1": "all control hosts at once", "galera on c1": "all of galera at once"}
+    groups = {"host c1": "all hosts at once", "galera on c1": "all of galera at once"}
     for one, group in groups.items():
         assert found.probabilities[one] + found.probabilities[group] == pytest.approx(1e-3, rel=1e-12)
-    assert found.probabilities["all control hosts at once"] == pytest.approx(2e-4, rel=1e-12)
-    found = analysed("guest", "small", *only(hardware=host(0.2)))
-    assert found.probabilities["host g1"] == pytest.approx(1e-3, rel=1e-12), "g1 is in no group"
-    assert found.probabilities["host n1"] == pytest.approx(8e-4, rel=1e-12)
-    found = analysed("guest", "small", *only(hardware=host(0.2)))
-    assert found.probabilities["host g1"] == pytest.approx(1e-3, rel=1e-12), "g1 is in no group"
-    assert found.probabilities["host n1"] == pytest.approx(8e-4, rel=1e-12)
+    assert found.probabilities["all hosts at once"] == pytest.approx(2e-4, rel=1e-12)
+    assert found.probabilities["all control hosts at once"] == 0, "hardware has no role"
+    found = analysed("guest", "small", *only(system=host(0.2)))
+    assert found.probabilities["host g1"] == pytest.approx(8e-4, rel=1e-12)
+    assert found.probabilities["all compute hosts at once"] == pytest.approx(2e-4, rel=1e-12)
+    assert found.probabilities["all hosts at once"] == 0
 
 
 @pytest.mark.parametrize(("kind", "per_year"), [("site", 0.25), ("operator", 0.17)])
