@@ -45,7 +45,7 @@ def parsed(result: CliResult) -> Any:
 
 def test_json_has_each_service_with_its_figures(nines: Nines) -> None:
     found = parsed(nines("predict", "lab", "--json", *QUICK))
-    assert [*found] == ["cloud", "sla", "services", "remarks"]
+    assert [*found] == ["cloud", "sla", "services", "remarks", "sla_met", "remedies"]
     assert found["remarks"] == []
     assert (found["cloud"], found["sla"]) == ("lab", 0.9999)
     assert tuple(each["name"] for each in found["services"]) == SERVICES
@@ -74,6 +74,39 @@ def test_a_table_fits_80_columns_and_a_missed_slo_exits_0(nines: Nines) -> None:
     assert (result.code, result.err) == (0, "")
     assert max(map(len, result.out.splitlines())) <= 80
     assert "NOT met" in result.out
+
+
+@pytest.mark.parametrize(("words", "code"), [((), 1), (("-s", "token"), 0), (("--set", "sla=99.9"), 0)])
+def test_the_verdict_is_the_last_line_and_can_fail(nines: Nines, words: tuple[str, ...], code: int) -> None:
+    result = nines("predict", "three-controllers", "--fail-below-slo", *words, *QUICK)
+    last = result.out.splitlines()[-1]
+    assert (result.code, last[:4], "NOT met" in last, "--set timers." in result.out) == (code, "SLO ", code, code)
+
+
+def test_a_remedy_can_be_passed_back(nines: Nines) -> None:
+    words = ("predict", "small", "--set", "sla=99.99", "--json", "--fail-below-slo", *QUICK)
+    missed = nines(*words)
+    assert missed.code == 1
+    (change,) = json.loads(missed.out)["remedies"]["options"][0]["changes"]
+    found = parsed(nines(*words, *(f"--set={edit}" for edit in change["set"])))
+    assert (found["sla_met"], found["remedies"]) == (True, None)
+
+
+def test_a_skipped_search_is_offered(nines: Nines) -> None:
+    out = nines("predict", "racks", "--no-search", *QUICK).out
+    assert ("--search" in out, "--set" in out) == (True, False)
+
+
+def test_failing_below_the_slo_needs_a_prediction(nines: Nines) -> None:
+    assert nines("predict", "lab", "--rates", "--fail-below-slo").code == 2
+
+
+def test_an_event_tree_is_said_to_be_left_out(nines: Nines, tmp_path: Path) -> None:
+    file = tmp_path / "tree.xml"
+    file.write_text(TREE.replace("<opsa-mef>", '<opsa-mef>\n<define-event-tree name="flood"/>'))
+    result = nines("predict", "--open-psa", str(file), "--json")
+    assert json.loads(result.out)["probability"] == pytest.approx(0.19)
+    assert re.match(rf"{file}:2:1: event tree .?flood.? is left out", result.err)
 
 
 def test_the_seed_makes_the_output_reproducible(nines: Nines) -> None:

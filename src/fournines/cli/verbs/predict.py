@@ -14,6 +14,7 @@ from fournines.cli.options import CloudOption, JsonOption, SetOption
 if TYPE_CHECKING:
     from fournines.cli.clouds import Places
     from fournines.design.predict.prediction import Prediction
+    from fournines.design.remedies.change import Remedies
     from fournines.model import Cloud
 
 
@@ -57,15 +58,28 @@ def predict(
         str | None, typer.Option("--top", help="With --open-psa: the top gate, if there are several.")
     ] = None,
     as_json: JsonOption = False,
+    fail_below_slo: Annotated[
+        bool, typer.Option("--fail-below-slo", help="Exit 1 if a service's mean downtime misses the SLO.")
+    ] = False,
+    search: Annotated[
+        bool | None,
+        typer.Option(
+            "--search/--no-search",
+            help="Search for changes that meet a missed SLO [default: up to 200 hosts and 5 controllers].",
+            show_default=False,
+        ),
+    ] = None,
 ) -> None:
     """Predict each service's availability and causes of downtime.
 
-    Reads only the cloud file.
-    With --set PATH=VALUE, or with two clouds, compares the two designs.
+    Reads only the cloud file. For a missed SLO, finds the fewest changes that would meet it.
+    With --set PATH=VALUE, or with two clouds, compares the two designs; the verdict is on the second.
     """
     from fournines.cli import gc_tuning
 
     gc_tuning.disable_gc()
+    if fail_below_slo and (open_psa or rates or export is not None):
+        raise typer.BadParameter("not with --open-psa, --rates or --export", param_hint="--fail-below-slo")
     if open_psa:
         _solve(open_psa, top, limit_order, as_json)
         return
@@ -98,31 +112,70 @@ def predict(
     found = [_predictions(design, service, years, seed) for design in designs]
     if svg is not None:
         _write_svg(found[-1], service, svg)
+    remedies = _remedies(found[-1], loaded[-1][1], changes or [], search)
     if as_json:
-        from fournines.design.predict.prediction import as_json as summary
-        from fournines.design.predict.sensitivity import sensitivities
+        typer.echo(json.dumps(_json(cloud, found, remedies, service), indent=1))
+    else:
+        typer.echo("\n".join(_text(designs, found, remedies, service, width)))
+    if fail_below_slo and not all(each.sla_met for each in found[-1]):
+        raise typer.Exit(1)
 
-        output = summary(cloud, found[-1])
+
+def _remedies(found: list[Prediction], places: Places, changes: list[str], search: bool | None) -> Remedies | None:
+    from fournines.design.remedies.search import is_quick, remedies
+    from fournines.model import load_with_places
+    from fournines.services import catalogue
+
+    if not (is_quick(found) if search is None else search):
+        return None
+    return remedies(found, places.document, lambda more: load_with_places(places.path, catalogue(), [*changes, *more]))
+
+
+def _json(cloud: Cloud, found: list[list[Prediction]], remedies: Remedies | None, service: str | None) -> object:
+    from fournines.design.predict.prediction import as_json
+    from fournines.design.predict.sensitivity import sensitivities
+
+    output = as_json(cloud, found[-1])
+    output["remedies"] = remedies and remedies.as_json()
+    if service is not None:
+        output["services"][0]["sensitivities"] = [asdict(bar) for bar in sensitivities(found[-1][0])]
+    if len(found) > 1:
+        output["before"] = [each.as_json() for each in found[0]]
+    return output
+
+
+def _text(
+    designs: list[Cloud], found: list[list[Prediction]], remedies: Remedies | None, service: str | None, width: int
+) -> list[str]:
+    from textwrap import wrap
+
+    from fournines.design.predict import report
+    from fournines.design.predict.remarks import growth_remarks
+    from fournines.design.predict.verdict import verdict
+    from fournines.design.remedies.text import text
+
+    if len(found) > 1:
+        lines = report.comparison(*found)
+        lines += [line for remark in growth_remarks(*designs) for line in ("", *wrap(remark, width))]
+    else:
+        lines = report.table(found[0], designs[0], width)
         if service is not None:
-            output["services"][0]["sensitivities"] = [asdict(bar) for bar in sensitivities(found[-1][0])]
-        if len(found) > 1:
-            output["before"] = [each.as_json() for each in found[0]]
-        typer.echo(json.dumps(output, indent=1))
-        return
-    lines = report.comparison(found[0], found[1]) if len(found) > 1 else report.table(found[0], cloud, width)
-    if service is not None and len(found) == 1:
-        lines += ["", *report.importance(found[0][0], width), "", *_sensitivity(found[0][0], width)]
-    typer.echo("\n".join(lines))
+            lines += ["", *report.importance(found[0][0], width), "", *_sensitivity(found[0][0], width)]
+    if remedies:
+        lines += ["", *text(remedies, width)]
+    elif not all(each.sla_met for each in found[-1]):
+        lines += ["", "--search finds the fewest changes that would meet the SLO."]
+    return [*lines, "", *wrap(verdict(found[-1]), width)] if found[-1] else lines
 
 
 def _warn_about_slo(loaded: list[tuple[Cloud, Places]]) -> None:
     from fournines.design.checks import Design
-    from fournines.design.checks.slo import Slo
+    from fournines.design.checks.slo import too_low
 
     warnings = (
         f"{places.of(found.loc)}: warning {found.code}: {found.why} {found.fix}"
         for cloud, places in loaded
-        for found in Slo().check(Design(cloud))
+        for found in too_low(Design(cloud))
         if found.code not in cloud.accept
     )
     for warning in dict.fromkeys(warnings):
@@ -193,7 +246,7 @@ def _solve(files: list[Path], top: str | None, limit_order: int | None, as_json:
     from fournines.design.faulttree.nodes import TooManyNodesError
     from fournines.errors import NinesError
 
-    tree = openpsa.read(files[0], *files[1:], top=top)
+    tree = openpsa.read(files[0], *files[1:], top=top, on_omission=lambda line: typer.echo(line, err=True))
     try:
         bdd = Bdd.of(tree)
         sets = minimal(bdd, limit_order)

@@ -25,7 +25,7 @@ BUDGET = Code(
     "a failover may exceed its budget",
     "The configured timers bound the outage that clients see after each class of fault: detection plus takeover. "
     "Drills are judged against that bound, and the budget is the outage that `nines drill` allows for the class. "
-    "99.99 % allows 52.6 minutes a year, about fifty one-minute failovers. With the default timers this is a note.",
+    "99.99 % allows 52.6 minutes a year, about fifty one-minute failovers. The default timers get a single note.",
     f"{_FIX}Shorten the named timer if your hardware allows it (for a measured value such as `fence`, measure it and "
     "enter the result), or plan for the bound and add the finding to `accept`.",
 )
@@ -151,6 +151,7 @@ def _budgets(design: Design) -> Iterable[Finding]:
         ]
         if late:
             over.setdefault(bound.letter, []).append((bound, seconds, late))
+    by_default: dict[str, str] = {}
     for letter, found in over.items():
         texts: list[str] = []
         for bound, seconds, late in found:
@@ -161,6 +162,10 @@ def _budgets(design: Design) -> Iterable[Finding]:
             texts.append(f"{number(seconds)} s until {bound.what}, against a budget of {of}")
         worst = max(found, key=lambda each: each[1])[0]
         shares = _contributions(worst.seconds, design.timers)
+        if all(_is_default(design, bound) for bound, _, _ in found):
+            longest = texts[[bound for bound, _, _ in found].index(worst)]
+            by_default[f"{CLASSES[letter]}: {longest}"] = shares[0][0]
+            continue
         most = listed(f"{name} (up to {number(share)} s)" for name, share in shares[:3])
         yield BUDGET.found(
             f"class {letter}",
@@ -169,6 +174,22 @@ def _budgets(design: Design) -> Iterable[Finding]:
             fix=f"{_shorten_fix(shares[0][0])}; or plan for the bound and accept the finding",
             severity=None if _slower_than_default(design, (bound for bound, _, _ in found)) else "note",
         )
+    if by_default:
+        timers = listed(by_default.values(), most=len(by_default))
+        yield BUDGET.found(
+            "default timers",
+            f"Clients may wait too long after {'; '.join(by_default)}. Main contributors: {timers}",
+            ("provider", "kind"),
+            fix="measure the real outages with `nines drill`, and lower `timers` only if they are too long",
+            severity="note",
+        )
+
+
+def _is_default(design: Design, bound: _Bound) -> bool:
+    """Whether none of the operator's timers affects the bound."""
+    defaults = design.cloud.profile.timers
+    own = (defaults.but({name: value}) for name, value in design.timers if value != getattr(defaults, name))
+    return all(bound.seconds(timers) == bound.seconds(defaults) for timers in (design.timers, *own))
 
 
 def _slower_than_default(design: Design, bounds: Iterable[_Bound]) -> bool:

@@ -1,14 +1,14 @@
 """The causes of a user-visible service's downtime: each one's share of the year, and its remedy.
 
-An outage that needs several parts down at once is divided among their kinds by criticality importance, so the
-contributions sum to the total.
+A single point of failure is charged its own downtime. Outages that need several parts down at once are divided among
+their kinds by criticality importance, so the contributions sum to the total.
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.design.faulttree.streams import YEAR_S
 from fournines.design.predict.analysis import Analysis
@@ -29,50 +29,55 @@ class Cause:
 def causes(analysis: Analysis, losses: Iterable[Loss]) -> Sequence[Cause]:
     """Every cause with nonzero downtime, largest first."""
     found = [*_structure(analysis), *(cause for loss in losses for cause in _failover(loss))]
+    if (total := math.fsum(cause.yearly_s for cause in found)) > YEAR_S:
+        found = [replace(cause, yearly_s=cause.yearly_s * YEAR_S / total) for cause in found]
     return tuple(sorted((cause for cause in found if cause.yearly_s > 0), key=lambda cause: -cause.yearly_s))
 
 
 def _structure(analysis: Analysis) -> Iterable[Cause]:
     parts, spof = analysis.structure.parts, frozenset(analysis.structure.spofs)
-    shares: dict[tuple[str, str], dict[str, float]] = {}
-    for name, share in analysis.importance.criticality.items():
-        if share:
-            shares.setdefault(_describe(parts[name], name in spof), {})[name] = share
-    total = math.fsum(math.fsum(each.values()) for each in shares.values())
-    for (what, fix), each in shares.items():
-        yield Cause(what, analysis.unavailability * YEAR_S * math.fsum(each.values()) / total, fix, tuple(each))
+    alone = {name: analysis.probabilities[name] for name in analysis.structure.spofs}
+    jointly = {name: share for name, share in analysis.importance.criticality.items() if name not in spof and share > 0}
+    single = min(analysis.unavailability_of_spofs, analysis.unavailability) if jointly else analysis.unavailability
+    for weights, unavailability in ((alone, single), (jointly, analysis.unavailability - single)):
+        shares: dict[tuple[str, str], dict[str, float]] = {}
+        for name, weight in weights.items():
+            if weight:
+                shares.setdefault(_describe(parts[name], name in spof, analysis), {})[name] = weight
+        total = math.fsum(weights.values())
+        for (what, fix), each in shares.items():
+            yield Cause(what, unavailability * YEAR_S * math.fsum(each.values()) / total, fix, tuple(each))
 
 
-def _describe(part: Part, spof: bool) -> tuple[str, str]:
+def _describe(part: Part, spof: bool, analysis: Analysis) -> tuple[str, str]:
     """The (description, fix) under which the part is grouped with similar ones."""
-    if part.kind == "group":
-        return part.name, _COMMON_CAUSE_FIX
     if part.kind in ("site", "operator"):
         return part.name, _GLOBAL_FIXES[part.kind]
+    repair = f"shorten repairs (rates.{part.rates(analysis.rates)[0].kind}.repair_hours)"
+    if part.kind == "group":
+        return part.name, f"a common cause, which redundancy does not mask: {repair}"
     if spof:
         return f"{part.name} (single point of failure)", _SPOF_FIXES[part.kind]
-    peers = part.group or "hosts" if part.kind == "host" else _PLURAL.get(part.kind, f"{part.group} daemons")
-    return f"too many {peers} down at once", _REDUNDANCY_FIX
+    peers = part.group if part.kind == "host" else _PLURAL.get(part.kind, f"{part.group} daemons")
+    return f"too many {peers} down at once", f"{repair}, so that fewer failures overlap"
 
 
 _DRILL_FIX = "run drills: each successful one justifies a higher rates.failover.coverage"
+_TIMER_FIX = "shorten the failure detection timers, as far as false positives allow"
+_RARER_FIX = "the timers are as short as any that were drilled: only fewer failures help"
 _FENCE_FIX = "add a `bmc` to each of its hosts: there is no failover from a host that cannot be fenced"
-_COMMON_CAUSE_FIX = (
-    "limit common-cause failures: roll out changes and updates one host at a time, and use separate racks"
-)
-_REDUNDANCY_FIX = "add one more, or shorten repairs (spare parts, on-call staff)"
 _PLURAL = {"disk": "disks", "rack": "racks", "feed": "feeds", "switch": "switches"}
 _SPOF_FIXES = {
-    "host": "add a host with the same roles",
-    "daemon": "run the service on one more host",
-    "disk": "replicate the data",
-    "rack": "spread its hosts over more racks",
-    "feed": "give every rack a second feed",
-    "switch": "give every rack a second switch",
+    "host": "make the service survive this host: it lacks a standby, a vote or a replica",
+    "daemon": "make the service survive this daemon: it lacks a standby, a vote or a replica",
+    "disk": "store more replicas of the data than a write needs",
+    "rack": "move members or replicas out of this rack",
+    "feed": "add a second feed to the hosts that have only this one",
+    "switch": "add a second switch to the hosts that have only this one",
 }
 _GLOBAL_FIXES = {
     "site": "add a second region at another site",
-    "operator": "review changes, rehearse them in a lab, and apply them one host at a time",
+    "operator": "review changes, and rehearse them in a lab",
 }
 
 
@@ -81,7 +86,7 @@ def _failover(loss: Loss) -> Iterable[Cause]:
     yield Cause(
         f"{loss.service} failovers from lost {loss.what}, {loss.seconds:.1f} s each",
         yearly * loss.coverage * loss.seconds,
-        "shorten the failure detection timers, as far as false positives allow",
+        _TIMER_FIX if loss.tunable else _RARER_FIX,
     )
     yield Cause(
         f"failed {loss.service} failovers from lost {loss.what}",

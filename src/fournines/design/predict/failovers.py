@@ -13,10 +13,12 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 
 from fournines.design.predict.analysis import Analysis
 from fournines.design.predict.rates import Rate
 from fournines.model.cloud import Cloud, Failover, Placement
+from fournines.model.timers import LAB, Timers
 from fournines.services import catalogue
 
 
@@ -35,6 +37,8 @@ class Loss:
     """Mean outage after a failed failover."""
     share: float = 1.0
     """Fraction of clients affected: those whose data has a replica on the lost member."""
+    tunable: bool = True
+    """Whether the bound would be shorter with the lab's timers, the shortest that are drilled."""
 
     @property
     def yearly_s(self) -> float:
@@ -67,7 +71,14 @@ def _service_losses(
         mttr_hours = (
             rate.repair_hours if what == "hosts" else min(rate.repair_hours, analysis.rates["daemon"].down_hours)
         )
-        yield Loss(placement.name, what, yearly, seconds, rate.coverage if safe else 0.0, mttr_hours * 3600, share)
+        coverage = rate.coverage if safe else 0.0
+        tunable = getattr(_shortest(cloud.timers), timer)() < seconds
+        yield Loss(placement.name, what, yearly, seconds, coverage, mttr_hours * 3600, share, tunable)
+
+
+@lru_cache(maxsize=16)
+def _shortest(timers: Timers) -> Timers:
+    return timers.but({name: value for name, value in LAB if value < getattr(timers, name) and Timers.configures(name)})
 
 
 def _per_year(placement: Placement, analysis: Analysis, *, hosts: bool, each: bool) -> float:

@@ -146,9 +146,11 @@ def predict(cloud: Cloud, *, years: int = YEARS, seed: int = 0) -> Iterator[Pred
 
 def as_json(cloud: Cloud, found: Iterable[Prediction]) -> dict[str, Any]:
     """The output of `nines predict --json`."""
+    services = [each.as_json() for each in found]
     return {
         "cloud": cloud.name,
         "sla": cloud.sla,
-        "services": [each.as_json() for each in found],
+        "services": services,
         "remarks": remarks(cloud),
+        "sla_met": all(each["sla_met"] for each in services),
     }

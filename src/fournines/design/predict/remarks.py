@@ -28,3 +28,16 @@ def remarks(cloud: Cloud) -> list[str]:
     if others := [each.name for each in offered(cloud) if each not in self_hosted(cloud)]:
         found.append(f"No prediction for externally operated services: {', '.join(others)}.")
     return found
+
+
+def growth_remarks(before: Cloud, after: Cloud) -> list[str]:
+    """For a comparison: the added hosts that are not spares, and can raise the downtime."""
+    found: list[str] = []
+    if len(after.having("storage")) > len(before.having("storage")) >= 3:
+        found.append(
+            "More storage hosts add capacity, not redundancy: each holds replicas, so more failures can overlap."
+        )
+    controllers = len(after.having("control"))
+    if controllers > len(before.having("control")) and controllers % 2 == 0:
+        found.append(f"A quorum of {controllers} controllers tolerates no more failures than one of {controllers - 1}.")
+    return found

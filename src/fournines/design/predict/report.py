@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count, product
 from string import ascii_lowercase
 from textwrap import wrap
@@ -12,6 +12,7 @@ from fournines.design.predict.prediction import Prediction
 from fournines.design.predict.rates import Rate, ranges_of
 from fournines.design.predict.remarks import remarks
 from fournines.design.predict.sensitivity import span
+from fournines.design.predict.verdict import rounded_down, slo
 from fournines.model.cloud import Cloud
 
 CAUSES = 3
@@ -29,7 +30,7 @@ def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> l
         return [f"{cloud.name} has no user-visible services"]
     budget = (1 - cloud.sla) * 525_600
     lines = [
-        f"{cloud.name}: SLO {cloud.sla * 100:g} %, error budget {budget:.1f} minutes per year",
+        f"{cloud.name}: SLO {slo(cloud)}, error budget {budget:.1f} minutes per year",
         "",
         # To fit 80 columns, `nines` and `P(SLO met)` each borrow one from a neighbouring heading.
         f"{'service':<13} {'nines':>5} {'availability':>12} {'min/year':>8} "
@@ -38,7 +39,8 @@ def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> l
     for each in predictions:
         years = each.downtime
         lines.append(
-            f"{each.name:<14} {nines(each.availability):>4.1f} {each.availability * 100:>10.4f} % "
+            f"{each.name:<14} {rounded_down(nines(each.availability), 1):>4} "
+            f"{rounded_down(each.availability * 100, 4):>10} % "
             f"{each.downtime_s / 60:>8.1f} {'met' if each.sla_met else 'NOT met':>7} {years.p_met:>9.3f} "
             f"{_minutes(years.p50_s)} {_minutes(years.p90_s)} {_minutes(years.p95_s)}"
         )
@@ -52,14 +54,31 @@ def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> l
     letters = dict(zip(remedies, _letters(), strict=False))
     for each in predictions:
         lines.append(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year")
-        for cause in each.causes[:CAUSES]:
-            summary = f"{cause.yearly_s / 60:8.2f}  {cause.what} [{letters[cause.fix]}]"
-            lines += wrap(summary, width, subsequent_indent=" " * 10)
+        lines += breakdown(each, width, letters)
     lines += ["", "Fixes:"]
     for fix, letter in letters.items():
         lines += wrap(f"[{letter}] {fix}", width, initial_indent="  ", subsequent_indent="      ")
     lines += assumptions(predictions[0].analysis.rates.values(), width)
     return [*lines, *(line for summary in remarks(cloud) for line in wrap(summary, width, break_on_hyphens=False))]
+
+
+def breakdown(prediction: Prediction, width: int = 80, letters: Mapping[str, str] | None = None) -> list[str]:
+    """The main causes, then the others in two sums. The printed minutes add up to the service's downtime."""
+    main, rest = prediction.causes[:CAUSES], prediction.causes[CAUSES:]
+    rows = [(cause.yearly_s, cause.what + (f" [{letters[cause.fix]}]" if letters else "")) for cause in main]
+    for what, in_tree in (("other failovers", False), ("other outages", True)):
+        if seconds := math.fsum(cause.yearly_s for cause in rest if bool(cause.parts) == in_tree):
+            rows.append((seconds, what))
+    minutes = [round(seconds / 60, 2) for seconds, _ in rows]
+    if rest:
+        # The larger sum absorbs the rounding.
+        larger = max(range(len(main), len(rows)), key=minutes.__getitem__)
+        minutes[larger] = max(0.0, minutes[larger] + round(prediction.downtime_s / 60, 2) - sum(minutes))
+    return [
+        line
+        for figure, (_, what) in zip(minutes, rows, strict=True)
+        for line in wrap(f"{figure:8.2f}  {what}", width, subsequent_indent=" " * 10)
+    ]
 
 
 def _minutes(seconds: float) -> str:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.design import checks
 from fournines.design.checks import Design, Finding, run
 from fournines.model import load
 from fournines.model.timers import Timers
@@ -32,7 +33,13 @@ def findings(tmp_path: Path) -> Findings:
         file.write_text(text)
         cloud = load(file, catalogue())
         design = Design(replace(cloud, own_timers=timers) if timers else cloud)
-        return [each for each in run(design) if code in ("", each.code)]
+        with pytest.MonkeyPatch.context() as patch:
+            # The other families cannot report the code, and predicting the SLO is slow.
+            wanted = {name: it for name, it in checks.catalogue().items() if code in {each.code for each in it.codes}}
+            if wanted:
+                checks.codes()
+                patch.setattr(checks, "catalogue", lambda: wanted)
+            return [each for each in run(design) if code in ("", each.code)]
 
     return check
 

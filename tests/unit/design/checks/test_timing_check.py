@@ -11,6 +11,7 @@ from fournines.clients.probes import catalogue as probes
 from fournines.design.checks import Finding
 from fournines.drills.bounds import Part, bound
 from fournines.model import load
+from fournines.model.budgets import CLASSES
 from fournines.model.timers import LAB, METAL, Timers
 from fournines.services import catalogue
 from fournines.services.openstack.heat import Heat
@@ -33,12 +34,15 @@ def test_lab_timers_meet_every_budget(good: str, findings: Findings) -> None:
 
 def test_metal_timers_exceed_some_budgets(good: str, findings: Findings) -> None:
     found = budgets(findings(good))
-    assert set(found) == {"class C", "class F", "class H", "class O"}
-    assert "12 s until a hung database writer" in found["class C"].why
+    assert set(found) == {"default timers"}
+    why = found["default timers"].why
+    assert {letter for letter, title in CLASSES.items() if title in why} == {"C", "F", "H", "O"}
+    assert "12 s until a hung database writer is replaced, against a budget of 8 s" in why
     assert {each.severity for each in found.values()} == {"note"}, "these are the default timers"
     assert {each.loc for each in found.values()} == {("provider", "kind")}
     slower = budgets(findings(good, timers=METAL.but({"osd_heartbeat_grace": 25})))
     assert [letter for letter, each in slower.items() if each.severity == "warning"] == ["class F"]
+    assert CLASSES["F"] not in slower["default timers"].why
 
 
 @pytest.mark.parametrize(
@@ -98,9 +102,9 @@ def test_active_backup_failover_includes_the_disk_takeover(good: str, findings: 
     moved = "services:\n  galera: {strategy: active-backup}\n  rabbitmq: {strategy: active-backup}\n"
     text = two.replace("services:\n", moved)
     found = budgets(findings(text))
-    assert "48.5 s until the database" in found["class C"].why
-    assert "with the database" in found["class D"].why
-    assert "47.5 s until the broker" in found["class E"].why
+    assert "48.5 s until the database" in found["default timers"].why
+    assert "with the database" in found["default timers"].why
+    assert "47.5 s until the broker" in found["default timers"].why
     clients = {each.subject: each for each in findings(text, "TIME-CLIENT")}
     assert "broker is down for 47.5 s" in clients["rpc_response"].why
     assert "52.5 s apart (fence, disk_takeover)" in clients["agent_down"].why
@@ -127,17 +131,17 @@ def test_a_client_timeout_shorter_than_the_failover(
 
 
 def test_a_network_with_one_dhcp_agent_waits_for_rescheduling(good: str, findings: Findings) -> None:
-    assert "class G" not in budgets(findings(good)), "two agents serve each network concurrently"
+    assert "DHCP" not in str(budgets(findings(good))), "two agents serve each network concurrently"
     one_agent = good.replace("services:\n", "services:\n  neutron: {dhcp_agents_per_network: 1}\n")
-    found = budgets(findings(one_agent))["class G"]
+    found = budgets(findings(one_agent))["default timers"]
     assert all(value in found.why for value in ("62 s until", "DHCP agent", "15 s (dhcp)"))
-    assert "contributors: agent_down" in found.why
+    assert "agent_down" in found.why.partition("contributors:")[2]
     one_host = (
         one_agent.replace("net[1-3]", "net1")
         .replace("[21-23]", "21")
         .replace("r[1-3]\n    networks:", "r1\n    networks:")
     )
-    assert "class G" not in budgets(findings(one_host)), "there is no other agent to reschedule to"
+    assert "DHCP" not in str(budgets(findings(one_host))), "there is no other agent to reschedule to"
 
 
 def test_the_rpc_timeout_is_the_rendered_one(tmp_path: Path) -> None:

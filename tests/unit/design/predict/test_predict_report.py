@@ -12,6 +12,7 @@ from designs import cloud
 from fournines.design.predict import report
 from fournines.design.predict.prediction import Prediction, predict
 from fournines.design.predict.rates import rates
+from fournines.design.predict.verdict import verdict
 
 
 def predictions(name: str, *changes: str) -> Sequence[Prediction]:
@@ -60,13 +61,35 @@ def test_each_service_has_a_line_and_its_worst_causes() -> None:
     for each in found:
         (row,) = [line for line in lines if re.match(rf"{each.name} +[0-9]", line)]
         words = row.split()
-        assert float(words[1]) == pytest.approx(report.nines(each.availability), abs=0.05)
+        assert 0 <= report.nines(each.availability) - float(words[1]) < 0.1
         assert float(words[4]) == pytest.approx(each.downtime_s / 60, abs=0.05)
         assert words[5] == ("met" if each.sla_met else "NOT")
         at = lines.index(f"{each.name}: {each.analysis.visible.title}, {each.downtime_s / 60:.1f} min/year")
         shown = [line for line in lines[at + 1 : at + 8] if re.match(r" {1,7}[0-9]+\.[0-9][0-9]  ", line)]
         for line, cause in zip(shown, each.causes[: report.CAUSES], strict=False):
             assert line.split()[0] == f"{cause.yearly_s / 60:.2f}"
+
+
+@pytest.mark.parametrize("changes", [(), ("rates.daemon={per_year: 1000000, restart_seconds: 1, coverage: 1}",)])
+def test_the_printed_causes_add_up(changes: tuple[str, ...]) -> None:
+    for each in predictions("small", *changes):
+        minutes = [float(line.split()[0]) for line in report.breakdown(each, 200)]
+        assert sum(minutes) == pytest.approx(each.downtime_s / 60, abs=0.0051)
+        assert sum(cause.yearly_s for cause in each.causes) == pytest.approx(each.downtime_s)
+
+
+def test_a_near_miss_is_not_rounded_up() -> None:
+    (token,) = predictions("lab")[:1]
+    hours = (token.budget_s - token.downtime_s + 1) / 3600
+    found = predictions("lab", f"rates.site={{counted: true, per_year: 1, repair_hours: {hours}}}")[:1]
+    assert 0 < found[0].downtime_s - found[0].budget_s < 1.1
+    assert report.table(found, found[0].cloud)[3].split()[:3] == ["token", "3.9", "99.9899"]
+    assert verdict(found) == "SLO 99.99 % NOT met by token: 52.57 of 52.56 min/year"
+
+
+def test_the_shortest_timers_get_no_advice_to_shorten_them() -> None:
+    for name, advised in (("lab", False), ("good", True)):
+        assert any("shorten the failure" in cause.fix for cause in predictions(name)[2].causes) == advised
 
 
 def test_each_fix_has_a_letter_and_is_listed_once() -> None:

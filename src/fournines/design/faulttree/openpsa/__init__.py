@@ -1,6 +1,6 @@
 """Import and export in the Open-PSA Model Exchange Format (MEF) 2.0d, used by PRA tools such as SCRAM and XFTA.
 
-    read(path, *more, top=None, mission_time=8760.0) -> FaultTree
+    read(path, *more, top=None, mission_time=8760.0, on_omission=None) -> FaultTree
     write(tree, name="fournines", labels={}) -> str
 
 read -> definitions (name resolution) -> formulas, expressions, groups (gates, probabilities, common-cause failures)

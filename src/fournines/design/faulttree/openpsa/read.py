@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from pathlib import Path
 
 from fournines.design.faulttree.openpsa import groups
@@ -17,10 +18,17 @@ MISSION_TIME = 8760.0
 """One year, in hours. The standard defines no default; this is SCRAM's."""
 
 
-def read(path: Path, *more: Path, top: str | None = None, mission_time: float = MISSION_TIME) -> FaultTree:
+def read(
+    path: Path,
+    *more: Path,
+    top: str | None = None,
+    mission_time: float = MISSION_TIME,
+    on_omission: Callable[[str], object] | None = None,
+) -> FaultTree:
     """Read a model from one or more files: all of its gates, and all basic events that have a probability.
 
     `top` selects the top gate, which is required if several gates have no parent. `mission_time` is in hours.
+    `on_omission` gets a `file:line:column: text` line for each event tree, since those are not solved.
     Raises SpecError with one `file:line:column: text` line for each error.
     """
     if not 0 <= mission_time < math.inf:
@@ -29,6 +37,13 @@ def read(path: Path, *more: Path, top: str | None = None, mission_time: float = 
     errors = ErrorList(paths)
     roots = [parse(each, file, errors) for file, each in enumerate(paths)]
     errors.raise_if_any(code="OPENPSA-UNREADABLE")
+    for node in (node for root in roots if root for node in root.children):
+        if on_omission and node.tag == "define-event-tree":
+            file, mark = node.location
+            name = show(node.attributes.get("name", ""))
+            on_omission(
+                f"{paths[file]}:{mark.line}:{mark.column}: event tree {name} is left out: only fault trees are solved"
+            )
     return _read([root for root in roots if root], errors, top, mission_time)
 
 
