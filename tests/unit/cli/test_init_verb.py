@@ -1,5 +1,6 @@
 """`nines init` with a preset."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -25,6 +26,16 @@ def test_the_default_is_the_lab_and_is_never_overwritten(nines):
 def test_the_name_selects_the_new_cloud(nines):
     assert nines("init", "metal-example", "--name", "prod").out.splitlines()[-1].endswith("nines check prod")
     assert (load("prod").name, load("prod").provider) == ("prod", "ssh")
+
+
+def test_medium_is_a_sound_public_cloud_that_meets_four_nines(nines):
+    assert nines("init", "medium", "--name", "prod").code == 0
+    cloud = load("prod")
+    assert (len(cloud.hosts), cloud.sla, cloud.rates, cloud.accept) == (30, 0.9999, {}, {})
+    assert cloud.public_address != cloud.vip
+    assert {"radosgw", "backup"} <= cloud.services.keys()
+    assert {each["severity"] for each in json.loads(nines("check", "prod", "--json").out)} <= {"note"}
+    assert nines("predict", "prod", "--fail-below-slo", "--years", "1").code == 0
 
 
 def test_printing_writes_nothing(nines):
