@@ -118,7 +118,7 @@ def test_one_service_with_importance_and_sensitivity(nines: Nines) -> None:
     result = nines("predict", "lab", "--service", "token", *QUICK)
     assert result.code == 0
     table, _, rest = result.out.partition("Sensitivity of token")
-    bars = rest.partition("\n")[2]
+    bars = rest.partition("\n")[2].partition("\n\nSLO ")[0]
     assert re.findall(r"^([a-z0-9-]+) +[0-9]+\.[0-9] ", table, re.MULTILINE) == ["token"]
     assert re.search(r"^ +1\.00e\+00 +\d+\.\d\d%  all control hosts at once$", table, re.MULTILINE), "Birnbaum and F-V"
     assert max(map(len, table.splitlines())) <= 80
@@ -143,13 +143,13 @@ def test_an_override_is_shown_as_a_comparison(nines: Nines) -> None:
     change = "rates.daemon.per_year=0"
     result = nines("predict", "lab", "--set", change, *QUICK)
     assert result.code == 0
-    rows = result.out.splitlines()
+    rows = result.out.partition("\n\nSLO ")[0].splitlines()
     assert rows[0].split() == ["service", "min/year", "after", "difference", "availability", "SLO"]
     assert tuple(row.split()[0] for row in rows[1:]) == SERVICES
     assert all(float(row.split()[3]) < 0 for row in rows[1:])
     assert max(map(len, rows)) <= 80
     found = parsed(nines("predict", "lab", "--set", change, "--json", *QUICK))
-    assert [*found] == ["cloud", "sla", "services", "remarks", "before"]
+    assert [*found] == ["cloud", "sla", "services", "remarks", "sla_met", "remedies", "before"]
     assert found["before"] == parsed(nines("predict", "lab", "--json", *QUICK))["services"]
     for was, now in zip(found["before"], found["services"], strict=True):
         assert was["availability"] < now["availability"]

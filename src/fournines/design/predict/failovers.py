@@ -72,13 +72,13 @@ def _service_losses(
             rate.repair_hours if what == "hosts" else min(rate.repair_hours, analysis.rates["daemon"].down_hours)
         )
         coverage = rate.coverage if safe else 0.0
-        tunable = getattr(_shortest(cloud.timers), timer)() < seconds
+        tunable = getattr(_shortest(tuple(vars(cloud.timers).items())), timer)() < seconds
         yield Loss(placement.name, what, yearly, seconds, coverage, mttr_hours * 3600, share, tunable)
 
 
 @lru_cache(maxsize=16)
-def _shortest(timers: Timers) -> Timers:
-    return timers.but({name: value for name, value in LAB if value < getattr(timers, name) and Timers.configures(name)})
+def _shortest(timers: tuple[tuple[str, float], ...]) -> Timers:
+    return LAB.but({name: value for name, value in timers if value < getattr(LAB, name) or not Timers.configures(name)})
 
 
 def _per_year(placement: Placement, analysis: Analysis, *, hosts: bool, each: bool) -> float:
