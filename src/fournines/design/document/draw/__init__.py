@@ -1,0 +1,1 @@
+"""The diagrams: SVG for HTML, and text or Mermaid for Markdown."""

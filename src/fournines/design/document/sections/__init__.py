@@ -1,0 +1,1 @@
+"""The sections of the document. Each function turns a `Subject` into blocks."""
