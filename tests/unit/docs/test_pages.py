@@ -55,7 +55,7 @@ def test_every_page_has_a_cloud_file_and_is_in_the_index() -> None:
     [
         ("0 errors", "7 errors"),
         (r"rack r1 ", "rack r9 "),
-        (r"(token .*% +)[0-9.]+", r"\g<1>99.9"),
+        (r"(Token issuance .*% \| )[0-9.]+", r"\g<1>99.9"),
         ("NO-SPARE", "SPARE"),
     ],
 )
@@ -75,8 +75,8 @@ def test_a_stale_page_is_reported_and_regenerated(folder: Path, old: str, new: s
 
 def test_simulated_columns_may_differ(folder: Path) -> None:
     page = folder / "lab.md"
-    simulated = re.compile(r"(?<= met)(?: +[0-9.]+){4}$", re.MULTILINE)
-    text, number = simulated.subn("  0.500  1.0  1.5  2.0", page.read_text())
+    simulated = re.compile(r"(?<= met)(?: \| [0-9.]+){2} \|$", re.MULTILINE)
+    text, number = simulated.subn(" | 0.50 | 2 |", page.read_text())
     assert number > 5
     page.write_text(text)
     assert pages("--check", folder).returncode == 0
@@ -84,16 +84,16 @@ def test_simulated_columns_may_differ(folder: Path) -> None:
 
 def test_prose_outside_the_blocks_is_preserved(folder: Path) -> None:
     page = folder / "lab.md"
-    page.write_text(page.read_text().replace("## Check", "Prose.\n\n## Check"))
+    page.write_text(page.read_text().replace("# lab\n", "Prose.\n\n# lab\n"))
     assert pages("--check", folder).returncode == 0
     page.write_text(page.read_text().replace("0 errors", "7 errors"))
     assert pages(folder).returncode == 0
-    assert "Prose.\n\n## Check" in page.read_text()
+    assert "Prose.\n\n# lab\n" in page.read_text()
 
 
 def test_an_unknown_block_is_an_error(folder: Path) -> None:
     page = folder / "lab.md"
-    page.write_text(page.read_text().replace("scripts/pages: check", "scripts/pages: chec"))
+    page.write_text(page.read_text().replace("scripts/pages: document", "scripts/pages: documen"))
     done = pages("--check", folder)
     assert done.returncode == 1
-    assert "unknown block 'chec'" in done.stderr
+    assert "unknown block 'documen'" in done.stderr
