@@ -98,6 +98,10 @@ def test_the_alternative_is_the_strategy_not_chosen():
     assert "cinder as `active-active`" in to_markdown(document("small"))
 
 
+def test_an_external_cluster_is_a_flow():
+    assert ["ceph", "the external cluster", "all hosts"] in rows(subject("research"), "ports")
+
+
 def test_ports_are_those_that_the_firewalls_open():
     of = subject("hosting")
     rules = "".join(ruleset(of.cloud, host) for host in of.cloud.hosts)

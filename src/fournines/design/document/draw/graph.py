@@ -76,8 +76,8 @@ def figure(cloud: Cloud, found: Sequence[Edge]) -> Figure:
     shapes: list[Markup] = []
     for upper, lower, style in links:
         start, end = y[upper] + _BOX, y[lower] - 6
-        middle, stop = (start + end) // 2, y[lower] + (_BOX if lower.waypoint else 0)
-        curve = f"M{x[upper]} {start}C{x[upper]} {middle} {x[lower]} {middle} {x[lower]} {end}V{stop}"
+        middle, top = (start + end) // 2, y[upper] - 6 if upper.waypoint else start
+        curve = f"M{x[upper]} {top}V{start}C{x[upper]} {middle} {x[lower]} {middle} {x[lower]} {end}"
         shapes.append(svg.path(curve, style))
     for node in (node for node in x if not node.waypoint):
         hosts = cloud.services[node.name].hosts
@@ -101,11 +101,14 @@ def _levels(found: Sequence[Edge]) -> dict[str, int]:
     levels: dict[str, int] = {}
     for name in TopologicalSorter(targets).static_order():
         levels[name] = 1 + max((levels[each] for each in targets.get(name, ())), default=-1)
+    # A service with a single edge follows its target, instead of holding it down.
+    needed = {edge.target for edge in found}
+    followers = {name: below[0] for name, below in targets.items() if len(below) == 1 and name not in needed}
     for name in reversed(list(levels)):
-        clients = [levels[edge.source] for edge in found if edge.target == name]
-        if len(clients) >= len(targets.get(name, ())):
+        clients = [levels[edge.source] for edge in found if edge.target == name and edge.source not in followers]
+        if clients and len(clients) >= len(targets.get(name, ())):
             levels[name] = min(clients) - 1
-    return levels
+    return levels | {name: levels[target] + 1 for name, target in followers.items()}
 
 
 def _links(edge: Edge, levels: Mapping[str, int]) -> Iterator[tuple[_Node, _Node, str]]:

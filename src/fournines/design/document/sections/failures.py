@@ -73,7 +73,10 @@ def _actions(cloud: Cloud, loss: Loss, impact: Impact) -> Text:
     majority = 2 * sum("control" in host.roles for host in loss.hosts) < len(cloud.having("control"))
     waits = impact.guests == "operator" or any(outage == "operator" for _, outage in impact.services)
     keys = ["lost" if majority else "fence"] if waits else []
-    keys.append("host-without-bmc" if loss.kind == "host" and not loss.hosts[0].bmc else loss.kind)
+    if loss.kind == "host" and tuple(loss.hosts) == cloud.having("control"):
+        keys.append("only-controller")
+    else:
+        keys.append("host-without-bmc" if loss.kind == "host" and not loss.hosts[0].bmc else loss.kind)
     return lines(*(prose(texts()["action"][key]) for key in keys))
 
 

@@ -83,5 +83,9 @@ def _outbound(subject: Subject) -> Iterator[Sequence[Text]]:
     servers = [urlsplit(url).netloc.rpartition("@")[2] for url in ([source.proxy] if source.proxy else mirrors) if url]
     yield "Packages", ", ".join(dict.fromkeys(servers)) or "the hosts' apt sources", "all hosts"
     for name, placement in cloud.services.items():
-        if not placement.hosts and (clients := subject.design.services[name].client_hosts(cloud)):
-            yield name, "the external cluster", where(cloud, clients)
+        if not placement.hosts and placement.strategy in subject.design.services[name].strategies:
+            # The other external services are parts of a cluster, such as Ceph's OSDs.
+            parts = {name, *(each for each in cloud.services if each.startswith(f"{name}-"))}
+            users = [each for each in cloud.services.values() if any(need.target in parts for need in each.needs)]
+            clients = {host.name for each in users for host in each.hosts}
+            yield name, "the external cluster", where(cloud, [host for host in cloud.hosts if host.name in clients])
