@@ -45,7 +45,8 @@ def test_every_example_is_complete_in_both_formats(name):
     assert cells(MARKDOWN.render(markdown)) == cells(to_html(document(name)))
     assert sorted(row[0] for row in rows(of, "services")) == sorted(of.cloud.services)
     assert all(f"`{each.finding.code}`" in markdown for each in of.findings)
-    assert all(f"{each.availability * 100:.4f} %" in markdown for each in of.predictions)
+    shown = [float(row[1].removesuffix(" %")) for row in rows(of, "prediction") if row[1].endswith(" %")]
+    assert all(0 <= each.availability * 100 - figure < 1e-4 for each, figure in zip(of.predictions, shown, strict=True))
 
 
 @pytest.mark.parametrize("name", ["small", "two-controllers", "racks"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 
 from fournines.design.document.blocks import Block, Bullets, Paragraph, Span, Table, prose
@@ -28,7 +29,7 @@ def blocks(subject: Subject) -> Iterator[Block]:
         [
             (
                 capitalized(each.analysis.visible.title),
-                f"{each.availability * 100:.4f} %",
+                f"{math.floor(each.availability * 1e6) / 1e4:.4f} %",  # never rounded up to the SLO
                 f"{each.downtime_s / 60:.1f}",
                 Span("met", "good") if each.sla_met else Span("not met", "bad"),
                 f"{each.downtime.p_met:.2f}",
