@@ -13,6 +13,7 @@ $NINES_STATE, else /var/lib/fournines (root), else ~/.local/state/fournines
     ├── clouds.yaml       for OpenStack clients, mode 0600
     ├── hardware.json     cores, memory and virtualization of real hosts, as last gathered
     ├── lab/              the lab's hosts (only provider lab)
+    ├── watch/            the history of the probes of `nines watch`, one file a day
     └── results/          evidence of drills
 """
 

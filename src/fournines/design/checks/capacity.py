@@ -88,7 +88,7 @@ class CapacityCheck(Check):
                 ("hosts", hosts[0].name, "roles"),
             )
         yield from _single_host_zones(hosts)
-        kinds = _resources(design)
+        kinds = guest_resources(design)
         yield from _unknown(kinds, hosts)
         yield from _overcommitted(kinds, hosts)
 
@@ -126,7 +126,7 @@ def _daemons(cloud: Cloud) -> Iterable[Finding]:
         )
 
 
-def _resources(design: Design) -> tuple[_Resource, ...]:
+def guest_resources(design: Design) -> tuple[_Resource, ...]:
     load = design.cloud.load
 
     def vcpus(host: Host) -> float | None:

@@ -50,8 +50,8 @@ QUEUES = Code(
     "Split the hosts over several clouds. Or count the queues (rabbitmqctl list_queues), measure the loss of a broker "
     "with a drill, and accept the finding.",
 )
-_MAX_QUEUES = 5000
-_AGENT_QUEUES, _WORKER_QUEUES = 25, 40
+MAX_QUEUES = 5000
+AGENT_QUEUES, WORKER_QUEUES = 25, 40
 """Estimated queues per compute or network host, and per controller for each of `Sizes.workers`."""
 
 
@@ -67,12 +67,12 @@ class ServingCheck(Check):
 
 def _queues(design: Design) -> Iterable[Finding]:
     agents, controllers = len(design.hosts_of("neutron-openvswitch")), len(design.cloud.having("control"))
-    queues = agents * _AGENT_QUEUES + controllers * sizes(design.cloud).workers * _WORKER_QUEUES
-    if queues > _MAX_QUEUES and design.hosts_of("rabbitmq"):
+    queues = agents * AGENT_QUEUES + controllers * sizes(design.cloud).workers * WORKER_QUEUES
+    if queues > MAX_QUEUES and design.hosts_of("rabbitmq"):
         yield QUEUES.found(
             "rabbitmq",
             f"{agents} compute and network hosts and {controllers} controllers need about {queues} quorum queues; "
-            f"RabbitMQ advises a review above {_MAX_QUEUES}",
+            f"RabbitMQ advises a review above {MAX_QUEUES}",
             ("hosts",),
         )
 

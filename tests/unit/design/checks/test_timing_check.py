@@ -57,7 +57,7 @@ def test_metal_timers_exceed_some_budgets(good: str, findings: Findings) -> None
         ({"rabbit_ticktime": 30}, "E", "37.5 s until queues"),
         ({"osd_heartbeat_grace": 24}, "F", "30.5 s until Ceph"),
         ({"vrrp_advert": 2}, "G", "7.6 s until VRRP"),
-        ({"osd_heartbeat_interval": 2}, "O", "3 s until its peers"),
+        ({"osd_heartbeat_interval": 3}, "O", "4 s until its peers"),
         ({"vrrp_advert": 2}, "S", "7.6 s until VRRP"),
     ],
 )
@@ -176,3 +176,8 @@ def test_timers_that_contradict_each_other(good: str, findings: Findings, late: 
     assert early in found[late].why
     assert not findings(good, "TIME-ORDER")
     assert not findings(good, "TIME-ORDER", LAB)
+
+
+def test_the_operators_budgets_count(good: str, findings: Findings) -> None:
+    own = f"{good}budgets: {{controller-loss: {{token: 2}}}}\n"
+    assert "against a budget of 2 s (token)" in "".join(it.why for it in budgets(findings(own, timers=LAB)).values())

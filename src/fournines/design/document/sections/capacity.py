@@ -7,12 +7,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from fournines.design.checks import Design
-from fournines.design.checks.capacity import _resources  # pyright: ignore[reportPrivateUsage]
+from fournines.design.checks.capacity import guest_resources
 from fournines.design.checks.ceph import NEARFULL, room
 from fournines.design.checks.serving import (
-    _AGENT_QUEUES,  # pyright: ignore[reportPrivateUsage]
-    _MAX_QUEUES,  # pyright: ignore[reportPrivateUsage]
-    _WORKER_QUEUES,  # pyright: ignore[reportPrivateUsage]
+    AGENT_QUEUES,
+    MAX_QUEUES,
+    WORKER_QUEUES,
 )
 from fournines.design.document.blocks import Block, Heading, Paragraph, Span, Table, Text, lines, prose
 from fournines.design.document.subject import Subject
@@ -96,7 +96,7 @@ def _summed(resource: str, load: int | None, shares: Sequence[tuple[Host, float]
 
 def _guests(design: Design) -> Iterator[Capacity]:
     hosts = design.hosts_of("nova-compute")
-    for kind in _resources(design) if hosts else ():
+    for kind in guest_resources(design) if hosts else ():
         shares = [(host, share) for host in hosts if (share := kind.capacity(host)) is not None]
         title = f"Guests, {kind.noun}"
         yield _summed(title, kind.wanted, shares) if len(shares) == len(hosts) else Capacity(title, kind.wanted)
@@ -160,13 +160,13 @@ def _requests(design: Design) -> list[Capacity]:
 def _cell(design: Design) -> Iterator[str]:
     cloud = design.cloud
     agents, controllers = len(design.hosts_of("neutron-openvswitch")), len(cloud.having("control"))
-    queues = agents * _AGENT_QUEUES + controllers * sizes(cloud).workers * _WORKER_QUEUES
+    queues = agents * AGENT_QUEUES + controllers * sizes(cloud).workers * WORKER_QUEUES
     yield f"All compute hosts are in the Nova cell {cloud.cell}, and share one database and one message broker."
-    yield f"The cloud needs an estimated {queues:,} quorum queues, and RabbitMQ advises a review above {_MAX_QUEUES:,}:"
-    if queues > _MAX_QUEUES:
+    yield f"The cloud needs an estimated {queues:,} quorum queues, and RabbitMQ advises a review above {MAX_QUEUES:,}:"
+    if queues > MAX_QUEUES:
         yield "plan the split now."
     else:
-        yield f"there is room for about {count((_MAX_QUEUES - queues) // _AGENT_QUEUES, 'more compute host')}."
+        yield f"there is room for about {count((MAX_QUEUES - queues) // AGENT_QUEUES, 'more compute host')}."
     if design.hosts_of("galera"):
         peak = sum(
             len(each.hosts) * connection_count(design.services[name], cloud).most
