@@ -243,8 +243,8 @@ def _is_stable_update(one: str, other: str) -> bool:
 
 
 def upstream_release(version: str) -> str:
-    """Major and minor version, if it has them."""
-    found = re.match(r"(?:\d+:)?(\d+\.\d+)", version)
+    """The major version, with the minor one if there is one. Never Debian's epoch or revision."""
+    found = re.match(r"(?:\d+:)?(\d+(?:\.\d+)?)", version)
     return found[1] if found else version
 
 

@@ -66,6 +66,7 @@ def test_a_new_upstream_release_is_refused():
         return {"c1": Pending([Update(name, old, new, False)], False, "")}
 
     refuse_new_releases(LAB, of("mariadb-server", "1:11.8.2-1", "1:11.8.3-0+deb13u1"))
+    refuse_new_releases(LAB, of("iputils-arping", "3:20240905-3", "3:20240905-3+deb13u1"))
     refuse_new_releases(LAB, of("tzdata", "2025b-4", "2026a-0+deb13u1"))
     with pytest.raises(NinesError) as caught:
         refuse_new_releases(LAB, of("nova-api", "2:31.0.0-6", "2:33.0.0-1"))
