@@ -2,18 +2,19 @@
 
 import pytest
 from growing_site import boot_of_the_guest, declare, installed, rack
-from kills import kill_at, kill_at_random
+from kills import kill_at_random
+from probe_support import BESIDE_GUARD, failed_requests, probe_during
 from running_lab import error_codes, status_lines, write_edited
 from shared_install import shared_install
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2700)]
 
-HOSTS = ("c4", "c2", "c3", "s2", "s3", "s4", "g2")
-"""Those that the suite `growth` ends with, so that with --keep this one continues there."""
+HOSTS = ("c1", "c2", "s1", "s2", "s3", "g1")
+"""Two controllers are enough, since an upgrade stops no member of a quorum. A third overloads two cores."""
 SERVICES = ["placement", "cinder", "nova"]
 POINTS = (
-    *(f"{name} +c4 +{step}" for name in SERVICES[1:] for step in ("installing", "schema migration", "start ")),
-    *(" g2 +installing", " c4 +restart ", " g2 +restart ", "] apply"),
+    *("placement +c1 +installing", "placement +c2 +installing", "cinder +c1 +installing", "cinder +c1 +schema"),
+    *("nova +c1 +installing", "nova +c2 +installing", " g1 +installing", " c1 +restart ", " g1 +restart ", "] apply"),
 )
 
 
@@ -22,7 +23,7 @@ def site(lab_state, request):
     with installed(HOSTS, request.config.getoption("--keep")) as found:
         if not found.file.exists():
             declare(found, HOSTS)
-            with shared_install(rack(HOSTS), {"c4": ("c2", "c3"), "s2": ("s3", "s4")}):
+            with shared_install(rack(HOSTS), {"c1": ("c2",), "s1": ("s2", "s3")}):
                 found.nines("up", timeout=2400)
         yield found
 
@@ -43,24 +44,25 @@ def test_declaring_the_release_installs_nothing(site):
     assert error_codes(site.nines("upgrade", exits=(1,)).stderr) == {"ROLLOUT-NOT-APPLIED"}
     assert site.json("apply", timeout=1800)["moved"] == []
     pending = site.json("upgrade", "--dry-run")["pending"]
-    assert {name: len(hosts) for name, hosts in pending.items()} == {"placement": 3, "cinder": 3, "nova": 4}
+    assert {name: len(hosts) for name, hosts in pending.items()} == {"placement": 2, "cinder": 2, "nova": 3}
     assert majors(site, "c2") == {"placement": 13, "cinder": 26, "nova": 31, "keystone": 27}
     assert site.json("update", "c2", "--dry-run")["pending"] == {}
 
 
-def test_the_upgrade_loses_no_request_also_after_kills(site):
-    """By its own probes: two cores have no room for more."""
+def test_the_upgrade_loses_no_request_also_after_kills(site, tmp_path):
     guest = boot_of_the_guest(site)
-    kill_at(site, " c2 +installing", "upgrade")
-    assert status_lines(site.json("status", exits=(0, 1)), "UPGRADE-UNFINISHED")
-    kill_at_random(site, 6, "upgrade", after=POINTS)
-    done = site.json("upgrade", timeout=2600)
-    assert (done["upgraded"], done["requests"]["error"]) == (SERVICES, 0)
+
+    def upgrade():
+        kill_at_random(site, 6, "upgrade", after=POINTS)
+        assert status_lines(site.json("status", exits=(0, 1)), "UPGRADE-UNFINISHED")
+        assert site.json("upgrade", timeout=2600)["upgraded"] == SERVICES
+
+    assert failed_requests(probe_during(site, tmp_path, upgrade, **BESIDE_GUARD)) == []
     assert boot_of_the_guest(site) == guest
 
 
 def test_the_cloud_runs_the_new_release(site):
-    for host in ("c2", "c3", "c4"):
+    for host in ("c1", "c2"):
         found = majors(site, host)
         assert found["keystone"] == 27
         assert all(found[name] > old for name, old in (("placement", 13), ("cinder", 26), ("nova", 31)))
