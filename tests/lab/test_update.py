@@ -74,14 +74,14 @@ def test_all_hosts_are_updated_without_a_failed_request_also_after_kills(lab, tm
 
 
 def test_the_update_stops_at_a_host_whose_package_fails(lab):
-    offer(lab, dict.fromkeys(("n2", "g2"), "iputils-ping"))
+    offer(lab, dict.fromkeys(("n2", "g1"), "iputils-ping"))
     hook = "/etc/apt/apt.conf.d/99fail"
     lab.on("n2", "tee", hook, stdin='DPkg::Pre-Invoke {"false";};\n')
     try:
-        assert error_codes(lab.nines("update", "n2", "g2", exits=(5,)).stderr) == {"APT-INSTALL-FAILED"}
+        assert error_codes(lab.nines("update", "n2", "g1", exits=(5,)).stderr) == {"APT-INSTALL-FAILED"}
     finally:
         lab.on("n2", "rm", hook)
-    assert list(lab.json("update", "n2", "g2", "--dry-run")["pending"]) == ["n2", "g2"]
+    assert list(lab.json("update", "n2", "g1", "--dry-run")["pending"]) == ["n2", "g1"]
     assert len(status_lines(lab.json("status", exits=(0, 1)), "UPDATE-UNFINISHED")) == 1
-    updated = lab.json("update", "n2", "g2")["updated"]
-    assert [(each["host"], each["drained"]) for each in updated] == [("n2", False), ("g2", False)]
+    updated = lab.json("update", "n2", "g1")["updated"]
+    assert [(each["host"], each["drained"]) for each in updated] == [("n2", False), ("g1", False)]
