@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
@@ -16,8 +16,6 @@ from fournines.events import Event, Observer
 from fournines.hosts import Fleet
 from fournines.hosts.fleet import prepare_hosts
 from fournines.model.cloud import Cloud
-from fournines.model.resources import Package
-from fournines.model.steps import Stage
 from fournines.state import State
 
 
@@ -72,14 +70,6 @@ def _warn_about_fencing(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
                 observer(Event("note", service.name, remark.text))
 
 
-def _packages_by_host(stages: Iterable[Stage]) -> dict[str, set[str]]:
-    found: dict[str, set[str]] = {}
-    for stage in stages:
-        for part in stage.parts:
-            found.setdefault(part.host, set()).update(each.name for each in part.resources if isinstance(each, Package))
-    return found
-
-
 def build(
     cloud: Cloud,
     state: State,
@@ -104,7 +94,7 @@ def build(
         observer(Event("note", "apply", warning))
     try:
         stages = deploy.stages(replace(cloud, away=frozenset(without)), vault)
-        prepare_hosts(cloud, _packages_by_host(stages), state, observer, without)
+        prepare_hosts(cloud, deploy.packages_by_host(stages), state, observer, without)
         stages = skip_hosts.stages_without(stages, without)
         publish = partial(shared_state.publish, cloud, state, fleet, without)
         outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without), publish)

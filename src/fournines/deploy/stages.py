@@ -9,7 +9,7 @@ from dataclasses import replace
 from fournines.deploy import base, firewall, package_source
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
-from fournines.model.resources import File, Leftovers, Resource, Unit
+from fournines.model.resources import File, Leftovers, Package, Resource, Unit
 from fournines.model.steps import DEFAULT_STEP_BOUND, HostPart, Stage, Step
 from fournines.services import Service, catalogue, overrides
 from fournines.services.tls import authority_file
@@ -72,6 +72,14 @@ def packages(cloud: Cloud) -> tuple[str, ...]:
     wanted = {name for placement in _placements(cloud) for name in _service(placement).packages}
     wanted |= {name for placement in _placements(cloud) for name in _service(placement).extra_packages(cloud)}
     return tuple(sorted(wanted | set(base.PACKAGES)))
+
+
+def packages_by_host(stages: Iterable[Stage]) -> dict[str, set[str]]:
+    found: dict[str, set[str]] = {}
+    for stage in stages:
+        for part in stage.parts:
+            found.setdefault(part.host, set()).update(each.name for each in part.resources if isinstance(each, Package))
+    return found
 
 
 def masked(cloud: Cloud) -> tuple[str, ...]:

@@ -34,4 +34,6 @@ class ControllerDisksLoss(DataLoss):
     def recover(self, observer: Observer) -> None:
         cloud = self.means.cloud
         lab.up(cloud, stages.packages(cloud), stages.masked(cloud), self.state, observer)
+        # The image lacks the packages of services that were added later.
+        lab.extend(cloud, stages.packages_by_host(stages.stages(cloud, self.means.vault)), self.state, observer)
         super().recover(observer)
