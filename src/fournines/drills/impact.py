@@ -71,6 +71,8 @@ def lost_parts(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud)
         return frozenset(lost for part, own in parts for lost in lost_parts(part, tuple(own), views, cloud))
     if fault.silences or fault.severs:
         return parts_on(hosts, views, cloud)
+    if fault.loses_data:
+        return frozenset[Part]({"writer"})
     if fault.ends_guests:
         return frozenset[Part]({"qemu"})
     if fault.stops:

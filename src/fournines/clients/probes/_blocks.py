@@ -29,7 +29,8 @@ class BlockProbe(HostProbe):
     stall_s = 1
 
     def clients(self, cloud: Cloud) -> Sequence[Host]:
-        return cloud.having("control")
+        """The hosts with Cinder's key. A compute host serves when a fault hits all controllers."""
+        return [*cloud.having("control"), *[it for it in cloud.having("compute") if "control" not in it.roles][:2]]
 
 
 def on_pool(do: str, limit_s: float, **more: Any) -> Mapping[str, Any]:
