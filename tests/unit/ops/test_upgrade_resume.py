@@ -55,6 +55,9 @@ class Simulated(run.Upgrader):
     def _shell(self, host, script, *names):
         self.site.marks -= {(host, name) for name in names}
 
+    def _left_stopped(self, project, host):
+        return any((host, unit) in self.site.stopped for each in project.members[host] for unit in each.units)
+
     def _manage(self, project, what, command):
         self.site.acted(what, project.name)
         return ""
@@ -72,8 +75,14 @@ class Simulated(run.Upgrader):
 
 @pytest.fixture(autouse=True)
 def _no_hosts(monkeypatch, every):  # noqa: F811
-    guard = SimpleNamespace(judge=str, probes=SimpleNamespace(counts=dict))
-    monkeypatch.setattr(run, "guarded", lambda *_: contextlib.nullcontext(guard))
+    def guarded(site, *_):
+        def judge(step):
+            if step.startswith("nova"):
+                assert site.stopped == set(), "the guard would wait for a stopped daemon"
+
+        return contextlib.nullcontext(SimpleNamespace(judge=judge, probes=SimpleNamespace(counts=dict)))
+
+    monkeypatch.setattr(run, "guarded", guarded)
     monkeypatch.setattr(run, "desired_state", lambda _: {it.name: SimpleNamespace(data=list) for it in every[0].hosts})
     monkeypatch.setattr(run, "parallel", lambda work, items: [*map(work, items)])
     monkeypatch.setattr(run, "run_parallel", lambda works: {host: work() for host, work in works.items()})

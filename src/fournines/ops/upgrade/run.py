@@ -14,6 +14,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from itertools import compress
 
 from fournines.deploy import causes
 from fournines.deploy import stages as deploy
@@ -121,11 +122,23 @@ class Upgrader:
 
         for host in controllers:
             upgrade(host)
+        others = [host for host in project.members if host not in controllers]
+        # The guard would wait for their daemons for ever.
+        stopped = list(compress(others, parallel(lambda host: self._left_stopped(project, host), others)))
+        parallel(upgrade, stopped)
         guard.judge(f"{project.name} on the controllers")
-        for batch in batches(cloud, (host for host in project.members if host not in controllers)):
+        for batch in batches(cloud, (host for host in others if host not in stopped)):
             parallel(upgrade, batch)
             guard.judge(f"{project.name} on {some(batch)}")
         self.site.observer(Event("done", project.name, "installed", seconds=time.monotonic() - began))
+
+    def _left_stopped(self, project: Project, host: str) -> bool:
+        """Whether an interrupted run has stopped daemons there and not started them again."""
+        units = [unit for each in project.members[host] for unit in each.units]
+        states = self._shell(
+            host, 'test ! -e "$0/$1" || { shift; systemctl is-active -- "$@" || :; }', _RESTART, *units
+        )
+        return any(state != "active" for state in states.split())
 
     def _install(self, project: Project, host: str) -> None:
         """The daemons stop first, or they would import modules of the new release."""
