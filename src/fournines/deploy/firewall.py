@@ -20,6 +20,7 @@ from fournines.model.ports import Port, Reach
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Step
 from fournines.services import catalogue
+from fournines.services.failover.disk import disks_of
 from fournines.services.haproxy import public_vip
 from fournines.services.haproxy.service import internal_clients
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
@@ -62,15 +63,26 @@ def listeners(cloud: Cloud, host: Host) -> tuple[Listener, ...]:
             continue
         service = catalogue()[name]
         here = host in placement.hosts
-        ports = list(service.ports) if here else []
+        ports = list(service.listens(cloud)) if here else []
         for endpoint in placement.endpoints:
             ports += [Port(endpoint.port)] if here else []
             if host in _hosts(cloud, "haproxy"):
                 reach = "public" if endpoint.public else "internal"
                 ports += [Port(port, reach=reach) for port in endpoint.vip_ports]
-        if service.proxy and placement.strategy.reach == "proxy":
+        if service.proxy and placement.strategy.disk:
+            ports += [Port(service.proxy.port, reach="host")] if proxied else []
+        elif service.proxy and placement.strategy.reach == "proxy":
             members = {service.proxy.port, service.proxy.check_port}
-            ports += [Port(number) for number in sorted(members)] if here else []
+            ports += (
+                [
+                    Port(
+                        number, reach="voters" if placement.tie_breaker and number != service.proxy.port else "control"
+                    )
+                    for number in sorted(members)
+                ]
+                if here
+                else []
+            )
             ports += [Port(service.proxy.port, reach="host")] if proxied else []
         if service.mesh and here and service.mesh.ways(placement.hosts, host):
             last = service.mesh.leads + len(placement.hosts) - 1
@@ -210,6 +222,10 @@ def _digest(rules: Iterable[str]) -> str:
 
 def _rules(cloud: Cloud, host: Host) -> list[str]:
     own, network = host.management, _subnets(_cidrs(cloud, "management"))
+    if moving := [disk.address for disk in disks_of(cloud) if host in disk.hosts]:
+        own = f"{{ {', '.join([own, *moving])} }}"
+    voters = [*cloud.having("control"), *(each.tie_breaker for each in cloud.services.values() if each.tie_breaker)]
+    voting = ", ".join(dict.fromkeys(each.management for each in voters))
     ports = [each.port for each in listeners(cloud, host)]
     return [
         *_addresses("control", (other.management for other in cloud.hosts if "control" in other.roles)),
@@ -229,6 +245,7 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
         *_accepted(ports, "public", f"{_internal_sources(cloud)}ip daddr {cloud.vip} "),
         *_accepted(ports, "internal", f"ip saddr @cluster ip daddr {cloud.vip} "),
         *_accepted(ports, "control", f"ip saddr @control ip daddr {own} "),
+        *_accepted(ports, "voters", f"ip saddr {{ {voting} }} ip daddr {own} "),
         *_accepted(ports, "cluster", f"ip saddr @cluster ip daddr {own} "),
         *_accepted(ports, "links", "ip saddr @links "),
         *_accepted(ports, "management", f"ip saddr {network} ip daddr {own} "),

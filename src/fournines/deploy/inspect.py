@@ -22,6 +22,7 @@ from fournines.model.steps import Check, Command, Tls
 from fournines.parallel import AT_ONCE
 from fournines.programs import on_host
 from fournines.services import catalogue
+from fournines.services.pacemaker import managed
 
 BOUND = 30.0
 """Seconds after which a host counts as unreachable."""
@@ -139,7 +140,7 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = 
             continue
         here.append(name)
         service = catalogue()[name]
-        health, facts = service.health(cloud, host), service.facts(cloud, host)
+        health, facts = managed.health(cloud, service, host), service.facts(cloud, host)
         if health is not None:
             parts = set(service.parts(cloud, host))
             disks = [path for disk in host.disks if disk.name in parts for path in (disk.path, disk.db) if path]

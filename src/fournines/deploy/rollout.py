@@ -192,6 +192,7 @@ class Rollout:
                 "action": action,
                 "reads": list(declared[name].reads),
                 "reload_reads": list(declared[name].reload_reads),
+                **({"managed": True} if declared[name].managed else {}),
             }
             for name, action in actions_by_unit.items()
         ]

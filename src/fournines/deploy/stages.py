@@ -12,6 +12,7 @@ from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.resources import File, Leftovers, Package, Resource, Unit
 from fournines.model.steps import DEFAULT_STEP_BOUND, HostPart, Stage, Step
 from fournines.services import Service, catalogue, overrides
+from fournines.services.pacemaker import managed
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
@@ -63,7 +64,7 @@ def _renewed(resource: Resource, paths: AbstractSet[str]) -> Resource | None:
     if isinstance(resource, File) and resource.path in paths:
         return resource
     if isinstance(resource, Unit) and not paths.isdisjoint(resource.reload_reads):
-        return replace(resource, enabled=None, running=None)
+        return replace(resource, enabled=None, running=None, managed=False)
     return None
 
 
@@ -91,12 +92,11 @@ def _placements(cloud: Cloud) -> Iterable[Placement]:
     """The placements to deploy. Raises NinesError if one cannot be built."""
     for placement in cloud.services.values():
         if not placement.built:
-            what, key = f"the strategy {placement.strategy.name}", "strategy"
-            if placement.tie_breaker:
-                what = key = "tie_breaker"
+            name, keys = placement.name, ", ".join(placement.missing)
+            what = f"the strategy {placement.strategy.name}" + (f" without {keys}" if keys else "")
             raise NinesError(
-                f"{placement.name}: {what} can be checked and predicted, not built",
-                f"remove services.{placement.name}.{key} from the cloud file",
+                f"{name}: {what} can be checked and predicted, not built",
+                f"add {keys} to services.{name}" if keys else f"remove services.{name}.strategy from the cloud file",
                 code="DEPLOY-UNSUPPORTED",
             )
     return cloud.services.values()
@@ -125,11 +125,12 @@ def _stage(cloud: Cloud, vault: Vault, placement: Placement) -> Stage:
         )
         for host in service.client_hosts(cloud)
     )
+    steps = (*service.steps(cloud, vault), *managed.admit(cloud, service))
     return Stage(
         name=service.name,
         after=(base.NAME, *dict.fromkeys(needed)),
         parts=tuple(_part(cloud, vault, service, host) for host in service.rolling_order(placement)) + clients,
-        steps=tuple(_with_bound(cloud, step) for step in service.steps(cloud, vault)),
+        steps=tuple(_with_bound(cloud, step) for step in steps),
         obstacles=tuple(service.obstacles(cloud, vault)),
         bound=cloud.timers.member_start,
     )
@@ -147,11 +148,12 @@ def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
         package_source.package(cloud, name) for name in (*service.packages, *service.extra_packages(cloud))
     ]
     resources += [Unit(name=name, masked=True, enabled=None, running=None) for name in service.masked]
-    resources += overrides.applied(cloud, service, host, service.resources(cloud, host, vault))
+    declared = overrides.applied(cloud, service, host, service.resources(cloud, host, vault))
+    resources += managed.applied(cloud, service, host, declared)
     return HostPart(
         host=host.name,
         resources=tuple(resources),
-        health=service.health(cloud, host),
+        health=managed.health(cloud, service, host),
         spared=service.spared(cloud, host),
         # Restarting a virtual switch (fault class S) interrupts its guests.
         alone=host.compute_only

@@ -11,6 +11,7 @@ failover times of a request's dependencies combine by **max**, not by sum:
     an API server, hung      api_hung           its check is slow while others are not; it gets requests until then
                                                 (`forecast.affecting` selects the probes)
     any database member      evs_suspect + evs_install, for writes: commits wait for the dead member's certification
+    an active/backup service disk_failover      fenced, disk mounted, daemons started; for all API probes
     any API server           none               HAProxy redispatches the request when the connection fails
     an active router         router_failover    three missed VRRP advertisements, plus the skew time
     a host with guests       guest_failover     declared down, fenced, guests rescheduled and booted
@@ -45,6 +46,7 @@ from fournines.model.timers import Timers
 Part = Literal[
     "vip",
     "writer",
+    "takeover",
     "member",
     "osds",
     "copies",
@@ -62,6 +64,7 @@ Part = Literal[
 
 vip, balancer    the VIP; the API HAProxy on the VIP's host
 writer, member   the database writer; any database member
+takeover         the active host of an active/backup database, broker or API
 osds, osd        an OSD host; a single OSD
 copies           an OSD host, in a cluster where every host has a replica of every block
 router           a host with active routers
@@ -71,7 +74,7 @@ dhcp             the only DHCP agent of networks that can be rescheduled
 broker           a RabbitMQ broker
 hung             qualifier: the component keeps its connections open but stops responding
 """
-_APIS = frozenset[Part]({"vip", "writer", "member", "balancer", "hung"})
+_APIS = frozenset[Part]({"vip", "writer", "takeover", "member", "balancer", "hung"})
 
 
 def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float) -> float:
@@ -96,6 +99,8 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
         waits += [timers.guest_restarted()] if "qemu" in lost else []
         waits += [timers.switch_back] if "switch" in lost else []
         return max(waits, default=0.0)
+    if "takeover" in lost:
+        return max(timers.disk_failover(), _of_guests(timers, lost, column)) + timers.connect
     if "broker" in lost:
         return timers.bus_failover() if column in ("create", "attach") else 0.0
     moved = _of_guests(timers, lost, column)

@@ -192,6 +192,7 @@ class Run:
             )
         every = probes_of(self.cloud, self.requested)
         notes: list[str] = []
+        since = time.time()
         with ExitStack() as healed, always_healed(self._heal):
             self.undo()
             self._heal()
@@ -272,7 +273,7 @@ class Run:
         if not all(view.whole for view in seen.values()):
             # On busy CPUs the concurrent round trips can make an inspection time out.
             seen = self.look()
-        evidence = Evidence(self.cloud, self.fleet, seen, acknowledged, self.api, books)
+        evidence = Evidence(self.cloud, self.fleet, seen, acknowledged, self.api, books, since)
         audits = [*audit_all(evidence, self.look), *audits, trips]
         if fault.blocks and stops_storage(self.cloud, names):
             if "copies" in lost:

@@ -15,15 +15,19 @@ from fournines.ops.facts import (
     GALERA,
     MON,
     OSD,
+    PACEMAKER,
     SWITCH,
     Views,
+    facts,
     guests,
     members,
     router_hosts,
     vip_holders,
     writers,
 )
+from fournines.services import catalogue
 from fournines.services.openstack.neutron.dhcp import one_agent_per_network
+from fournines.services.pacemaker import managed
 
 
 def classes(fault: Fault, hosts: Collection[str], cloud: Cloud) -> frozenset[Letter]:
@@ -46,8 +50,16 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
         parts.add("vip")
     if set(hosts) & set(writers(views, cloud)):
         parts.add("writer")
-    if set(hosts) & {host.name for host in cloud.services[GALERA].hosts}:
+    if set(hosts) & {*members(cloud, GALERA)} and not cloud.services[GALERA].strategy.disk:
         parts.add("member")
+    moving = {
+        unit
+        for name in cloud.services
+        if managed.moves(cloud, name)
+        for unit in managed.daemons(cloud, catalogue()[name])
+    }
+    if any(moving & {*(facts(views, name, PACEMAKER) or {}).get("runs", ())} for name in hosts):
+        parts.add("takeover")
     if set(hosts) & set(router_hosts(views, cloud)):
         parts.add("router")
     if set(hosts) & set(members(cloud, DHCP)) and one_agent_per_network(cloud):
@@ -91,6 +103,8 @@ def _member(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) ->
 
 def _database(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
     found = parts_on(hosts, views, cloud) & frozenset[Part]({"writer", "member"})
+    if found and cloud.services[GALERA].strategy.disk:
+        found |= frozenset[Part]({"takeover"})
     return found | frozenset[Part]({"hung"} if fault.hangs else ())
 
 

@@ -81,8 +81,13 @@ def trials(cut: Cut, targets: Sequence[str], cloud: Cloud) -> Mapping[Member, Tr
         service = catalogue().get(name)
         if service is None or placement.strategy.alive != "majority":
             continue
-        for host in in_minority(cut, targets, [each.name for each in placement.hosts]):
-            if trial := service.trial(cloud, cloud.host(host)):
+        members, voters = [each.name for each in placement.hosts], cloud.services[service.voters or name]
+        if voters.name == "corosync" and len(members) == 2 and not voters.tie_breaker:
+            # Both halves have quorum, and fencing decides.
+            continue
+        arbitrator = [voters.tie_breaker.name] if voters.tie_breaker else []
+        for host in in_minority(cut, targets, [*members, *arbitrator]):
+            if host in members and (trial := service.trial(cloud, cloud.host(host))):
                 found[name, host] = trial
     return found
 

@@ -54,6 +54,11 @@ class Strategy:
     disk: bool = False
     """The data is on one disk that fails over with the service."""
 
+    @property
+    def moves(self) -> bool:
+        """Pacemaker runs it on one host at a time."""
+        return self.supervisor == "pacemaker" and self.failover is not None
+
 
 @dataclass(frozen=True, slots=True)
 class Needs:
@@ -226,7 +231,7 @@ class Placement:
     tie_breaker: Host | None = None
     """An arbiter: it votes with the members but serves no requests."""
     missing: tuple[str, ...] = ()
-    """Options that an external service needs to be deployed, and that the cloud file lacks."""
+    """Options that the strategy needs to be deployed, and that the cloud file lacks."""
     host_options: Mapping[str, Mapping[str, object]] = field(default_factory=dict[str, "Mapping[str, object]"])
     """Host -> the options that it sets for itself."""
     overrides: Mapping[str | None, Overrides] = field(default_factory=dict[str | None, Overrides])

@@ -33,7 +33,8 @@ class Complaint(NamedTuple):
 class Offer(Protocol):
     """The part of a service that the model uses; `fournines.services.Service` implements it.
 
-    Optional are its members `per_host`, `config_format`, `objections` and `upgrade`.
+    Optional are its members `per_host`, `config_format`, `objections`, `upgrade`, `arbitrates`, `on_demand`, `lacks`
+    and `needs_for`.
     """
 
     name: ClassVar[str]
@@ -110,6 +111,7 @@ def missing_roles(offers: Offers, roles: set[str], chosen: Mapping[str, str | No
         name
         for name, offer in offers.items()
         if name in chosen or (offer.by_default and ("control" in offer.roles or roles & {*offer.roles}))
+        if not getattr(offer, "arbitrates", None)
     ]
     seen: set[str] = set()
     missing: dict[str, list[str]] = {}

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
+from typing import cast
 
 from pydantic import ValidationError
 
@@ -23,7 +24,7 @@ from fournines.model.offers import (
 from fournines.model.overrides import Overrides
 from fournines.model.profile import profile_of
 from fournines.model.spec import ServiceChoice, Spec
-from fournines.model.strategies import EXTERNAL
+from fournines.model.strategies import ACTIVE_ACTIVE, CLONED, EXTERNAL
 
 
 def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[str, Placement]:
@@ -42,6 +43,10 @@ def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[
         if (offer.by_default or name in spec.services)
         and (profile_of(spec.provider.kind).resource_patches or not offer.resource_patch)
         and (placement := _place(offer, spec, hosts))
+    }
+    needed = {*spec.services, *(need.target for placement in placed.values() for need in placement.needs)}
+    placed = {
+        name: each for name, each in placed.items() if name in needed or not getattr(offers[name], "on_demand", 0)
     }
     external = [name for name, placement in placed.items() if placement.built and not placement.hosts]
     for name, offer in sorted(offers.items()) if external else ():
@@ -89,9 +94,12 @@ def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Ho
     except ValidationError as error:
         lines = (f"services.{'.'.join(map(str, (offer.name, *each['loc'])))}: {each['msg']}" for each in error.errors())
         raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None
+    lacks = getattr(offer, "lacks", None)
+    missing: tuple[str, ...] = tuple(lacks(strategy, options, profile_of(spec.provider.kind))) if lacks else ()
+    built = strategy in offer.strategies and not missing
+    if strategy == ACTIVE_ACTIVE and offer.name in _supervised(spec):
+        strategy = CLONED
     if strategy.supervisor == "elsewhere":
-        missing = tuple(key for key in getattr(offer, "external_options", ()) if not options[key])
-        built = strategy in offer.strategies and not missing
         return Placement(
             offer.name,
             strategy,
@@ -106,26 +114,35 @@ def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Ho
         )
     role = spec.services.get(getattr(offer, "beside", None) or offer.name, ServiceChoice()).options.get("role")
     members = tuple(host for host in hosts if role in host.roles) if role else eligible or offer.placed(hosts)
+    if voters := getattr(offer, "arbitrates", None):
+        arbitrator = spec.services.get(voters, ServiceChoice()).options.get("tie_breaker")
+        members = tuple(host for host in hosts if host.name == arbitrator)
     if not members:
         return None
     members = _spread_over_racks(members, offer.at_most, odd=strategy.alive == "majority")
     failover = strategy.failover or offer.failover
     named = options.get("tie_breaker")
     tie_breaker = next((host for host in hosts if host.name == named), None)
-    built = strategy in offer.strategies and named is None
     return Placement(
         offer.name,
         strategy,
         members,
-        offer.needs,
+        tuple(needs_for(strategy, options)) if (needs_for := getattr(offer, "needs_for", None)) else offer.needs,
         offer.endpoints,
         options,
         failover,
         built,
         tie_breaker,
+        missing,
         host_options=host_options,
         overrides=overrides,
     )
+
+
+def _supervised(spec: Spec) -> Collection[object]:
+    """Pacemaker's own `Options` validate the value."""
+    names = spec.services.get("pacemaker", ServiceChoice()).options.get("supervises")
+    return cast("Collection[object]", names) if isinstance(names, list | tuple) else (names,)
 
 
 def _overrides(offer: Offer, entries: Mapping[str | None, Mapping[str, object]]) -> dict[str | None, Overrides]:

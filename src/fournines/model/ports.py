@@ -8,11 +8,14 @@ from typing import Literal, TypeVar
 
 Member = TypeVar("Member")
 
-Reach = Literal["host", "control", "cluster", "links", "management", "routed", "everybody", "internal", "public"]
+Reach = Literal[
+    "host", "control", "voters", "cluster", "links", "management", "routed", "everybody", "internal", "public"
+]
 """The allowed sources of a connection, and the address that they connect to:
 
     host         the host itself, on 127.0.0.1
     control      this cloud's controllers, on the management address
+    voters       the controllers and `tie_breaker` hosts, on the management address
     cluster      this cloud's hosts, on the management address
     links        this cloud's hosts, on any shared network
     management   the whole management network, on the management address
@@ -66,6 +69,23 @@ class Mesh:
     def ways(self, members: Sequence[Member], here: Member) -> tuple[tuple[Member, int], ...]:
         """The peers of `here`, each with the local port of its tunnel. Empty for a single member."""
         return tuple((member, self.leads + at) for at, member in enumerate(members) if member != here)
+
+
+@dataclass(frozen=True, slots=True)
+class Serving:
+    """How a resource agent tells that a daemon serves (`services/pacemaker/agents.py`)."""
+
+    name: str
+    """The daemon's unit, without `.service`."""
+    port: int | None = None
+    path: str = "/"
+    """It answers a GET of this path on that port."""
+    broker_port: int | None = None
+    """It keeps a connection to this port."""
+    server: str = ""
+    """It responds at this `mysql://` or `amqp://` address."""
+    needs: tuple[str, ...] = ()
+    """Such addresses of its dependencies. While one is down, the daemon is not to blame."""
 
 
 @dataclass(frozen=True, slots=True)

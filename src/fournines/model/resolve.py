@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from ipaddress import IPv4Address
@@ -12,7 +13,7 @@ from pydantic import ValidationError
 from fournines.errors import SpecError
 from fournines.model import resolve_networks
 from fournines.model.budgets import LETTERS
-from fournines.model.cloud import Bmc, Cloud, Host, Load, Public, Ssh
+from fournines.model.cloud import Bmc, Cloud, Host, Load, Placement, Public, Ssh
 from fournines.model.disks import LAB_DISK_GIGABYTES as LAB_DISK_GIGABYTES
 from fournines.model.disks import LAB_DISKS as LAB_DISKS
 from fournines.model.disks import resolve_disks
@@ -67,6 +68,7 @@ def resolve(spec: Spec, offers: Offers) -> Cloud:
     hosts = tuple(
         _host(spec, name, index, networks["management"].gateway) for index, name in enumerate(spec.hosts, start=1)
     )
+    services = place_services(spec, offers, hosts)
     release = Release(**spec.site.openstack.model_dump()) if spec.site.openstack else None
     return Cloud(
         name=spec.name,
@@ -77,12 +79,12 @@ def resolve(spec: Spec, offers: Offers) -> Cloud:
         provider=spec.provider.kind,
         networks=networks,
         hosts=hosts,
-        services=place_services(spec, offers, hosts),
+        services=services,
         load=Load(**spec.load.model_dump()),
         rates=spec.rates.model_dump(exclude_none=True),
         accept=dict(spec.accept),
         budgets={LETTERS[name]: dict(seconds) for name, seconds in spec.budgets.items()},
-        own_timers=_timers(spec),
+        own_timers=_timers(spec, services.get("corosync")),
         open_ports=_open_ports(spec),
         public=_public(spec),
         ntp=spec.site.ntp,
@@ -110,13 +112,22 @@ def _open_ports(spec: Spec) -> tuple[Port, ...]:
     )
 
 
-def _timers(spec: Spec) -> Timers | None:
+def _timers(spec: Spec, corosync: Placement | None) -> Timers | None:
     defaults = profile_of(spec.provider.kind).timers
     try:
-        return own if (own := defaults.but(spec.timers)) is not defaults else None
+        own = defaults.but(spec.timers)
     except ValidationError as error:
         lines = (f"timers.{'.'.join(map(str, each['loc']))}: {each['msg']}" for each in error.errors())
         raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None
+    # These two are 0 where they do not apply, so that no bound counts them.
+    delay = timeout = 0
+    if corosync and corosync.tie_breaker:
+        timeout = max(2, own.qdevice_timeout or math.ceil(2 * own.corosync_token))
+    elif corosync and len(corosync.hosts) == 2:
+        delay = own.fence_delay or round(1.2 * own.fence + 3)
+    if (delay, timeout) != (own.fence_delay, own.qdevice_timeout):
+        own = own.but({"fence_delay": delay, "qdevice_timeout": timeout})
+    return None if own is defaults else own
 
 
 def _host(spec: Spec, name: str, index: int, gateway: IPv4Address | None) -> Host:

@@ -176,6 +176,8 @@ class Unit(Resource):
     running: bool | None = True
     """None: never started, stopped or restarted by the agent; reloaded while it runs."""
     masked: bool = False
+    managed: bool = False
+    """With `running=None`: restarted while it runs, if it is stale. Its OCF agent must tolerate that."""
     reads: tuple[str, ...] = ()
     """Paths of `File` resources whose change makes the running unit stale: it is restarted."""
     reload_reads: tuple[str, ...] = ()

@@ -7,6 +7,9 @@ from fournines.model.cloud import Failover, Strategy
 ACTIVE_ACTIVE = Strategy("active-active", supervisor="systemd", reach="vip", alive="any")
 """Every member serves; clients connect through HAProxy on the VIP."""
 
+CLONED = Strategy("active-active", supervisor="pacemaker", reach="vip", alive="any")
+"""Active-active, with the daemons as Pacemaker clones; chosen by `services.pacemaker.supervises`."""
+
 ACTIVE_BACKUP = Strategy(
     "active-backup",
     supervisor="pacemaker",
@@ -33,7 +36,7 @@ SHARED_DISK = Strategy(
     failover=Failover("disk_failover", fenced=True),
     disk=True,
 )
-"""Active-backup with the data on a disk that fails over too, as databases and brokers were run in 2013."""
+"""Active-backup with the data on a disk that fails over too; see `services/failover/`."""
 
 QUORUM = Strategy("quorum", supervisor="systemd", reach="members", alive="majority")
 """A replicated cluster that serves while a majority of members is up; clients are configured with every member."""

@@ -34,6 +34,12 @@ class Timers(BaseModel):
     """Measured estimate: seconds for one confirmed Redfish power-off."""
     fence_timeout: Seconds
     """Seconds before a fencing operation times out (`stonith-timeout`)."""
+    fence_delay: Annotated[int, Field(ge=0, le=600)] = 0
+    """Only for two controllers without a `tie_breaker`: seconds by which fencing of the active one is delayed, so that
+    it wins after a partition (`priority-fencing-delay`). There the default is 1.2 times `fence`, plus 3."""
+    qdevice_timeout: Annotated[int, Field(ge=0, le=600)] = 0
+    """Only with Corosync's `tie_breaker`: seconds without a heartbeat before the quorum device is given up (`timeout`).
+    There the default is twice `corosync_token`."""
     address_takeover: Estimate
     """Measured estimate: seconds to bring up the VIP and send gratuitous ARP."""
     monitor_interval: Seconds
@@ -91,8 +97,8 @@ class Timers(BaseModel):
     paxos_propose_interval: Seconds
     """Seconds for which Ceph monitors batch map updates before proposing them."""
     disk_takeover: Estimate
-    """Assumed estimate: seconds to promote, mount and recover a database's disk on the standby host. Used only for
-    DRBD and shared-disk designs, which nines does not deploy."""
+    """Assumed estimate: seconds to promote, mount and recover a database's disk on the standby host, and to
+    start its daemons."""
     vrrp_advert: Annotated[int, Field(ge=1, le=255)]
     """Seconds between a router's VRRP advertisements (`ha_vrrp_advert_int`). A backup takes over after three misses."""
     guest_check_interval: Seconds
@@ -132,11 +138,13 @@ class Timers(BaseModel):
 
     def vip_failover(self) -> float:
         """Upper bound for the VIP to move after a power loss. It needs no fencing (`services/pacemaker/cib.py`)."""
-        return self.corosync_token + self.corosync_consensus + self.election + self.address_takeover
+        # qnetd votes only once it has given up the silent member.
+        membership = max(self.corosync_token + self.corosync_consensus, 2 * self.qdevice_timeout)
+        return membership + self.election + self.address_takeover
 
     def fenced_failover(self) -> float:
         """Upper bound for the failover of a resource that must never run twice, and so waits for fencing."""
-        return self.vip_failover() + self.fence
+        return self.vip_failover() + self.fence_delay + self.fence
 
     def monitored_failover(self) -> float:
         """Upper bound for Pacemaker to move a resource off a live host after a process died or hung, such as the VIP's

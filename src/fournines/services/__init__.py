@@ -18,9 +18,11 @@ from pydantic import ConfigDict
 
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Placement, Role, Spread, Strategy
 from fournines.model.columns import Letter
+from fournines.model.managed import Managed
 from fournines.model.offers import Complaint
 from fournines.model.overrides import Objection
-from fournines.model.ports import Mesh, Port, Proxy, Pulse
+from fournines.model.ports import Mesh, Port, Proxy, Pulse, Serving
+from fournines.model.profile import Profile
 from fournines.model.resources import Resource
 from fournines.model.spec.shorthands import ScalarLists
 from fournines.model.steps import Check, Command, Obstacle, Spared, Step
@@ -42,7 +44,7 @@ class VoterOptions(Options):
     """Options of a quorum-based service that can have an arbitrator."""
 
     tie_breaker: str | None = None
-    """A host that only votes (Corosync's qnetd, Galera's garbd). Checked and predicted, but not deployed."""
+    """A further host that only votes: it runs Corosync's qnetd, or Galera's garbd."""
 
 
 Said = Mapping[str, Mapping[str, Any]]
@@ -128,6 +130,8 @@ class Service(ABC):
     """The options without which `strategy: external` can be predicted, but not deployed."""
     beside: ClassVar[str | None] = None
     """Another service whose option `role` also moves this one to the hosts of that role."""
+    arbitrates: ClassVar[str | None] = None
+    """Another service. This one runs on its `tie_breaker` host, and nowhere else."""
     needs: ClassVar[tuple[Needs, ...]] = ()
     """Dependencies. They order the deployment, and feed the design checks and the prediction."""
     failover: ClassVar[Failover | None] = None
@@ -139,6 +143,8 @@ class Service(ABC):
     account can only validate tokens."""
     by_default: ClassVar[bool] = True
     """Runs in every cloud that has hosts of its roles. Otherwise only if the cloud file lists it under `services`."""
+    on_demand: ClassVar[bool] = False
+    """Runs only if another service needs it, or the cloud file lists it."""
     resource_patch: ClassVar[bool] = False
     """The service only saves CPU or memory, and runs only with `Profile.resource_patches`."""
     at_most: ClassVar[int | None] = None
@@ -169,7 +175,8 @@ class Service(ABC):
     masked: ClassVar[tuple[str, ...]] = ()
     """Units of those packages that must be masked."""
     moved: ClassVar[tuple[str, ...]] = ()
-    """Units that Pacemaker runs on one host at a time, under a strategy that it supervises."""
+    """Units that Pacemaker runs on one host at a time with its class `systemd`, under a strategy that it supervises,
+    unless the service is `supervised`."""
     log_units: ClassVar[tuple[str, ...]] = ()
     """Units whose journal is the service's log, the main daemon first. `@*` matches every instance of a template."""
     jobs: ClassVar[tuple[str, ...]] = ()
@@ -193,6 +200,30 @@ class Service(ABC):
         """Its hosts in a cloud that connects to these external services. Empty: it is part of one of them. None: they
         make no difference."""
         return None
+
+    def lacks(self, strategy: Strategy, options: Mapping[str, object], profile: Profile) -> Iterable[str]:
+        """The unset options without which this strategy can be predicted, but not deployed."""
+        return (key for key in self.external_options if strategy.supervisor == "elsewhere" and not options[key])
+
+    def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
+        """The dependencies with this strategy and these options."""
+        return self.needs
+
+    def listens(self, cloud: Cloud) -> Iterable[Port]:
+        """The `ports` in this cloud."""
+        return self.ports
+
+    def serving(self, cloud: Cloud) -> Iterable[Serving]:
+        """The daemons that have an OCF resource agent, the main one first."""
+        return ()
+
+    def supervised(self, cloud: Cloud) -> bool:
+        """Whether Pacemaker runs those daemons through their agents; see `pacemaker/managed.py`."""
+        return cloud.services[self.name].strategy.supervisor == "pacemaker" and any(self.serving(cloud))
+
+    def managed(self, cloud: Cloud) -> Iterable[Managed]:
+        """Its Pacemaker resources, if they are more than those daemons."""
+        return ()
 
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         """Debian packages that only this cloud's options require."""

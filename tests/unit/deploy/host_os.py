@@ -97,7 +97,9 @@ def systemctl(args: list[str]) -> int:
     record(["systemctl", *[word for word in args if word not in ("--", "--quiet")]])
     for name in names:
         unit = units.setdefault(name, {})
-        if action in ("start", "restart"):
+        if action == "try-restart" and unit.get("active") == "active":
+            unit["since"] = int(time.monotonic() * 1e6)
+        elif action in ("start", "restart"):
             if fails := unit.get("fails"):
                 # True: fails for good. A number: fails that many times, with automatic restarts.
                 unit["active"] = "failed" if fails is True else "activating"

@@ -23,7 +23,7 @@ APP = Unit(name="app.service", reads=("/etc/app.conf",))
 
 def unit_request(unit: Unit, action: str) -> dict[str, object]:
     reads = {"reads": list(unit.reads), "reload_reads": list(unit.reload_reads)}
-    return {"name": unit.name, "action": action, **reads}
+    return {"name": unit.name, "action": action, "managed": unit.managed, **reads}
 
 
 def act(host: LocalHost, action: str, unit: Unit = APP) -> dict[str, str]:
@@ -55,6 +55,28 @@ def test_a_changed_file_makes_it_stale_until_restarted(inside: LocalHost) -> Non
     assert words(inside.look(CHANGED, APP)) == ["restart unit app.service"]
     assert act(inside, "restart") == {"app.service": "restart"}
     assert inside.look(CHANGED, APP) == []
+
+
+def test_a_managed_unit_is_restarted_only_where_pacemaker_runs_it(inside: LocalHost) -> None:
+    unit = Unit(name="app.service", enabled=False, running=None, managed=True, reads=(CONF.path,))
+    assert inside.write(CONF, unit)["left"] == []
+    time.sleep(0.05)
+    inside.set_unit("app.service", active="active", since=int(time.monotonic() * 1e6))
+    assert inside.look(CONF, unit) == []
+    time.sleep(0.05)
+    assert words(inside.write(CHANGED, unit)["left"]) == ["restart unit app.service"]
+    inside.calls()
+    time.sleep(0.05)
+    assert act(inside, "restart", unit) == {"app.service": "restart"}
+    assert inside.calls() == ["systemctl try-restart app.service"]
+    assert inside.look(CHANGED, unit) == []
+
+    # Pacemaker moves it between the gather and the restart.
+    assert words(inside.write(CONF, unit)["left"]) == ["restart unit app.service"]
+    inside.set_unit("app.service", active="inactive")
+    inside.calls()
+    assert act(inside, "restart", unit) == {"app.service": "already"}
+    assert inside.calls() == []
 
 
 def test_reload_instead_of_restart(inside: LocalHost) -> None:

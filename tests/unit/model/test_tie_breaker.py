@@ -27,6 +27,16 @@ def test_a_tie_breaker_is_a_host_but_not_a_member(tmp_path: Path) -> None:
     assert [host.name for host in galera.hosts] == ["c1", "c2", "c3"]
 
 
+def test_the_arbitrators_run_on_the_tie_breakers_only(tmp_path: Path) -> None:
+    assert read(tmp_path, "{}").services.keys().isdisjoint({"garbd", "corosync-qnetd"})
+    cloud = read(tmp_path, "{galera: {tie_breaker: n1}, corosync: {tie_breaker: s1}}")
+    assert [[host.name for host in cloud.services[name].hosts] for name in ("garbd", "corosync-qnetd")] == [
+        ["n1"],
+        ["s1"],
+    ]
+    assert {"galera-arbitrator-4", "corosync-qdevice", "corosync-qnetd"} <= {*stages.packages(cloud)}
+
+
 @pytest.mark.parametrize(
     ("services", "code", "pattern"),
     [
@@ -51,7 +61,7 @@ def test_invalid_tie_breakers_are_reported_with_positions(
 @pytest.mark.parametrize(
     ("services", "pattern", "key"),
     [
-        ("{corosync: {tie_breaker: n1}}", "corosync.*tie_breaker", "services.corosync.tie_breaker"),
+        ("{galera: {strategy: active-backup}}", "galera.*without address", "services.galera"),
         ("{ceph-osd: {strategy: external}}", "ceph-osd.*external", "services.ceph-osd.strategy"),
     ],
 )

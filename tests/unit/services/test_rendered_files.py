@@ -12,6 +12,7 @@ import re
 from pathlib import Path
 
 import pytest
+from edited_cloud import edited
 from real_hosts import Metal
 
 from fournines.deploy import firewall
@@ -88,6 +89,8 @@ def test_files_with_secrets_are_marked_and_not_world_readable(cloud: Cloud, vaul
 @pytest.mark.parametrize("name", sorted(catalogue()))
 def test_no_secret_on_a_command_line(cloud: Cloud, vault: Vault, name: str):
     service = catalogue()[name]
+    if service.arbitrates:
+        cloud = edited(f"services.{service.arbitrates}={{tie_breaker: s1}}", file=GOLDEN.parents[1] / "clouds/lab.yaml")
     for step in service.steps(cloud, vault):
         for command in (step.run, step.done):
             argv = " ".join(getattr(command, "argv", ()))

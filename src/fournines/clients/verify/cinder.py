@@ -5,6 +5,7 @@ from __future__ import annotations
 from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import all_up, want
 from fournines.services.ceph import options as ceph
+from fournines.services.pacemaker import managed
 
 
 class Cinder(Trip):
@@ -23,10 +24,10 @@ class Cinder(Trip):
         cinder, placement = at.sdk.block_storage, at.cloud.services[self.name]
         shared = ceph.used(at.cloud)
         everywhere = ("cinder-scheduler", *(("cinder-backup",) if shared else ()))
-        expected = [(daemon, host.name) for daemon in everywhere for host in placement.hosts]
+        names = dict.fromkeys(managed.host_name(at.cloud, self.name, host) for host in placement.hosts)
+        expected = [(daemon, name) for daemon in everywhere for name in names]
         if shared:
-            one = placement.strategy.supervisor == "pacemaker"
-            managers = [at.cloud.name] if one else [host.name for host in placement.hosts]
+            managers = [at.cloud.name] if placement.strategy.moves else names
             expected += [("cinder-volume", manager) for manager in managers]
         up = all_up(cinder.services(), expected)
         kind = cinder.create_type(name=NAME)

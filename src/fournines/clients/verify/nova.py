@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import all_up, want
+from fournines.services.pacemaker import managed
 
 _SERVER = f"{NAME}-no-room"
 """Also the name of its image, distinct from the image of Glance's round trip."""
@@ -50,10 +51,11 @@ class Nova(Trip):
 
     def go(self, at: Client) -> str:
         compute, image = at.sdk.compute, at.sdk.image
-        wanted = [(binary, host.name) for host in at.cloud.services[self.name].hosts for binary in _CONTROL]
+        names = {managed.host_name(at.cloud, self.name, host): None for host in at.cloud.services[self.name].hosts}
+        wanted = [(binary, name) for name in names for binary in _CONTROL]
         if _COMPUTE in at.cloud.services:
             wanted += [(_COMPUTE, host.name) for host in at.cloud.services[_COMPUTE].hosts]
-        declared = {host.name for host in at.cloud.hosts}
+        declared = {*names, *(host.name for host in at.cloud.hosts)}
         up = all_up([each for each in compute.services() if each.host in declared], wanted)
         key = Ed25519PrivateKey.generate().public_key().public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH)
         compute.create_keypair(name=NAME, public_key=key.decode())

@@ -24,12 +24,14 @@ from fournines.deploy.agent.units import (
     unit_states,
 )
 
+_TRY_RESTART = "try-restart"
+"""The restart of a managed unit, which Pacemaker may stop at any time."""
 ATTEMPTS = 3
 """Start attempts for a unit; the last must succeed."""
 
 
 def units(machine: Machine, request: Data, channel: Channel) -> Data:
-    """Each of `units` is {name, action, reads, reload_reads}.
+    """Each of `units` is {name, action, reads, reload_reads}, and optionally `managed`.
 
     `did` maps each unit to the action taken, to `already` if there was nothing to do, or to `stale` if a start found
     it running with outdated files, which is left to the rolling restart.
@@ -55,7 +57,7 @@ def units(machine: Machine, request: Data, channel: Channel) -> Data:
                 fresh[name] = dict.fromkeys(reads)
         # These were started after their files were written, perhaps by a step: only the stamp is missing.
         save_stamps(machine, stamps, [fresh[name] for name in did if did[name] == "already"], channel)
-        for action in UNIT_ACTIONS:
+        for action in (*UNIT_ACTIONS, _TRY_RESTART):
             names = [name for name, chosen in did.items() if chosen == action]
             if not names:
                 continue
@@ -70,7 +72,7 @@ def units(machine: Machine, request: Data, channel: Channel) -> Data:
                 for name in bad
             ]
             save_stamps(machine, stamps, [fresh[name] for name in names if name not in bad], channel)
-    return {"did": did, "failed": failed}
+    return {"did": {name: action.removeprefix("try-") for name, action in did.items()}, "failed": failed}
 
 
 def choose_action(machine: Machine, unit: Data, state: dict[str, str], is_fresh: bool) -> str:
@@ -81,6 +83,8 @@ def choose_action(machine: Machine, unit: Data, state: dict[str, str], is_fresh:
         return "stop" if runs else "already"
     if action == "reload":
         return "already" if is_fresh or not runs else "reload"
+    if unit.get("managed"):
+        return _TRY_RESTART if runs and not started_after(machine, state, unit["reads"]) else "already"
     if not runs:
         return "start"
     if active == "activating":
@@ -114,6 +118,8 @@ def unit_failures(names: list[str], action: str, result: Result) -> list[str]:
     if action == "stop":
         return [name for name in names if states[name].get("ActiveState") in RUNNING]
     down = [name for name in names if states[name].get("ActiveState") not in RUNNING]
+    if action == _TRY_RESTART and result.exit == 0:
+        return []
     if result.exit == 0 or down:
         return down
     # An error although no unit is down: a failed reload, or a start that timed out.

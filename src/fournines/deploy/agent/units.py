@@ -170,6 +170,8 @@ def diff_unit(
         diffs.append(("restart", why))
     elif wanted["running"] is True and on_disk[name] != fresh[name] and started_after(machine, state, wanted["reads"]):
         diffs.append(("restart", FOREIGN))
+    elif runs and wanted.get("managed") and _outdated(machine, wanted, state, stamps, fresh, on_disk):
+        diffs.append(("restart", "(its files changed)\n"))
     elif runs and wanted["reload_reads"] and is_stale(stamps, fresh, reload_key(name)):
         # Pacemaker, for one, also starts units: not stale if it was started after its files were written.
         if not (on_disk == fresh and started_after(machine, state, wanted["reload_reads"])):
@@ -178,6 +180,21 @@ def diff_unit(
         # systemd does not record the time of the last reload.
         diffs.append(("reload", FOREIGN))
     return diffs
+
+
+def _outdated(
+    machine: Machine,
+    unit: Data,
+    state: dict[str, str],
+    stamps: dict[str, str],
+    fresh: dict[str, str],
+    on_disk: dict[str, str],
+) -> bool:
+    """For a unit that Pacemaker starts, which leaves no stamp."""
+    name = unit["name"]
+    if on_disk[name] != fresh[name]:
+        return True
+    return is_stale(stamps, fresh, name) and not started_after(machine, state, unit["reads"])
 
 
 def diff_leftovers(resources: list[Data], stamps: dict[str, str]) -> list[tuple[str, str]]:

@@ -35,8 +35,8 @@ TWO = Code(
     "tie-breaker. Corosync with two nodes is configured to continue with one (two_node in votequorum(5)). Then only "
     "fencing prevents split-brain, and a link failure starts a fence race in which each node tries to fence the other.",
     "Give the role to a third host, however small, on another rack, feed and switch. Corosync and Galera also support "
-    "a vote-only arbitrator (qnetd, garbd: `tie_breaker` under services.corosync and services.galera), which nines "
-    "models but does not deploy; RabbitMQ and etcd do not.",
+    "a vote-only arbitrator (qnetd, garbd: `tie_breaker` under services.corosync and services.galera); RabbitMQ "
+    "and etcd do not.",
 )
 EVEN = Code(
     "QUORUM-EVEN",
@@ -45,8 +45,7 @@ EVEN = Code(
     "Four voters tolerate one failure, like three; six tolerate two, like five. The extra host is one more that can "
     "fail, and it allows an even split, for example when the link between two rooms breaks. Neither half then has "
     "quorum, although every host is healthy. The etcd FAQ recommends an odd number.",
-    "Remove the role from one host, or give it to one more. Corosync and Galera also support a `tie_breaker`, which "
-    "nines models but does not deploy.",
+    "Remove the role from one host, or give it to one more. Corosync and Galera also support a `tie_breaker`.",
 )
 MANY = Code(
     "QUORUM-MANY",
@@ -142,6 +141,16 @@ def _number(design: Design, voters: _Voters) -> Iterable[Finding]:
             f"{hosts[0].name} is the only voter of {services}: while it is down, {_impact(design, voters.services)}.",
             loc,
             fix=_add_voters_fix(design, voters),
+        )
+    elif number == 2 and {*voters.services} <= {"corosync", "pacemaker"} and all(host.bmc for host in hosts):
+        yield TWO.found(
+            services,
+            f"{services} have two voters, {voters.names}, and no tie-breaker. One continues alone after fencing the "
+            f"other. In a partition the active one wins by a delay of {design.timers.fence_delay} s, even if its own "
+            "network has failed. After a blackout both must return.",
+            loc,
+            fix="set services.corosync.tie_breaker to a third host, in another rack",
+            severity="warning",
         )
     elif number == 2:
         yield TWO.found(

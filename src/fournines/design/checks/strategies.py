@@ -9,6 +9,7 @@ from fournines.design.checks._formatting import listed
 from fournines.design.checks._parts import affected
 from fournines.model.cloud import Failover, Placement, Strategy
 from fournines.services import Service
+from fournines.services.pacemaker.service import moved_units
 
 _BETTER = ("quorum", "active-active")
 """Strategies in which several members serve concurrently, in order of preference."""
@@ -23,7 +24,6 @@ DRBD = Code(
     "fencing, the peer is off before a copy is promoted, and only the failover time remains.",
     "Use the `quorum` strategy: three members with native replication, two of which form a majority. Otherwise add a "
     "`bmc` to each host.",
-    builds=False,
 )
 SHARED_DISK = Code(
     "STRATEGY-SHARED-DISK",
@@ -34,7 +34,6 @@ SHARED_DISK = Code(
     "seconds. About 1.6 % of disks fail per year (Backblaze 2024), arrays less often, and a restore takes hours, while "
     "99.99 % allows 53 minutes a year.",
     "Use the `quorum` strategy: three members, each with its own disk.",
-    builds=False,
 )
 BACKUP = Code(
     "STRATEGY-BACKUP",
@@ -119,7 +118,7 @@ def _backup(design: Design, placement: Placement) -> Iterable[Finding]:
     other = _seconds(design, _failover(service, better))
     name = placement.name
     loses = f"{other:.1f} s" if other else "zero"
-    runs = listed(unit.removesuffix(".service") for unit in service.moved) or name
+    runs = listed(unit.removesuffix(".service") for unit in moved_units(design.cloud, name)) or name
     yield BACKUP.found(
         name,
         f"only one of {listed(host.name for host in placement.hosts)} runs {runs}: if that host fails, the configured "

@@ -123,7 +123,7 @@ def _bounds(design: Design) -> Iterable[_Bound]:
 
 def _active_backup(design: Design, service: str) -> bool:
     """Whether Pacemaker runs a single instance of the service and moves it on failure."""
-    return design.cloud.services[service].strategy.supervisor == "pacemaker"
+    return design.cloud.services[service].strategy.moves
 
 
 def _failovers(design: Design) -> Mapping[str, Callable[[Timers], float]]:

@@ -11,17 +11,17 @@ UNSUPPORTED = Code(
     "STRATEGY-UNSUPPORTED",
     "error",
     "nines does not deploy this strategy",
-    "Some designs are modelled only for comparison, such as a database or broker on DRBD or a shared disk, and a "
-    "`tie_breaker` host. `nines predict` works on them, but `nines up` and `nines apply` refuse them.",
-    "Remove `strategy` or `tie_breaker` from the service.",
+    "Some strategies are modelled only for comparison. `nines predict` works on them, but `nines up` and "
+    "`nines apply` refuse them.",
+    "Remove `strategy` from the service.",
     builds=False,
 )
 INCOMPLETE = Code(
     "STRATEGY-INCOMPLETE",
     "error",
-    "an external service lacks connection options",
-    "With `strategy: external`, the cloud connects to a service that somebody else operates, and needs its address "
-    "and credentials. `nines predict` works without them, but `nines up` and `nines apply` do not.",
+    "a strategy lacks options that it needs",
+    "With `strategy: external`, the cloud needs the service's address and credentials. An active-backup database or "
+    "broker needs an address and a disk. `nines predict` works without them, but `nines up` and `nines apply` do not.",
     "Add the options that the finding names to the service.",
     builds=False,
 )
@@ -39,9 +39,7 @@ def _finding(placement: Placement) -> Finding:
     name = placement.name
     if placement.missing:
         keys = ", ".join(placement.missing)
-        why = f"{name} is external, and the cloud cannot connect to it without {keys}"
+        why = f"{name} with the strategy {placement.strategy.name} cannot be built without {keys}"
         return INCOMPLETE.found(name, why, ("services", name), fix=f"add {keys} to services.{name}")
-    key = "tie_breaker" if placement.tie_breaker else "strategy"
-    what = "a tie_breaker" if placement.tie_breaker else f"the strategy {placement.strategy.name}"
-    why = f"{name} with {what} can be checked and predicted, but not built"
-    return UNSUPPORTED.found(name, why, ("services", name, key), fix=f"remove services.{name}.{key}")
+    why = f"{name} with the strategy {placement.strategy.name} can be checked and predicted, but not built"
+    return UNSUPPORTED.found(name, why, ("services", name, "strategy"), fix=f"remove services.{name}.strategy")

@@ -137,7 +137,7 @@ def _strategies(cloud: Cloud, file: File) -> Change | None:
     names = [
         name
         for name, each in cloud.services.items()
-        if len(each.hosts) > 2 and each.strategy.supervisor == "pacemaker" != catalogue()[name].strategies[0].supervisor
+        if len(each.hosts) > 2 and each.strategy.moves and not catalogue()[name].strategies[0].moves
     ]
     edits = (
         f"services.{name}.{key}=" for name in names for key in ("strategy", "disk") if key in file["services"][name]

@@ -54,6 +54,8 @@ class Evidence:
     """The clients' endpoints and credentials."""
     books: tuple[WriteLedger, ...] = ()
     """Write ledgers of the probes that ran on hosts."""
+    since: float = 0
+    """The start of the drill, in Unix time."""
 
 
 class Audit(ABC):
@@ -62,6 +64,9 @@ class Audit(ABC):
     """The audit runs only in clouds with this service. None: in every cloud."""
     recheck: ClassVar[bool] = False
     """The subject can move between hosts during an inspection, and then appears twice or not at all."""
+
+    def applies(self, cloud: Cloud) -> bool:
+        return self.service in (None, *cloud.services)
 
     @abstractmethod
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
@@ -73,7 +78,7 @@ def audit_all(evidence: Evidence, reinspect: Callable[[], Views]) -> list[Verdic
 
     An audit with `recheck` that is not ok runs once more on fresh views from `reinspect`, and may pass then.
     """
-    applicable = [audit for audit in catalogue().values() if audit.service in (None, *evidence.cloud.services)]
+    applicable = [audit for audit in catalogue().values() if audit.applies(evidence.cloud)]
     verdicts = parallel(lambda audit: _audit(audit, evidence), applicable)
     to_recheck = [
         audit for audit, result in zip(applicable, verdicts, strict=True) if audit.recheck and result.verdict != "ok"

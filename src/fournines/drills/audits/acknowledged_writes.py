@@ -48,4 +48,5 @@ class AcknowledgedWrites(Audit):
         if not wanted:
             return "unknown", "nothing to check: no write probe ran"
         where = "the external database" if database.external_server(evidence.cloud) else ", ".join(members)
+        where = "the active database" if evidence.cloud.services["galera"].strategy.disk else where
         return "ok", f"all {count} writes of {len(wanted)} probes are on {where}"

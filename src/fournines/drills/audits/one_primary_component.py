@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fournines.drills.audits import Audit, Evidence, Outcome
+from fournines.model.cloud import Cloud
 from fournines.ops.facts import GALERA, facts
 
 _KEYS = ("status", "uuid", "conf_id", "size")
@@ -11,6 +12,9 @@ _KEYS = ("status", "uuid", "conf_id", "size")
 class OnePrimaryComponent(Audit):
     name = "one-primary-component"
     recheck = True
+
+    def applies(self, cloud: Cloud) -> bool:
+        return not cloud.services[GALERA].strategy.disk
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         members = [host.name for host in evidence.cloud.services[GALERA].hosts]
@@ -31,7 +35,8 @@ class OnePrimaryComponent(Audit):
         if outside := [name for name in members if name not in primary]:
             listed = ", ".join(f"{name} ({known[name]['status']})" for name in outside)
             return "fail", f"not in the primary component: {listed}"
-        if wrong_size := [name for name, fact in primary.items() if fact["size"] != len(members)]:
+        size = len(members) + (evidence.cloud.services[GALERA].tie_breaker is not None)
+        if wrong_size := [name for name, fact in primary.items() if fact["size"] != size]:
             listed = ", ".join(f"{name} reports {known[name]['size']}" for name in wrong_size)
-            return "fail", f"cluster size should be {len(members)}: {listed}"
+            return "fail", f"cluster size should be {size}: {listed}"
         return "ok", f"{', '.join(members)} in one component"

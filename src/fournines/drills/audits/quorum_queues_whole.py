@@ -18,6 +18,7 @@ from fournines.drills.audits._polling import poll_until_ok
 from fournines.drills.request_rate import now
 from fournines.errors import HostError
 from fournines.hosts import Fleet, run
+from fournines.services.rabbitmq import node
 from fournines.services.rabbitmq import service as rabbitmq
 
 _BROKER = "rabbitmq"
@@ -35,8 +36,9 @@ class QuorumQueuesWhole(Audit):
         if not brokers:
             return "unknown", "cannot check the queues of an external RabbitMQ"
         within_s = rabbitmq.RECONCILIATION_INTERVAL_S + _CATCH_UP_S
+        nodes = {host.name: node.name(evidence.cloud, host) for host in evidence.cloud.services[_BROKER].hosts}
         return poll_until_ok(
-            lambda: judge(_query(evidence.fleet, brokers), brokers),
+            lambda: judge(_query(evidence.fleet, nodes), dict.fromkeys(nodes.values())),
             within_s,
             final=_NO_QUEUES,
             pace=lambda: now(evidence.cloud),
@@ -80,11 +82,11 @@ def _names(brokers: Collection[str]) -> str:
     return ", ".join(sorted(broker.removeprefix("rabbit@") for broker in brokers))
 
 
-def _query(fleet: Fleet, brokers: Collection[str]) -> Mapping[str, Any]:
-    """Queue status from the first broker that responds. Raises HostError."""
+def _query(fleet: Fleet, brokers: Mapping[str, str]) -> Mapping[str, Any]:
+    """Queue status from the first broker that responds. `brokers`: host -> node name. Raises HostError."""
     errors: list[str] = []
     for name in brokers:
-        command = rabbitmq.queues(name)
+        command = rabbitmq.queues(brokers[name])
         try:
             status = run(fleet[name], command.argv, stdin=command.stdin, timeout=command.timeout)
             return json.loads(status)

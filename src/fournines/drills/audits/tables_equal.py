@@ -13,6 +13,7 @@ from fournines.drills.audits import Audit, Evidence, Outcome
 from fournines.drills.differences import PROOF, Checksums, Comparison, Difference, Pair, compare
 from fournines.errors import HostError
 from fournines.hosts import Fleet, run
+from fournines.model.cloud import Cloud
 from fournines.ops.facts import GALERA
 from fournines.parallel import parallel
 from fournines.services.galera.service import tables
@@ -27,6 +28,9 @@ _EXISTS = ""
 
 class TablesEqual(Audit):
     name = "tables-equal"
+
+    def applies(self, cloud: Cloud) -> bool:
+        return not cloud.services[GALERA].strategy.disk
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         members = [host.name for host in evidence.cloud.services[GALERA].hosts]

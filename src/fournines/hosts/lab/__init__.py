@@ -10,6 +10,7 @@
     network    bridges and veths in the lab's own namespaces
     links      cuts and restores a host's links
     machine    boots one host and cuts its power
+    luns       shared disks, as loop devices
     bmc        starts, finds and stops the Redfish daemon
     redfish    the Redfish daemon itself
     cgroups    tracks and kills a host's processes
@@ -33,7 +34,7 @@ from pathlib import Path
 from fournines.errors import NinesError, PreflightError
 from fournines.events import Event, Observer
 from fournines.hosts import Power, PowerState
-from fournines.hosts.lab import bmc, image, layers, network, preflight, weights, wiring
+from fournines.hosts.lab import bmc, image, layers, luns, network, preflight, weights, wiring
 from fournines.hosts.lab import packages as added_packages
 from fournines.hosts.lab.cgroups import LAB_RT_US, Group
 from fournines.hosts.lab.machine import Definition, DiskFile, Machine
@@ -160,6 +161,7 @@ def _definitions(cloud: Cloud, names: Names, lower: tuple[str, ...]) -> Mapping[
             LAB_RT_US // len(controllers) if host in controllers else 0,
             weights.of_host(host.roles),
             weights.loads_late(host.roles),
+            tuple(name for name, each in cloud.services.items() if each.strategy.disk and host in each.hosts),
         )
         for host in cloud.hosts
     }
@@ -295,10 +297,10 @@ def running(state: State) -> Mapping[str, PowerState]:
 
 
 def leftovers(state: State) -> list[str]:
-    """Cgroups, namespaces, links and mounts of the lab that exist in the kernel now."""
+    """Cgroups, namespaces, links, mounts and loop devices of the lab that exist in the kernel now."""
     names = Names.of(state)
     groups = [str(path) for name in (names.scope, names.preflight_group) for path in Group(name).existing()]
-    return [*groups, *network.leftovers(names), *_mounts(state)]
+    return [*groups, *network.leftovers(names), *_mounts(state), *luns.attached(state.lab / "luns")]
 
 
 def _mounts(state: State) -> list[str]:
@@ -322,6 +324,7 @@ def down(name: str, state: State, observer: Observer, keep_data: bool = False) -
     observer(Event("start", "down", name))
     # One cgroup holds every host and the BMC, so no process survives that could restart another.
     Group(names.scope).remove()
+    luns.release(state.lab / "luns")
     Group(names.preflight_group).remove()
     network.remove(names)
     libc = ctypes.CDLL(None, use_errno=True)
@@ -340,6 +343,7 @@ def _remove_data(state: State) -> None:
     for path in (state.lab / "bmc.json", state.folder / "ssh" / "known_hosts"):
         # New hosts have new SSH host keys.
         path.unlink(missing_ok=True)
+    shutil.rmtree(state.lab / "luns", ignore_errors=True)
     shutil.rmtree(added_packages.folder(state), ignore_errors=True)
     # Rename first, so that a killed run leaves no half-deleted host that could boot.
     removing = state.lab / ".removing"

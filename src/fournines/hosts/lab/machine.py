@@ -33,7 +33,7 @@ from typing import Literal
 
 from fournines.errors import HostError, NinesError
 from fournines.hosts import FENCE_SETTLE_S
-from fournines.hosts.lab import links, network, throttle, weights
+from fournines.hosts.lab import links, luns, network, throttle, weights
 from fournines.hosts.lab.cgroups import BOOT, EXEC, JOIN, Group
 from fournines.hosts.lab.names import Names
 from fournines.hosts.lab.wiring import PHYSICAL, Nic
@@ -86,6 +86,8 @@ class Definition:
     """Relative to the lab's other hosts."""
     loads_late: bool = False
     """See `weights.loads_late`."""
+    luns: tuple[str, ...] = ()
+    """The services whose shared disks the host sees."""
 
     def lacking(self, nics: Sequence[Nic]) -> tuple[Nic, ...]:
         """Those of the interfaces on whose networks the host has none."""
@@ -143,7 +145,8 @@ class Machine:
         # Older machine.json files lack these keys.
         real_time = data.get("real_time_us", 2_500)
         devices, weight, late = tuple(data["devices"]), data.get("cpu_weight", 1), data.get("loads_late", False)
-        return Definition(tuple(data["lower"]), nics, data["gateway"], disks, devices, real_time, weight, late)
+        shared = tuple(data.get("luns", ()))
+        return Definition(tuple(data["lower"]), nics, data["gateway"], disks, devices, real_time, weight, late, shared)
 
     def _create_disk(self, disk: DiskFile) -> None:
         file = self.folder / "disks" / os.path.basename(disk.path)
@@ -327,6 +330,10 @@ class Machine:
 
     # Internals
 
+    @property
+    def _luns(self) -> Path:
+        return self.folder.parent.parent / "luns"
+
     def _failed(self, action: str, error: NinesError) -> HostError:
         return HostError(self.name, f"{action}: {error.message}", error.remedy, code=error.code)
 
@@ -354,10 +361,14 @@ class Machine:
         try:
             if self.group.populated():
                 network.silence(self.names, nics)
+                if definition and definition.luns and (leader := self.group.leader()):
+                    luns.drop_unwritten(leader, definition.luns)
             # Remove the cgroups too. Linux 6.9 and later compare the kill counts of the parent's and the target cgroup
             # on fork, so in a cgroup that was killed before, systemd's next services would be killed as they start.
             self.group.remove()
             network.unplug(self.names, self.name, nics)
+            if definition and definition.luns:
+                luns.release(self._luns / self.name)
         except NinesError as error:
             raise self._failed("power off", error) from error
 
@@ -366,6 +377,7 @@ class Machine:
             (self.folder / folder).mkdir(exist_ok=True)
         try:
             network.plug(self.names, self.name, definition.nics, definition.gateway)
+            shared = [luns.attach(self._luns, self.name, service) for service in definition.luns]
         except NinesError as error:
             raise self._failed("power on", error) from error
         boot = [
@@ -375,7 +387,7 @@ class Machine:
             self.name,
             self.names.netns(self.name),
             *({f"--bind={self.folder / 'disks'}:{os.path.dirname(disk.path)}" for disk in definition.disks}),
-            *(f"--bind={device}" for device in definition.devices),
+            *(f"--bind={device}" for device in (*definition.devices, *shared)),
         ]
         command = [*_CLEAN, *_NSPAWN, "unshare", "--mount", "--propagation", "slave", "sh", "-c", _BOOT, "nines", *boot]
         with open(self.folder / "console.log", "ab") as console:

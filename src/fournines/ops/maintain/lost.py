@@ -32,7 +32,7 @@ def force_quorum(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
     began = time.monotonic()
     site.observer(Event("start", "look", "checking which members are reachable"))
     services = site.cloud.services
-    commands = {name: command for name in services if (command := catalogue()[name].without(lost))}
+    commands = {name: command for name in _forcible(site.cloud) if (command := catalogue()[name].without(lost))}
     left = _survivors(site, [services[name] for name in commands], lost)
     site.observer(Event("done", "look", f"remaining: {', '.join(left)}", seconds=time.monotonic() - began))
     for name, command in commands.items():
@@ -42,9 +42,11 @@ def force_quorum(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
             site.run(host, command)
             site.observer(Event("done", name, "quorum forced", host=host, seconds=time.monotonic() - begun))
 
+    awaited = {"", *commands, *(name for name, each in services.items() if each.strategy.disk)} - {"corosync"}
+
     def pending() -> str:
         found = health_problems(site.look(left), site.cloud)
-        return summarize_problems([each for each in found if each.host in left and each.service in ("", *commands)])
+        return summarize_problems([each for each in found if each.host in left and each.service in awaited])
 
     site.wait("recover", ANSWER_S, pending, "see nines status and nines logs HOST; then run it again")
     return left
@@ -52,8 +54,13 @@ def force_quorum(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
 
 def voters(cloud: Cloud) -> tuple[str, ...]:
     """The hosts that are members of a quorum which can be forced."""
-    services = [each for name, each in cloud.services.items() if catalogue()[name].without(())]
+    services = [cloud.services[name] for name in _forcible(cloud)]
     return tuple(dict.fromkeys(host.name for placement in services for host in placement.hosts))
+
+
+def _forcible(cloud: Cloud) -> list[str]:
+    quorums = (name for name, each in cloud.services.items() if each.strategy.alive == "majority")
+    return [name for name in quorums if catalogue()[name].without(())]
 
 
 def _survivors(site: Site, members: Collection[Placement], lost: Sequence[str]) -> tuple[str, ...]:
@@ -77,7 +84,7 @@ def _survivors(site: Site, members: Collection[Placement], lost: Sequence[str]) 
         )
     for placement in members:
         own = [host.name for host in placement.hosts]
-        if 2 * len({*own} - {*lost}) <= len(own):
+        if len({*own} & {*lost}) > catalogue()[placement.name].spread(site.cloud).spare:
             raise NinesError(
                 f"without {', '.join(lost)}, {placement.name} has no majority of {', '.join(own)}",
                 "repair one of them, or remove the dead hosts from the cloud file",

@@ -58,7 +58,7 @@ def majorities(cloud: Cloud, views: Views, host: str) -> list[str]:
     lost: list[str] = []
     for name in cloud.services:
         found = quorum(cloud, views, name) if host in members(cloud, name) else None
-        if found and 2 * (found.serving - _serves(views, host, name)) <= found.of:
+        if found and not found.holds_with(found.serving - _serves(views, host, name)):
             lost.append(f"{name} ({found.detail}) needs more than half of {found.of} besides {host}")
     return lost
 

@@ -35,6 +35,8 @@ from fournines.services.backup import service as backup
 from fournines.services.backup.onhost.database_backup import DUMP
 from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.openstack.common import database
+from fournines.services.pacemaker import managed
+from fournines.services.pacemaker.service import moved_units
 
 _STAGE = "restore"
 REPLACED = f"{backup_options.FOLDER}/replaced"
@@ -147,14 +149,18 @@ def _save(site: Site, hosts: Sequence[str], users: Sequence[str], readers: Itera
 
 
 def _stop_daemons(site: Site, services: Iterable[str]) -> None:
-    """They cache rows. Units that Pacemaker may move are left to it."""
+    """They cache rows. Units of Pacemaker's class `systemd` are left to it."""
+    supervised: dict[str, list[str]] = {}
     units: dict[str, list[str]] = {}
     for name in services:
         service, placement = catalogue()[name], site.cloud.services[name]
-        moved = service.moved if placement.strategy.supervisor == "pacemaker" else ()
         for host in placement.hosts:
-            units.setdefault(host.name, []).extend({*service.units(site.cloud)} - {*moved})
+            if service.supervised(site.cloud):
+                supervised.setdefault(host.name, []).append(name)
+            else:
+                units.setdefault(host.name, []).extend({*service.units(site.cloud)} - {*moved_units(site.cloud, name)})
     site.observer(Event("start", _STAGE, "stopping the daemons that use the databases"))
+    parallel(lambda host: site.run(host, managed.withdraw(host, supervised[host])), supervised)
     # Exit 5: a newly installed host does not have the units.
     parallel(lambda host: _shell(site, host, 'systemctl stop -- "$@" || test $? = 5', *units[host]), units)
 

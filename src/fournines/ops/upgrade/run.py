@@ -20,6 +20,7 @@ from fournines.deploy import causes
 from fournines.deploy import stages as deploy
 from fournines.deploy.apply import WRITE_TIMEOUT
 from fournines.deploy.gather import desired_state, look
+from fournines.deploy.package_source import upgraded
 from fournines.deploy.rollout import Rollout
 from fournines.deploy.transport import run_parallel
 from fournines.errors import HostError, NinesError
@@ -27,11 +28,12 @@ from fournines.events import Event
 from fournines.model.steps import Command, Stage
 from fournines.ops.guard import Guard, guarded, require_applied
 from fournines.ops.maintain.site import ANSWER_S, Site
-from fournines.ops.moved import restart_moved
+from fournines.ops.moved import restart_moved, restart_supervised
 from fournines.ops.update.onhost.package_updates import UPGRADE_MARKS
 from fournines.ops.update.pending import Update, ask, some
 from fournines.ops.upgrade.projects import Member, Project, batches, chosen, projects
 from fournines.parallel import parallel
+from fournines.services import catalogue
 from fournines.services.openstack.common import database
 from fournines.state import State
 
@@ -54,6 +56,12 @@ class Upgrader:
         if site.cloud.package_source.openstack is None:
             message, remedy = "the cloud file names no later release", "add site.openstack, and run nines apply"
             raise NinesError(message, remedy, code="UPGRADE-NOT-DECLARED")
+        if supervised := [name for name in upgraded(site.cloud) if catalogue()[name].supervised(site.cloud)]:
+            raise NinesError(
+                f"Pacemaker runs {', '.join(supervised)}, and would start daemons while their packages change",
+                "hand them to systemd for the upgrade, as docs/pair.md describes",
+                code="UPGRADE-SUPERVISED",
+            )
         stages = deploy.stages(site.cloud, site.vault)
         return Upgrader(site, stages, projects(site.cloud, stages))
 
@@ -162,6 +170,8 @@ class Upgrader:
     def _restart_all(self, guard: Guard) -> None:
         def restart(host: str) -> None:
             for project in self.every:
+                for member in project.members.get(host, ()):
+                    restart_supervised(self.site, member.stage.name, host)
                 self._run(host, project.members.get(host, ()), "restart")
             self._shell(host, 'rm -f "$0/$1"', _RESTART)
 

@@ -59,6 +59,7 @@ class Etcd(Service):
 
     name = "etcd"
     strategies = (QUORUM_PROXIED,)
+    on_demand = True
     proxy = Proxy(PORT, check_port=HEALTH_PORT, check="/health")
     ports = (Port(PEER_PORT),)
     packages = ("etcd-server", "etcd-client")

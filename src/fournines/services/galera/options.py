@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Literal
-
 from pydantic import PositiveInt
 
 from fournines.model.spec import fields
 from fournines.services import VoterOptions
 from fournines.services.external import Server
+from fournines.services.failover.options import DiskOptions
 
 
-class GaleraOptions(VoterOptions):
+class GaleraOptions(DiskOptions, VoterOptions):
     buffer_pool_megabytes: PositiveInt | None = None
     """`innodb_buffer_pool_size`. Default: an eighth of the controllers' memory, 256 to 32768; 96 in a lab."""
     log_megabytes: PositiveInt | None = None
@@ -23,10 +22,9 @@ class GaleraOptions(VoterOptions):
     gcache_megabytes: PositiveInt | None = None
     """Write-set cache for incremental state transfers (IST). If it is too small, a short absence needs a full SST.
     Default: 512 to 2048, by the controllers' memory; 128 in a lab."""
-    disk: Literal["drbd", "shared"] = "drbd"
-    """For the strategy active-backup: a disk replicated by DRBD, or shared storage."""
     address: Server | None = None
-    """For the strategy external: the address or name of a MariaDB server, or of a balancer that picks one writer."""
+    """For the strategy external: the address or name of a MariaDB server, or of a balancer that picks one writer. For
+    active-backup: a free address of the management network, which moves with the server."""
     port: fields.Port = 3306
     """For the strategy external: the server's port."""
     user: fields.User | None = None

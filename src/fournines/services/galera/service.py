@@ -2,19 +2,23 @@
 
 Clients connect through `haproxy-local` on their own host, which sends all of them to the same member. The members
 bootstrap and rejoin by themselves (`onhost/galera_rule.py`), so the cluster recovers from a blackout without `nines`
-or an operator. With `strategy: external` there are no members: see `external.py`.
+or an operator. With `strategy: external` there are no members: see `external.py`. With `active-backup` there
+is no Galera: see `standalone.py`.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
-from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
+from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement, Strategy
 from fournines.model.columns import Letter
+from fournines.model.managed import Managed
 from fournines.model.offers import Complaint
-from fournines.model.ports import Port, Proxy
+from fournines.model.ports import Port, Proxy, Serving
+from fournines.model.profile import Profile
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http, Obstacle, Step
 from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
@@ -22,7 +26,10 @@ from fournines.model.timers import Timers
 from fournines.programs import on_host
 from fournines.services import Certificate, Remark, Said, Service, Trial
 from fournines.services.external import is_external, stray_options, switch_obstacles
-from fournines.services.galera import connections, external
+from fournines.services.failover import drbd, group
+from fournines.services.failover import options as disk_options
+from fournines.services.failover.disk import disk_of
+from fournines.services.galera import connections, external, standalone
 from fournines.services.galera.onhost import galera_peers
 from fournines.services.galera.options import GaleraOptions
 from fournines.services.openstack.common import database
@@ -35,8 +42,8 @@ PORT = 3306
 HEALTH_PORT = 9200
 _PROBE = "nines_probe"
 _PROBE_CONF = "/etc/fournines/galera-client.cnf"
-_REPLICATION_PORT = 4567
-_CNF = "/etc/mysql/mariadb.conf.d/90-fournines.cnf"
+REPLICATION_PORT = 4567
+_CNF = standalone.CNF
 _MEMBER = "/usr/local/lib/fournines/galera_member.py"
 _MEMBER_CONF = "/etc/fournines/galera-member.json"
 _UNIT = "/etc/systemd/system/mariadb.service"
@@ -51,11 +58,11 @@ TRIAL_TABLE = (
 
 class Galera(Service):
     """Facts: status, uuid, conf_id, size, state, ready (the member's wsrep status); writer (the host reached through
-    the local proxy); refuses (enabled options that make the member reject writes or all queries)."""
+    the local proxy); refuses (enabled options that make the member reject writes or all queries). With active-backup
+    only writer, refuses, and drbd (see `drbd_facts.py`)."""
 
     name = "galera"
-    strategies = (QUORUM_PROXIED, EXTERNAL)
-    designs = (SHARED_DISK,)
+    strategies = (QUORUM_PROXIED, EXTERNAL, SHARED_DISK)
     external_options = ("address", "user", "password_file")
     needs = (Needs("corosync", soft=True),)
     failover = Failover("database_failover")
@@ -77,7 +84,36 @@ class Galera(Service):
     def fault_class(self, unit: str) -> Letter:
         return "C" if unit == "mariadb.service" else "A"
 
+    def lacks(self, strategy: Strategy, options: Mapping[str, object], profile: Profile) -> Iterable[str]:
+        return (*super().lacks(strategy, options, profile), *disk_options.lacks(strategy, options, profile))
+
+    def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
+        return group.NEEDS if strategy.disk else self.needs
+
+    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
+        return group.packages(disk_of(cloud, self.name))
+
+    def listens(self, cloud: Cloud) -> Iterable[Port]:
+        if disk := disk_of(cloud, self.name):
+            return group.ports(disk, Port(PORT))
+        voters = cloud.services[self.name].tie_breaker
+        return (replace(it, reach="voters") if voters and it.number == REPLICATION_PORT else it for it in self.ports)
+
+    def units(self, cloud: Cloud) -> tuple[str, ...]:
+        return self.log_units[:1] if disk_of(cloud, self.name) else self.log_units
+
+    def serving(self, cloud: Cloud) -> Iterable[Serving]:
+        return (
+            [Serving("mariadb", server=f"mysql://{disk.address}:{PORT}")] if (disk := disk_of(cloud, self.name)) else []
+        )
+
+    def managed(self, cloud: Cloud) -> Iterable[Managed]:
+        return group.managed(cloud, disk, "mariadb") if (disk := disk_of(cloud, self.name)) else ()
+
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        if disk := disk_of(cloud, self.name):
+            yield from standalone.resources(cloud, disk, settings(cloud), vault)
+            return
         placement = cloud.services[self.name]
         options = settings(cloud)
         hosts, probe = placement.hosts, vault.generations("database").name(_PROBE)
@@ -87,6 +123,7 @@ class Galera(Service):
                 "galera.cnf.j2",
                 cloud=cloud,
                 host=host,
+                address=host.management,
                 hosts=hosts,
                 options=options,
                 donors=[other.name for other in reversed(hosts) if other is not host],
@@ -122,27 +159,39 @@ class Galera(Service):
         return external.resources(cloud)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        return stray_options(cloud, self.name, (*self.external_options, "ca_file"))
+        own = ("address",) if cloud.services[self.name].strategy.disk else ()
+        yield from stray_options(
+            cloud, self.name, (key for key in (*self.external_options, "ca_file") if key not in own)
+        )
+        yield from disk_options.complaints(cloud, self.name)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         yield from switch_obstacles(cloud, self.name, own=_CNF, external=external.ADMIN_CNF)
+        yield from group.obstacles(cloud, vault, self.name, _CNF, "^datadir")
         if is_external(cloud, self.name):
             yield from external.obstacles(cloud, vault)
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
         if is_external(cloud, self.name):
             return
+        if disk := disk_of(cloud, self.name):
+            yield standalone.certificate(disk)
+            return
         # 127.0.0.1: clients connect through their local proxy.
-        yield Certificate(f"galera-{host.name}", (host.management, host.name, "127.0.0.1"), _PEM, _REPLICATION_PORT)
+        yield Certificate(f"galera-{host.name}", (host.management, host.name, "127.0.0.1"), _PEM, REPLICATION_PORT)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         if is_external(cloud, self.name):
             return external.HEALTH
+        if disk_of(cloud, self.name):
+            return standalone.HEALTH
         return Http(awaits="the Galera member to be synced", url=f"http://{host.management}:{HEALTH_PORT}/synced")
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         if is_external(cloud, self.name):
             return None
+        if disk := disk_of(cloud, self.name):
+            return drbd.with_facts(disk, standalone.FACTS)
         return Command(awaits="Galera's status", argv=("python3", "-IS", "-"), stdin=on_host("galera_facts.py"))
 
     def trial(self, cloud: Cloud, host: Host) -> Trial:
@@ -166,6 +215,9 @@ class Galera(Service):
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         if is_external(cloud, self.name):
             yield from external.steps(cloud, vault)
+            return
+        if disk := disk_of(cloud, self.name):
+            yield from group.steps(disk, vault)
             return
         for user in vault.generations("database").valid(_PROBE):
             password = _probe_password(vault, user)
@@ -203,6 +255,9 @@ class Galera(Service):
                 remedy = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {default}"'
                 text = f"the database on {host} rejects clients: {option}: {remedy}"
                 yield Remark(text, trouble=True, code="GALERA-REJECTS-CLIENTS")
+        if disk := disk_of(cloud, self.name):
+            yield from drbd.remarks(disk, members)
+            return
         down = [host for host, member in members.items() if not member]
         if 0 < 2 * len(down) < len(members) and not any(each.get("status") == "Primary" for each in members.values()):
             yield Remark(
@@ -256,22 +311,24 @@ def _probe_password(vault: Vault, user: str) -> str:
 
 
 def _provider_options(timers: Timers, options: GaleraOptions, authority: str) -> str:
-    return ";".join(
-        [
-            f"socket.ssl_ca={authority}",
-            f"socket.ssl_cert={_PEM}",
-            f"socket.ssl_key={_PEM}",
-            f"gcache.size={options.gcache_megabytes}M",
-            "gcache.recover=yes",
-            "evs.keepalive_period=PT0.5S",
-            "evs.inactive_check_period=PT0.5S",
-            f"evs.suspect_timeout=PT{timers.evs_suspect:g}S",
-            f"evs.inactive_timeout=PT{timers.evs_inactive:g}S",
-            f"evs.install_timeout=PT{timers.evs_inactive:g}S",
-            f"gmcast.peer_timeout=PT{timers.evs_suspect:g}S",
-            "pc.recovery=TRUE",
-        ]
-    )
+    gcache = [f"gcache.size={options.gcache_megabytes}M", "gcache.recover=yes"]
+    return ";".join([*group_options(timers, authority, _PEM, gcache), "pc.recovery=TRUE"])
+
+
+def group_options(timers: Timers, authority: str, pem: str, more: Iterable[str] = ()) -> list[str]:
+    """The provider options that members and the arbitrator share. Reordering them would restart every member."""
+    return [
+        f"socket.ssl_ca={authority}",
+        f"socket.ssl_cert={pem}",
+        f"socket.ssl_key={pem}",
+        *more,
+        "evs.keepalive_period=PT0.5S",
+        "evs.inactive_check_period=PT0.5S",
+        f"evs.suspect_timeout=PT{timers.evs_suspect:g}S",
+        f"evs.inactive_timeout=PT{timers.evs_inactive:g}S",
+        f"evs.install_timeout=PT{timers.evs_inactive:g}S",
+        f"gmcast.peer_timeout=PT{timers.evs_suspect:g}S",
+    ]
 
 
 _RELOAD = "SET GLOBAL wsrep_provider_socket_ssl_reload = ON; FLUSH LOCAL SSL"

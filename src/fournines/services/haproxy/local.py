@@ -93,7 +93,9 @@ def proxied(cloud: Cloud) -> tuple[tuple[Placement, Proxy], ...]:
     return tuple(
         (cloud.services[name], service.proxy)
         for name, service in catalogue().items()
-        if service.proxy and name in cloud.services and cloud.services[name].strategy.reach == "proxy"
+        if service.proxy
+        and name in cloud.services
+        and (cloud.services[name].strategy.reach == "proxy" or cloud.services[name].strategy.disk)
     )
 
 

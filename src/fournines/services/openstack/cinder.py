@@ -3,7 +3,8 @@
 Every controller runs the API and a scheduler, and cinder-volume if there is Ceph or a backend in the cloud file.
 With active-active, all cinder-volume daemons form one cluster and take their locks in etcd. With active-backup, for
 drivers that do not support clustering, Pacemaker runs a single one. A volume belongs either to the cluster or to that
-single daemon, so the strategy cannot change once there are volumes.
+single daemon, so the strategy cannot change once there are volumes. With `moves: all` the other daemons run beside it,
+and lock files replace etcd.
 
 Backups go to another pool of the same Ceph cluster: they survive the loss of a volume, not of the cluster.
 """
@@ -12,15 +13,15 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Mapping
+from typing import Literal
 
 from pydantic import Field, PositiveInt, field_validator
 
-from fournines.model.cloud import Cloud, Endpoint, Host
+from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Strategy
 from fournines.model.names import ENCRYPTED_TYPE
 from fournines.model.offers import Complaint
 from fournines.model.resources import Resource, User
 from fournines.model.steps import Command, Obstacle, Step
-from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Upgrade
 from fournines.services.ceph import cluster as ceph
@@ -41,6 +42,7 @@ from fournines.services.openstack.common.base import (
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.nova import guest_keys
+from fournines.services.pacemaker import managed
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
@@ -48,6 +50,7 @@ from fournines.state import Vault
 _CONF = "/etc/cinder/cinder.conf"
 _CONVERSION = "/var/lib/cinder/conversion"
 """Where Cinder converts an image to raw before it writes the image to a volume."""
+_LOCK_FILES = "file:///run/lock/cinder"
 _CACHE_OWNER = "cinder-image-cache"
 
 
@@ -56,6 +59,9 @@ class CinderOptions(Options):
     """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 16
     """Threads of each API process. Enough that some stay free while others wait for an unresponsive scheduler."""
+    moves: Literal["volume", "all"] = "volume"
+    """For the strategy active-backup: only cinder-volume, or all daemons together. Then Cinder needs no etcd, which two
+    controllers cannot keep available."""
     backends: Mapping[str, Mapping[str, str]] = Field(default_factory=dict[str, Mapping[str, str]])
     """Backend name -> its options in cinder.conf, including `volume_driver`. For an RBD backend in the cloud's own
     Ceph, the pool (`rbd_pool`), the Ceph user (`rbd_user`) and the libvirt secret are created."""
@@ -75,7 +81,6 @@ class Cinder(OpenStack):
     needs = (*NEEDS, BUS, *etcd.NEEDS, *ceph.NEEDS, barbican.NEEDED)
     endpoints = (Endpoint("cinder", 8776, "/v3", "volumev3", also=(("block-storage", "/v3"),)),)
     oslo = ("cinder", "oslo.privsep", barbican.CLIENT_OSLO, *DAEMONS)
-    strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     moved = ("cinder-volume.service",)
     packages = (
         *("cinder-api", "cinder-backup", "cinder-scheduler", "cinder-volume"),
@@ -102,9 +107,21 @@ class Cinder(OpenStack):
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         return cinder_backends.packages(cloud)
 
+    def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
+        together = strategy.moves and options["moves"] == "all"
+        return (need for need in self.needs if not together or need.target != "etcd")
+
+    def supervised(self, cloud: Cloud) -> bool:
+        only_volume = cloud.services[self.name].strategy.moves and self._options(cloud).moves == "volume"
+        return not only_volume and cloud.services[self.name].strategy.supervisor == "pacemaker"
+
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        if self._options(cloud).moves == "all" and not cloud.services[self.name].strategy.moves:
+            yield Complaint(
+                ("services", self.name, "moves"), "services.cinder.moves: requires `strategy: active-backup`"
+            )
         taken = {ceph.pool_name(cloud, pool.name) for pool in ceph_pools.STANDARD if pool.name not in _DEFAULT_POOLS}
-        return cinder_backends.complaints(cloud, taken)
+        yield from cinder_backends.complaints(cloud, taken)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         stale = stale_heartbeats.query(*self.heartbeat, cloud.timers.service_down)
@@ -166,7 +183,7 @@ class Cinder(OpenStack):
             yield cinder_types.step(cloud, vault)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
-        clustered = cloud.services[self.name].strategy == ACTIVE_ACTIVE
+        clustered = not cloud.services[self.name].strategy.moves
         others = f"cluster_name IS NULL AND host LIKE '{cloud.name}@%'" if clustered else "cluster_name IS NOT NULL"
         yield from database.obstacles(
             cloud,
@@ -185,7 +202,7 @@ class Cinder(OpenStack):
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         backends = self._backends(cloud)
-        clustered = cloud.services[self.name].strategy == ACTIVE_ACTIVE
+        clustered = not cloud.services[self.name].strategy.moves
         # Clustered daemons share their volumes. A single daemon keeps one host name wherever it runs.
         cluster: oslo.Options = {"cluster": cloud.name} if clustered else {}
         backend_host: oslo.Options = {} if clustered else {"backend_host": cloud.name}
@@ -199,7 +216,7 @@ class Cinder(OpenStack):
                 "DEFAULT": {
                     "use_stderr": True,
                     "my_ip": host.management,
-                    "host": host.name,
+                    "host": managed.host_name(cloud, self.name, host),
                     **cluster,
                     "transport_url": oslo.transport_url(cloud, vault, self.name),
                     "enabled_backends": list(backends),
@@ -223,7 +240,9 @@ class Cinder(OpenStack):
                 "service_user": {"send_service_user_token": True, **oslo.login(cloud, vault, self.name)},
                 "nova": {"interface": "internal", **oslo.client(cloud, vault, self.name)},
                 **barbican.client_sections(cloud, vault, self.name),
-                "coordination": {"backend_url": etcd.tooz_url(cloud)},
+                "coordination": {
+                    "backend_url": _LOCK_FILES if managed.moves(cloud, self.name) else etcd.tooz_url(cloud)
+                },
                 "oslo_concurrency": {"lock_path": "/run/lock/cinder"},
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
                 **oslo.messaging(cloud),

@@ -14,13 +14,14 @@ from typing import Any
 from pydantic import Field, PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.ports import Serving
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http, Step
-from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Service, Upgrade, catalogue
 from fournines.services.openstack import keystone_identity as identity
-from fournines.services.openstack.common import admin_steps, database
+from fournines.services.openstack.common import admin_steps, database, serving
 from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED, account
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
@@ -83,7 +84,7 @@ class Keystone(Service):
     """Facts: see `digests.facts`."""
 
     name = "keystone"
-    strategies = (ACTIVE_ACTIVE,)
+    strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     needs = (
         *NEEDS,
         Needs("haproxy", "any"),
@@ -189,6 +190,9 @@ class Keystone(Service):
     def processes(self, cloud: Cloud) -> Iterable[tuple[int, int]]:
         options = KeystoneOptions.model_validate(cloud.services[self.name].options)
         yield options.processes or sizes(cloud).workers, _threads(cloud, options)
+
+    def serving(self, cloud: Cloud) -> Iterable[Serving]:
+        yield serving.api(cloud, self.name, "keystone", PORT, "/v3")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Http(awaits="Keystone to respond", url=f"http://{host.management}:{PORT}/v3", timeout=5)

@@ -11,8 +11,10 @@ from collections.abc import Iterable, Mapping
 from xml.etree.ElementTree import Element, SubElement
 
 from fournines.model.cloud import Cloud, Host
+from fournines.model.managed import Managed, Primitive
 from fournines.model.networks import PublicVip
-from fournines.services.pacemaker import ipmi
+from fournines.services import catalogue
+from fournines.services.pacemaker import ipmi, managed
 
 PROPERTY_SET = "fournines"
 VIP_AGENT = "/usr/lib/ocf/resource.d/fournines/vip"
@@ -60,12 +62,63 @@ def _vip(resources: Element, cloud: Cloud, name: str, parameters: Mapping[str, s
     # Move after one failure, because any other HAProxy is as good. Require quorum but not fencing: a duplicate VIP is
     # harmless, since the last gratuitous ARP wins, and a BMC may have died with its host.
     meta = {"migration-threshold": "1", "requires": "quorum", **meta}
-    _nvpairs(SubElement(vip, "meta_attributes", id=f"{name}-meta"), f"{name}-meta", meta)
+    _meta(vip, name, meta)
     operations = SubElement(vip, "operations")
     # The agent reports a failure by itself after `monitor_patience`. The timeout only catches a hung agent.
     _operation(operations, name, "monitor", f"{timers.monitor_interval:g}s", f"{timers.monitor_patience + 8}s")
     _operation(operations, name, "start", "0s", "30s")
     _operation(operations, name, "stop", "0s", "20s")
+
+
+def _member(parent: Element, member: Primitive) -> None:
+    name, (standard, provider, kind) = member.name, member.agent.split(":")
+    primitive = _primitive(parent, name, {"class": standard, "provider": provider, "type": kind}, member.parameters)
+    _meta(primitive, name, member.meta)
+    operations = SubElement(primitive, "operations")
+    for each in member.operations:
+        key = "-".join(str(word).lower() for word in (name, each.name, each.role, each.depth) if word)
+        times = {"interval": f"{each.interval_s:g}s", "timeout": f"{each.timeout_s:g}s"}
+        role = {"role": each.role} if each.role else {}
+        operation = SubElement(operations, "op", {"id": key, "name": each.name, **times, **role})
+        if each.depth:
+            level = {"OCF_CHECK_LEVEL": str(each.depth)}
+            _nvpairs(SubElement(operation, "instance_attributes", id=f"{key}-params"), f"{key}-params", level)
+
+
+def _meta(parent: Element, name: str, values: Mapping[str, str]) -> None:
+    if values:
+        _nvpairs(SubElement(parent, "meta_attributes", id=f"{name}-meta"), f"{name}-meta", values)
+
+
+def _managed(resources: Element, constraints: Element, service: str, each: Managed) -> None:
+    name = each.name
+    parent = resources if each.kind == "primitive" else SubElement(resources, each.kind, id=name)
+    _meta(parent, name, each.meta)
+    for member in each.members:
+        _member(parent, member)
+    # Without probes, Pacemaker leaves alone the daemons that systemd still runs on a host that is not admitted yet.
+    admitted = SubElement(
+        constraints, "rsc_location", {"id": f"{name}-deployed", "rsc": name, "resource-discovery": "never"}
+    )
+    rule = SubElement(admitted, "rule", id=f"{name}-deployed-rule", score="-INFINITY")
+    SubElement(
+        rule, "expression", id=f"{name}-deployed-is", attribute=managed.attribute(service), operation="not_defined"
+    )
+    for first in each.after:
+        SubElement(constraints, "rsc_order", id=f"{name}-after-{first}", first=first, then=name, kind="Optional")
+    if each.promoted:
+        where = {"with-rsc": each.promoted, "with-rsc-role": "Promoted", "score": "INFINITY"}
+        SubElement(constraints, "rsc_colocation", {"id": f"{name}-with-promoted", "rsc": name, **where})
+        when = {"first": each.promoted, "first-action": "promote", "then": name, "then-action": "start"}
+        SubElement(constraints, "rsc_order", {"id": f"{name}-after-promotion", **when})
+    if each.beside:
+        beside = {"id": f"{name}-with-{each.beside}", "rsc": name, "with-rsc": each.beside, "score": "INFINITY"}
+        SubElement(constraints, "rsc_colocation", beside)
+    elif each.kind != "clone":
+        _avoid_unfit(constraints, name)
+        # One host is active at first. The score is below the stickiness, so nothing follows the VIP later.
+        beside = {"id": f"{name}-with-vip", "rsc": name, "with-rsc": "vip", "score": "10"}
+        SubElement(constraints, "rsc_colocation", beside)
 
 
 def _public_parameters(cloud: Cloud, vip: PublicVip) -> dict[str, str]:
@@ -90,7 +143,8 @@ def properties(cloud: Cloud, fenced: int, fence_action: str) -> dict[str, str]:
         # An unseen node is still booting, or dead. After a blackout, startup fencing powers off the slowest host, or
         # blocks active/backup units on a BMC without power. The cost: a controller that hangs while all others lose
         # power may run such a unit a second time, from when it resumes until it rejoins seconds later.
-        "startup-fencing": "false",
+        # A disk must never be mounted twice, so with one an unseen node is fenced.
+        "startup-fencing": "true" if any(each.strategy.disk for each in cloud.services.values()) else "false",
         "stonith-timeout": f"{cloud.timers.fence_timeout:g}s",
         "no-quorum-policy": "stop",
         # How long a starting node listens for a DC before it calls an election.
@@ -101,6 +155,8 @@ def properties(cloud: Cloud, fenced: int, fence_action: str) -> dict[str, str]:
         # Pacemaker sleeps 1 s if it starts a transition while CIB updates are pending. With a delay of 100 ms that
         # happened in one of three host failures; with 200 ms it was not observed.
         "transition-delay": "200ms",
+        # Both halves of a split pair have quorum, and would fence each other. The one with more priority shoots first.
+        "priority-fencing-delay": f"{cloud.timers.fence_delay}s",
     }
 
 
@@ -127,7 +183,8 @@ def configuration(
     constraints = SubElement(root, "constraints")
 
     internal = {"ip": cloud.vip, "cidr_netmask": str(cloud.networks["management"].cidr.prefixlen)}
-    _vip(resources, cloud, "vip", internal, {})
+    # Equal sums of priorities would delay neither host, so every other priority is even.
+    _vip(resources, cloud, "vip", internal, {"priority": "1"} if cloud.timers.fence_delay else {})
     _avoid_unfit(constraints, "vip")
     _avoid_dc(constraints, "vip")
 
@@ -148,6 +205,10 @@ def configuration(
         _operation(operations, unit, "start", "0s", "300s")
         _operation(operations, unit, "stop", "0s", "60s")
         _avoid_unfit(constraints, unit)
+
+    for service in sorted(cloud.services):
+        for each in managed.resources(cloud, catalogue()[service]):
+            _managed(resources, constraints, service, each)
 
     fenced = [(host, host.bmc) for host in (*hosts, *others) if host.bmc and hosts != (host,)]
     # Each monitor costs 0.3 CPU seconds: once a minute for a hundred hosts would be half a core.

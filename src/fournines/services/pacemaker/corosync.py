@@ -11,7 +11,7 @@ therefore retransmitted sooner and pings sent twice as often; the failure timeou
 from __future__ import annotations
 
 import base64
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Spread
 from fournines.model.columns import Letter
@@ -20,7 +20,8 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
-from fournines.services import Remark, Said, Service, VoterOptions
+from fournines.services import Certificate, Remark, Said, Service, VoterOptions
+from fournines.services.pacemaker import tie_breaker
 from fournines.services.render import template
 from fournines.state import Vault
 
@@ -42,12 +43,26 @@ class Corosync(Service):
     packages = ("corosync",)
     ports = (Port(5405, "udp", "links"),)
     options = VoterOptions
-    log_units = ("corosync.service",)
+    log_units = ("corosync.service", f"{tie_breaker.QDEVICE}.service")
+    helpers = log_units[1:]
     leaves = ()
     primary = "vip"
 
     def fault_class(self, unit: str) -> Letter:
         return "D"
+
+    def units(self, cloud: Cloud) -> tuple[str, ...]:
+        return self.log_units if cloud.services[self.name].tie_breaker else self.log_units[:1]
+
+    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
+        return (tie_breaker.QDEVICE, "openssl") if cloud.services[self.name].tie_breaker else ()
+
+    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        return [tie_breaker.client_certificate(cloud)] if cloud.services[self.name].tie_breaker else []
+
+    def without(self, lost: Collection[str]) -> Command:
+        """After a blackout, one of two members waits for the other (`two_node` implies `wait_for_all`)."""
+        return Command(awaits="", argv=("corosync-cmapctl", "-s", "quorum.cancel_wait_for_all", "u8", "1"))
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield File(path=_CONF, content=_configuration(cloud, vault))
@@ -65,6 +80,8 @@ class Corosync(Service):
         # fenced. Not in `reads`: the ordering only matters at the next boot, so it needs no restart.
         yield File(path=_ORDER, content="[Unit]\nAfter=haproxy.service\n")
         yield Unit(name="corosync.service", reads=(_KEY, _DROP_IN), reload_reads=(_CONF,))
+        if cloud.services[self.name].tie_breaker:
+            yield from tie_breaker.client_resources(cloud, vault)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Reloads before any new member starts, so that the others know it. Runs on every member: some may be down."""
@@ -135,6 +152,7 @@ def _configuration(cloud: Cloud, vault: Vault) -> str:
         # Node ids never change when hosts are added or removed. Existing clouds use the host's index in the file.
         ids={host.name: vault.number("corosync", host.name, first=host.index) for host in hosts},
         links=knet_networks(cloud, hosts),
+        tie_breaker=cloud.services["corosync"].tie_breaker,
     )
 
 

@@ -1,6 +1,6 @@
 """Pacemaker: keeps the VIP on a host with a healthy HAProxy, fences hosts by BMC, and runs active/backup units.
 
-It deliberately does not manage the database or the broker. Both replicate and recover by themselves, and a second
+It deliberately does not manage Galera or a RabbitMQ cluster. Both replicate and recover by themselves, and a second
 supervisor over them tends to cause outages rather than fix them.
 """
 
@@ -14,15 +14,17 @@ from xml.etree.ElementTree import Element
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Bmc, Cloud, Host, Needs
+from fournines.model.offers import Complaint
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Step
-from fournines.model.strategies import QUORUM
+from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP, QUORUM
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Service, Trial, catalogue
-from fournines.services.pacemaker import cib, ipmi
+from fournines.services.pacemaker import cib, ipmi, managed
 from fournines.state import Vault
 
 _DROP_IN = "/etc/systemd/system/pacemaker.service.d/fournines.conf"
+_ORDER = "/etc/systemd/system/pacemaker.service.d/order.conf"
 _CIB_PROGRAM = "/usr/local/lib/fournines/cib.py"
 _FENCE_AGENT = f"/usr/sbin/{cib.FENCE_AGENT}"
 _FENCE_CHECKED = "/usr/local/lib/fournines/fence_checked.py"
@@ -46,12 +48,14 @@ class PacemakerOptions(Options):
     fence_action: Literal["off", "reboot"] | None = None
     """What fencing does to a controller. Default: off in a lab, reboot on real hosts, so that it returns by itself. A
     fenced compute host always stays off until `nines power on HOST` or `nines up`."""
+    supervises: tuple[str, ...] = ()
+    """Active-active OpenStack services whose daemons Pacemaker runs as clones, with a deep monitor."""
 
 
 class Pacemaker(Service):
     """Facts: vip (this host holds it), public_vips (those that it holds), quorate, dc; online, unclean, standby (lists
     of hosts; standby is null if unknown); unfenced (hosts whose fence device is not running); idle (cluster options
-    that disable recovery)."""
+    that disable recovery); runs (the resources on this host)."""
 
     name = "pacemaker"
     strategies = (QUORUM,)
@@ -65,6 +69,15 @@ class Pacemaker(Service):
 
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         return ipmi.packages(cloud)
+
+    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        known = [name for name in cloud.services if {ACTIVE_ACTIVE, ACTIVE_BACKUP} <= {*catalogue()[name].strategies}]
+        for name in PacemakerOptions.model_validate(cloud.services[self.name].options).supervises:
+            if name not in known:
+                text = (
+                    f"services.pacemaker.supervises: cannot supervise {name!r}; choose from {', '.join(sorted(known))}"
+                )
+                yield Complaint(("services", self.name, "supervises"), text)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         hosts = cloud.services[self.name].hosts
@@ -82,6 +95,9 @@ class Pacemaker(Service):
         yield File(path=_CIB_PROGRAM, content=on_host("cib.py"))
         yield Directory(path="/etc/systemd/system/pacemaker.service.d")
         yield File(path=_DROP_IN, content=_drop_in(cloud))
+        # At a shutdown Pacemaker stops its daemons before systemd does. That needs no restart, so it is not in `reads`.
+        if units := [unit for name in cloud.services for unit in managed.daemons(cloud, catalogue()[name])]:
+            yield File(path=_ORDER, content="[Unit]\n" + "".join(f"After={unit}.service\n" for unit in sorted(units)))
         yield File(path=_FENCE_CHECKED, content=on_host("fence_checked.py"))
         yield File(path=_FENCE_AGENT, content=on_host("fence_bmc.sh"), mode=0o755)
         yield from ipmi.resources(cloud)
@@ -207,15 +223,19 @@ def standby(on: bool) -> Command:
     change = "--update on" if on else "--delete"
     return Command(
         awaits="Pacemaker to finish moving resources",
-        argv=("sh", "-ec", f"{_STANDBY} {change}; crm_resource --wait --timeout 60s"),
-        timeout=90,
+        argv=("sh", "-ec", f"{_STANDBY} {change}; crm_resource --wait --timeout 300s"),
+        timeout=330,
     )
 
 
 def _managed_units(cloud: Cloud) -> tuple[str, ...]:
-    """The units of all services whose strategy is supervised by Pacemaker."""
-    supervised = [name for name, placement in cloud.services.items() if placement.strategy.supervisor == "pacemaker"]
-    return tuple(unit for name in sorted(supervised) for unit in catalogue()[name].moved)
+    return tuple(unit for name in sorted(cloud.services) for unit in moved_units(cloud, name))
+
+
+def moved_units(cloud: Cloud, name: str) -> tuple[str, ...]:
+    """The service's units that Pacemaker runs with its class `systemd`."""
+    service = catalogue()[name]
+    return service.moved if cloud.services[name].strategy.moves and not service.supervised(cloud) else ()
 
 
 def _drop_in(cloud: Cloud) -> str:

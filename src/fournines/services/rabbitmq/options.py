@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from typing import Annotated, Literal
+from typing import Annotated
 
 from pydantic import AfterValidator, PositiveInt
 
 from fournines.model.spec import fields
-from fournines.services import Options
 from fournines.services.external import Server
+from fournines.services.failover.options import DiskOptions
 
 
 def _vhost(name: str) -> str:
@@ -19,15 +19,15 @@ def _vhost(name: str) -> str:
     return name
 
 
-class RabbitmqOptions(Options):
+class RabbitmqOptions(DiskOptions):
     memory_megabytes: PositiveInt | None = None
     """The memory high watermark: above it on any broker, all brokers block publishers. Default: an eighth of the
     controllers' memory, 1024 to 8192; 512 in a lab."""
     disk_free_megabytes: PositiveInt | None = None
     """The free disk space limit: below it on any broker, all brokers block publishers. Default: `memory_megabytes`;
     200 in a lab."""
-    disk: Literal["drbd", "shared"] = "drbd"
-    """For the strategy active-backup: a disk replicated by DRBD, or shared storage."""
+    address: Server | None = None
+    """For the strategy active-backup: a free address of the management network, which moves with the broker."""
     schedulers: PositiveInt | None = None
     """Erlang schedulers: about one per core that the broker may use. Default: half the cores, up to 16; 1 in a lab."""
     addresses: Annotated[tuple[Server, ...], AfterValidator(fields.unique)] = ()

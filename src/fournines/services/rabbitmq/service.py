@@ -1,4 +1,7 @@
-"""RabbitMQ 4: a self-healing cluster with quorum queues. Clients connect to the members directly, never to the VIP."""
+"""RabbitMQ 4: a self-healing cluster with quorum queues. Clients connect to the members directly, never to the VIP.
+
+With `strategy: active-backup` there is one broker, which fails over with its disk and its address.
+"""
 
 from __future__ import annotations
 
@@ -8,20 +11,25 @@ import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
-from fournines.model.cloud import Cloud, Failover, Host, Spread
+from fournines.model.cloud import Cloud, Failover, Host, Needs, Spread, Strategy
 from fournines.model.columns import Letter
+from fournines.model.managed import Managed
 from fournines.model.offers import Complaint
-from fournines.model.ports import Port
+from fournines.model.ports import Port, Serving
+from fournines.model.profile import Profile
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Obstacle, Spared, Step
 from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
 from fournines.services import Certificate, Remark, Said, Service, Trial, catalogue
 from fournines.services.external import is_external, stray_options, switch_obstacles
+from fournines.services.failover import drbd, group
+from fournines.services.failover import options as disk_options
+from fournines.services.failover.disk import disk_of
 from fournines.services.galera import service as galera
-from fournines.services.rabbitmq import external
+from fournines.services.rabbitmq import external, node
 from fournines.services.rabbitmq.options import RabbitmqOptions
-from fournines.services.render import QUORUM_PRIORITY, template, unit
+from fournines.services.render import template
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -29,16 +37,13 @@ from fournines.state import Vault
 PORT = 5671
 """TLS; there is no plain listener."""
 _PROBE = "nines"
+_DAEMON = "rabbitmq-server"
 _CONF = "/etc/rabbitmq/rabbitmq.conf"
-_DEFINITIONS = "/etc/rabbitmq/definitions.json"
 _ADVANCED = "/etc/rabbitmq/advanced.config"
 _ENV = "/etc/rabbitmq/rabbitmq-env.conf"
 _PLUGINS = "/etc/rabbitmq/enabled_plugins"
 _COOKIE = "/var/lib/rabbitmq/.erlang.cookie"
-_PEM = "/etc/rabbitmq/tls/member.pem"
-_DISTRIBUTION = "/etc/rabbitmq/distribution.config"
 _EPMD = "/etc/systemd/system/epmd.socket.d/fournines.conf"
-_BROKER = "/usr/local/lib/fournines/rabbitmq_broker.py"
 _CHECK = "/etc/fournines/rabbitmq-check.json"
 _CHECK_PROGRAM = "/usr/local/lib/fournines/rabbitmq_check.py"
 _UNIT = "/etc/systemd/system/rabbitmq-server.service"
@@ -58,8 +63,7 @@ class Rabbitmq(Service):
     """Facts: running, partitions (lists of hosts); alarms (of all brokers: list of [host, `memory` or `disk`])."""
 
     name = "rabbitmq"
-    strategies = (QUORUM, EXTERNAL)
-    designs = (SHARED_DISK,)
+    strategies = (QUORUM, EXTERNAL, SHARED_DISK)
     external_options = ("addresses", "user", "password_file")
     failover = Failover("bus_failover", of="each")
     packages = ("rabbitmq-server", "python3-pika")
@@ -75,31 +79,51 @@ class Rabbitmq(Service):
         """Each queue has its leader on one broker. An operation passes about three queues: call, reply, next cast."""
         return replace(super().spread(cloud), copies=3)
 
+    def lacks(self, strategy: Strategy, options: Mapping[str, object], profile: Profile) -> Iterable[str]:
+        return (*super().lacks(strategy, options, profile), *disk_options.lacks(strategy, options, profile))
+
+    def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
+        return group.NEEDS if strategy.disk else self.needs
+
+    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
+        return group.packages(disk_of(cloud, self.name))
+
+    def listens(self, cloud: Cloud) -> Iterable[Port]:
+        return group.ports(disk, self.ports[0]) if (disk := disk_of(cloud, self.name)) else self.ports
+
+    def serving(self, cloud: Cloud) -> Iterable[Serving]:
+        return [Serving(_DAEMON, server=f"amqp://{disk.address}:{PORT}")] if (disk := disk_of(cloud, self.name)) else []
+
+    def managed(self, cloud: Cloud) -> Iterable[Managed]:
+        return group.managed(cloud, disk, _DAEMON) if (disk := disk_of(cloud, self.name)) else ()
+
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        placement = cloud.services[self.name]
+        placement, disk = cloud.services[self.name], disk_of(cloud, self.name)
+        address, members = (disk.address, []) if disk else (host.management, [each.name for each in placement.hosts])
+        yield from group.resources(disk, vault) if disk else ()
         options, (user, password) = settings(cloud), login(vault, _PROBE)
         yield File(
             path=_CONF,
             content=template(
                 "rabbitmq.conf.j2",
                 cloud=cloud,
-                host=host,
-                hosts=placement.hosts,
+                address=address,
+                nodes=members or [node.MOVING],
                 options=options,
-                definitions=_DEFINITIONS,
+                definitions=node.DEFINITIONS,
                 port=PORT,
                 reconciliation_ms=RECONCILIATION_INTERVAL_S * 1000,
                 authority=authority_file(cloud),
-                pem=_PEM,
+                pem=node.PEM,
             ),
         )
-        yield File(path=_DEFINITIONS, content=_definitions(cloud, vault), group="rabbitmq", mode=0o640, secret=True)
+        yield File(path=node.DEFINITIONS, content=_definitions(cloud, vault), group="rabbitmq", mode=0o640, secret=True)
         yield Directory(path="/etc/rabbitmq/tls", owner="rabbitmq", group="rabbitmq", mode=0o700)
         for certificate in self.certificates(cloud, host):
             yield pem_file(vault, certificate, owner="rabbitmq")
-        yield File(path=_DISTRIBUTION, content=_distribution(authority_file(cloud)))
-        yield File(path=_ADVANCED, content=_advanced(cloud))
-        yield File(path=_ENV, content=_environment(host, options))
+        yield File(path=node.DISTRIBUTION, content=node.distribution(authority_file(cloud)))
+        yield File(path=_ADVANCED, content=node.advanced(cloud))
+        yield File(path=_ENV, content=node.environment(host, options, disk))
         yield File(path=_PLUGINS, content="[].\n")
         yield File(
             path=_COOKIE,
@@ -116,8 +140,8 @@ class Rabbitmq(Service):
             content=json.dumps(
                 {
                     "name": host.name,
-                    "members": [other.name for other in placement.hosts],
-                    "host": host.management,
+                    "members": members,
+                    "host": address,
                     "port": PORT,
                     "user": user,
                     "password": password,
@@ -128,16 +152,16 @@ class Rabbitmq(Service):
             secret=True,
         )
         yield File(path=_CHECK_PROGRAM, content=on_host("rabbitmq_check.py"))
-        yield File(path=_BROKER, content=on_host("rabbitmq_broker.py"))
-        yield File(path=_UNIT, content=_unit(host, placement.hosts))
+        yield File(path=node.BROKER, content=on_host("rabbitmq_broker.py"))
+        yield File(path=_UNIT, content=node.broker_unit(host, placement.hosts, disk))
         yield Directory(path="/etc/systemd/system/epmd.socket.d")
-        yield File(path=_EPMD, content=_epmd(host))
+        yield File(path=_EPMD, content=node.epmd(host))
         yield Unit(name="epmd.socket", reads=(_EPMD,))
-        # The broker reloads its certificate for each connection (see `_environment`), but between nodes not the CA.
+        # The broker reloads its certificate for each connection (see `node.environment`), but between nodes not the CA.
         yield Unit(
             name="rabbitmq-server.service",
-            reads=(_CONF, _ADVANCED, _ENV, _PLUGINS, _COOKIE, _DISTRIBUTION, _UNIT, authority_file(cloud)),
-            reload_reads=(_DEFINITIONS,),
+            reads=(_CONF, _ADVANCED, _ENV, _PLUGINS, _COOKIE, node.DISTRIBUTION, _UNIT, authority_file(cloud)),
+            reload_reads=(node.DEFINITIONS,),
         )
 
     def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
@@ -147,7 +171,12 @@ class Rabbitmq(Service):
         return external.resources(cloud)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        return stray_options(cloud, self.name, (*self.external_options, "port", "ca_file"))
+        placement = cloud.services[self.name]
+        if placement.options["address"] and not placement.strategy.disk:
+            text = "services.rabbitmq.address: requires `strategy: active-backup`; an external cluster has `addresses`"
+            yield Complaint(("services", self.name, "address"), text)
+        yield from stray_options(cloud, self.name, (*self.external_options, "port", "ca_file"))
+        yield from disk_options.complaints(cloud, self.name)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Forgets removed brokers: until then queues keep their replicas there, and get none on the replacement. Runs
@@ -157,7 +186,9 @@ class Rabbitmq(Service):
         hosts = cloud.services[self.name].hosts
         names = ("nines", *(host.name for host in hosts))
         forget = f'for name in $({_REMOVED_NODES}); do rabbitmqctl forget_cluster_node "$name"; done'
-        for host in hosts:
+        disk = disk_of(cloud, self.name)
+        yield from group.steps(disk, vault) if disk else ()
+        for host in () if disk else hosts:
             yield Step(
                 name=f"remove undeclared RabbitMQ nodes on {host.name}",
                 host=host.name,
@@ -170,11 +201,12 @@ class Rabbitmq(Service):
             )
         # Only in this phase, because the check starts an Erlang VM.
         if hosts and vault.rotation().phase == "retire" and "rabbitmq" in vault.rotation().kinds:
-            yield _delete_retired(cloud, vault)
+            yield from (_delete_retired(cloud, vault, host) for host in (hosts if disk else hosts[:1]))
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
-        yield from switch_obstacles(cloud, self.name, own=_DEFINITIONS, external=external.CONF)
+        yield from switch_obstacles(cloud, self.name, own=node.DEFINITIONS, external=external.CONF)
+        yield from group.obstacles(cloud, vault, self.name, _CONF, "rabbit@localhost$")
         if is_external(cloud, self.name):
             yield from external.obstacles(cloud)
         if not cloud.profile.operator_hosts:
@@ -191,8 +223,10 @@ class Rabbitmq(Service):
             )
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
-        if not is_external(cloud, self.name):
-            yield Certificate(f"rabbitmq-{host.name}", (host.management, host.name), _PEM, PORT)
+        if disk := disk_of(cloud, self.name):
+            yield Certificate("rabbitmq", (disk.address, node.MOVING), node.PEM, PORT)
+        elif not is_external(cloud, self.name):
+            yield Certificate(f"rabbitmq-{host.name}", (host.management, host.name), node.PEM, PORT)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         if is_external(cloud, self.name):
@@ -203,22 +237,22 @@ class Rabbitmq(Service):
             timeout=10,
         )
 
-    def spared(self, cloud: Cloud, host: Host) -> Spared:
+    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
         """Queues get their replica on a new or returning broker some seconds after it starts. With only two of three
         replicas, restarting another broker would stall the queue and all its clients."""
+        if disk_of(cloud, self.name):
+            return None
         brokers = [f"rabbit@{other.name}" for other in cloud.services[self.name].hosts]
-        argv = ("python3", _BROKER, "whole", f"rabbit@{host.name}", *brokers)
+        argv = ("python3", node.BROKER, "whole", f"rabbit@{host.name}", *brokers)
         check = Command(awaits="each queue to have a replica on every broker", argv=argv, timeout=30)
         return Spared(host=host.name, check=check)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         if is_external(cloud, self.name):
             return None
-        return Command(
-            awaits="RabbitMQ's status",
-            argv=("python3", _BROKER, "facts", f"rabbit@{host.name}"),
-            timeout=15,
-        )
+        argv = ("python3", node.BROKER, "facts", f"rabbit@{node.name(cloud, host)}")
+        facts = Command(awaits="RabbitMQ's status", argv=argv, timeout=15)
+        return drbd.with_facts(disk, facts) if (disk := disk_of(cloud, self.name)) else facts
 
     def trial(self, cloud: Cloud, host: Host) -> Trial:
         program = on_host("rabbitmq_trial.py")
@@ -242,7 +276,12 @@ class Rabbitmq(Service):
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
         """Names the broker whose alarm blocks the cluster; the health checks only show that publishing fails."""
-        alarms = {(host, kind) for member in facts[self.name].values() for host, kind in member.get("alarms", ())}
+        alarms = {
+            (reporter if host == node.MOVING else host, kind)
+            for reporter, member in facts[self.name].items()
+            for host, kind in member.get("alarms", ())
+        }
+        yield from drbd.remarks(disk, facts[self.name]) if (disk := disk_of(cloud, self.name)) else ()
         for host, kind in sorted(alarms):
             remedy = "free up disk space there" if kind == "disk" else f"raise services.{self.name}.memory_megabytes"
             text = f"rabbitmq: {kind} alarm on {host}; all brokers block publishers until it clears: {remedy}"
@@ -300,14 +339,16 @@ def _vhosts(cloud: Cloud) -> dict[str, str]:
     return {_PROBE: "/", **{name: name for name in sorted(clients)}}
 
 
-def _delete_retired(cloud: Cloud, vault: Vault) -> Step:
+def _delete_retired(cloud: Cloud, vault: Vault, host: Host) -> Step:
     """Importing definitions deletes no user."""
     names = ("nines", *(user for client in _vhosts(cloud) for user in vault.generations("rabbitmq").invalid(client)))
     listed = 'all=$(rabbitmqctl -s list_users); found=$(echo "$all" | cut -f1 | grep -xF "$(printf "%s\\n" "$@")" || :)'
+    if disk_of(cloud, Rabbitmq.name):
+        listed = f"systemctl is-active --quiet {_DAEMON} || exit 0; {listed}"
     delete = f'{listed}; for user in $found; do rabbitmqctl delete_user "$user"; done'
     return Step(
         name="delete the retired RabbitMQ users",
-        host=cloud.services[Rabbitmq.name].hosts[0].name,
+        host=host.name,
         done=Command(
             awaits="retired users to be deleted", argv=("sh", "-ec", f'{listed}; test -z "$found"', *names), timeout=60
         ),
@@ -347,67 +388,3 @@ def _hash(password: str) -> str:
     password, so that the file is reproducible."""
     salt = hashlib.sha256(b"salt " + password.encode()).digest()[:4]
     return base64.b64encode(salt + hashlib.sha256(salt + password.encode()).digest()).decode()
-
-
-def _advanced(cloud: Cloud) -> str:
-    """Settings that rabbitmq.conf cannot express. A queue leader polls all its replicas at every tick, and brokers send
-    ten heartbeats a second although these are evaluated only every 5 s. With slower ticks, the idle brokers of a lab
-    (225 queues) use 0.6 times the CPU."""
-    terms = [f"{{kernel, [{{net_ticktime, {round(cloud.timers.rabbit_ticktime)}}}]}}"]
-    if cloud.profile.slow_rabbitmq_ticks:
-        terms += ["{rabbit, [{quorum_tick_interval, 20000}]}", "{aten, [{heartbeat_interval, 500}]}"]
-    return f"[{', '.join(terms)}].\n"
-
-
-def _distribution(authority: str) -> str:
-    """Mutual TLS between brokers, with certificates of the cloud's CA."""
-    both = f'{{cacertfile, "{authority}"}}, {{certfile, "{_PEM}"}}, {{keyfile, "{_PEM}"}}, {{verify, verify_peer}}'
-    return f"[{{server, [{both}, {{fail_if_no_peer_cert, true}}]}},\n {{client, [{both}]}}].\n"
-
-
-def _environment(host: Host, options: RabbitmqOptions) -> str:
-    distribution = f"-proto_dist inet_tls -ssl_dist_optfile {_DISTRIBUTION}"
-    interface = host.management.replace(".", ",")
-    busy_wait = "+sbwt none +sbwtdcpu none +sbwtdio none"
-    # Clearing the PEM cache would need a connection that verifies the old certificate, which may have expired.
-    uncached = "-ssl bypass_pem_cache true"
-    return (
-        f"NODENAME=rabbit@{host.name}\n"
-        f'SERVER_ADDITIONAL_ERL_ARGS="+S {options.schedulers}:{options.schedulers} +A 8 {busy_wait} {distribution} '
-        f'{uncached} -kernel inet_dist_use_interface {{{interface}}}"\n'
-        f'CTL_ERL_ARGS="{distribution}"\n'
-    )
-
-
-def _epmd(host: Host) -> str:
-    # Peers connect on the management network, the local broker on the loopback.
-    return f"[Socket]\nListenStream=\nListenStream=127.0.0.1:4369\nListenStream={host.management}:4369\nFreeBind=true\n"
-
-
-def _unit(host: Host, hosts: Iterable[Host]) -> str:
-    others = " ".join(f"rabbit@{other.name}" for other in hosts if other != host)
-    return unit(
-        "RabbitMQ",
-        unit=[("After", "network.target epmd.socket"), ("Wants", "epmd.socket"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("Type", "notify"),
-            ("NotifyAccess", "all"),
-            ("User", "rabbitmq"),
-            ("Group", "rabbitmq"),
-            ("UMask", "0027"),
-            ("WorkingDirectory", "/var/lib/rabbitmq"),
-            ("ExecStartPre", f"/usr/bin/python3 {_BROKER} enter rabbit@{host.name} {others}".rstrip()),
-            ("ExecStart", "/usr/lib/rabbitmq/bin/rabbitmq-server"),
-            ("ExecReload", f"/usr/lib/rabbitmq/bin/rabbitmqctl import_definitions {_DEFINITIONS}"),
-            # After a blackout a broker waits for its peers' Mnesia tables. Callers apply their own timeout.
-            ("TimeoutStartSec", "infinity"),
-            ("TimeoutStopSec", "60"),
-            # The Erlang VM shuts down gracefully on SIGTERM, which saves starting a second VM for rabbitmqctl.
-            ("SuccessExitStatus", "143 69"),
-            QUORUM_PRIORITY,
-            ("Restart", "always"),
-            ("RestartSec", "2"),
-            ("LimitNOFILE", "65536"),
-            ("OOMScoreAdjust", "-500"),
-        ],
-    )

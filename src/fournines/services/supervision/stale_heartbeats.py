@@ -19,10 +19,11 @@ def query(table: str, column: str, down: float) -> str:
     )
 
 
-def ages(table: str, column: str) -> str:
-    """SQL that returns unit, host and heartbeat age in seconds for every daemon."""
+def ages(table: str, column: str, host: str | None = None) -> str:
+    """SQL that returns unit, host and heartbeat age in seconds for every daemon. `host`: report all under this name."""
+    where = f"'{host}'" if host else "SUBSTRING_INDEX(host, '@', 1)"
     return (
-        "SELECT CONCAT(`binary`, '.service'), SUBSTRING_INDEX(host, '@', 1),"
+        f"SELECT CONCAT(`binary`, '.service'), {where},"
         f" TIMESTAMPDIFF(SECOND, {column}, UTC_TIMESTAMP()) FROM {table} WHERE NOT deleted"
     )
 

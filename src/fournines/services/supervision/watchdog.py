@@ -16,6 +16,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Service, catalogue
 from fournines.services.openstack.common.base import OpenStack
+from fournines.services.pacemaker import managed
 from fournines.services.render import timer, unit
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
@@ -43,7 +44,11 @@ class Watchdog(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         watched = {
-            name: {"units": service.log_units, "ages": stale_heartbeats.ages(*service.heartbeat)}
+            # Daemons that move register under the cloud's name, and are this host's if their units run here.
+            name: {
+                "units": service.log_units,
+                "ages": stale_heartbeats.ages(*service.heartbeat, host.name if managed.moves(cloud, name) else None),
+            }
             for name, service in catalogue().items()
             if name in cloud.services and isinstance(service, OpenStack) and any(service.heartbeat)
         }

@@ -10,8 +10,10 @@ import pytest
 
 from fournines.programs import on_host
 
-CURRENT = """<configuration><crm_config/><nodes/><resources><primitive id="vip"/><primitive id="fence-c4"/></resources>
-<constraints><rsc_location id="vip-fit" rsc="vip"/><rsc_location id="fence-c4-elsewhere" rsc="fence-c4"/></constraints>
+DRBD_FENCE = '<rsc_location id="drbd-fence-by-handler-galera" rsc="vip"/>'
+CURRENT = f"""<configuration><crm_config/><nodes/><resources><primitive id="vip"/><primitive id="fence-c4"/></resources>
+<constraints><rsc_location id="vip-fit" rsc="vip"/><rsc_location id="fence-c4-elsewhere" rsc="fence-c4"/>
+{DRBD_FENCE}</constraints>
 </configuration>"""
 WANTED = """<configuration><crm_config/><nodes/><resources><primitive id="vip"/></resources>
 <constraints><rsc_location id="vip-fit" rsc="vip"/></constraints></configuration>"""
@@ -31,9 +33,9 @@ if [ "$1" = --query ]; then cat "$(dirname "$0")/there"; else echo "$*" >>"$(dir
                 "--replace --scope constraints --xml-pipe",
             ],
         ),
-        (CURRENT, []),
+        (CURRENT.replace(DRBD_FENCE, ""), []),
     ],
-    ids=["removed controller", "no difference"],
+    ids=["removed controller", "no difference besides DRBD's constraint"],
 )
 def test_constraints_of_removed_resources_are_deleted_first(tmp_path: Path, wanted: str, done: list[str]) -> None:
     (tmp_path / "there").write_text(CURRENT)

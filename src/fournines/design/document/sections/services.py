@@ -19,7 +19,7 @@ def pattern(service: Service, strategy: Strategy) -> str:
         return "external"
     if strategy.disk:
         return "disk"
-    if strategy.supervisor == "pacemaker":
+    if strategy.moves:
         return "singleton" if strategy.failover and strategy.failover.fenced else "address"
     if strategy.alive != "any":
         return "quorum" if strategy.alive == "majority" else "replicated"
@@ -81,7 +81,9 @@ def _row(cloud: Cloud, placement: Placement) -> Sequence[Text]:
 
 def _details(cloud: Cloud, placement: Placement) -> Iterator[str]:
     service = catalogue()[placement.name]
-    if placement.strategy != service.strategies[0]:
+    if placement.strategy.supervisor == "pacemaker" and not placement.strategy.moves:
+        yield "Pacemaker keeps the daemons running, and restarts one that does not serve."
+    elif placement.strategy != service.strategies[0]:
         if placement.hosts:
             yield f"The cloud file chooses this instead of the default, {service.strategies[0].name}."
     elif placement.name in texts()["detail"]:

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Check, Command, Step
 from fournines.programs import on_host
+from fournines.services import catalogue
 from fournines.services.openstack.common import database
 from fournines.state import Vault
 
@@ -21,8 +22,13 @@ TRUSTEE = "heat"
 
 
 def url(cloud: Cloud, name: str) -> str:
-    """The URL of an API's server on the host that runs the steps."""
+    """The URL of an API's server on the host that runs the steps; the VIP's if Pacemaker decides where it runs."""
     endpoint = cloud.endpoints[name]
+    if any(
+        endpoint in each.endpoints and catalogue()[service].supervised(cloud)
+        for service, each in cloud.services.items()
+    ):
+        return cloud.url(name)
     return f"http://{database.hosts(cloud)[0].management}:{endpoint.port}{endpoint.path}"
 
 

@@ -12,13 +12,14 @@ from typing import ClassVar
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
+from fournines.model.ports import Serving
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
 from fournines.model.steps import Check, Http, Step
-from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Service
 from fournines.services.ceph import cluster as ceph
-from fournines.services.openstack.common import database, oslo
+from fournines.services.openstack.common import database, oslo, serving
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
@@ -69,6 +70,8 @@ class Worker:
     """The number of worker processes that its configuration sets."""
     notifies: bool = True
     """Whether it signals readiness to systemd (`Type=notify`)."""
+    listens: bool = True
+    """Whether it keeps a connection to the broker."""
     after: tuple[str, ...] = ()
     """Units for `After=` and `Wants=`."""
     requires: tuple[str, ...] = ()
@@ -103,7 +106,7 @@ def single_process_removal(cloud: Cloud, program: str) -> Iterable[Resource]:
 class OpenStack(Service):
     """An OpenStack service, active on every host of its roles."""
 
-    strategies = (ACTIVE_ACTIVE,)
+    strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     needs = (*NEEDS, BUS)
     config_format = "oslo"
     user: ClassVar[str]
@@ -192,6 +195,15 @@ class OpenStack(Service):
         """Daemons that serve clients are load-balanced (A); the others take their work from queues (E)."""
         return "A" if unit.endswith(("-api.service", "-api-cfn.service", "-metadata.service", "proxy.service")) else "E"
 
+    def serving(self, cloud: Cloud) -> Iterable[Serving]:
+        endpoints = {endpoint.name: endpoint for endpoint in self.endpoints}
+        yield from (serving.api(cloud, self.name, api.unit, endpoints[api.endpoint].port) for api in self.apis(cloud))
+        for worker in self.workers(cloud):
+            if endpoint := endpoints.get(worker.unit):
+                yield serving.api(cloud, self.name, worker.unit, endpoint.port, endpoint.path)
+            else:
+                yield (serving.rpc_server if worker.listens else serving.other)(cloud, self.name, worker.unit)
+
     def capacity(self, cloud: Cloud, endpoint: str) -> int | None:
         return next((api.processes * api.threads for api in self.apis(cloud) if api.endpoint == endpoint), None)
 
@@ -221,7 +233,7 @@ class OpenStack(Service):
         yield from (pacemaker.start_step(cloud, unit) for unit in self.moved if self._under_pacemaker(cloud, unit))
 
     def _under_pacemaker(self, cloud: Cloud, unit: str) -> bool:
-        return unit in self.moved and cloud.services[self.name].strategy.supervisor == "pacemaker"
+        return unit in pacemaker.moved_units(cloud, self.name)
 
     def _ceph_clients(self, cloud: Cloud) -> tuple[ceph.Client, ...]:
         return self.ceph_clients if ceph.used(cloud) else ()

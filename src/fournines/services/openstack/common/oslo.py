@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.programs import on_host
+from fournines.services.failover.disk import disk_of
 from fournines.services.rabbitmq import external as external_broker
 from fournines.services.rabbitmq import service as rabbitmq
 from fournines.services.render import IniValue
@@ -59,22 +60,29 @@ def transport_url(cloud: Cloud, vault: Vault, service: str) -> str:
     if server := external_broker.server(cloud):
         return external_broker.transport_url(server)
     login = ":".join(rabbitmq.login(vault, service))
-    members = (f"{login}@{host.management}:{rabbitmq.PORT}" for host in cloud.services["rabbitmq"].hosts)
+    members = (f"{login}@{address}:{rabbitmq.PORT}" for address in brokers(cloud)[0])
     return f"rabbit://{','.join(members)}/{service}"
 
 
 def broker_count(cloud: Cloud) -> int:
     """The number of hosts in `transport_url`."""
-    server = external_broker.server(cloud)
-    return len(server.addresses if server else cloud.services["rabbitmq"].hosts)
+    return len(brokers(cloud)[0])
+
+
+def brokers(cloud: Cloud) -> tuple[tuple[str, ...], int]:
+    """The addresses and the port that clients connect to."""
+    if server := external_broker.server(cloud):
+        return server.addresses, external_broker.port(server)
+    if disk := disk_of(cloud, "rabbitmq"):
+        return (disk.address,), rabbitmq.PORT
+    return tuple(host.management for host in cloud.services["rabbitmq"].hosts), rabbitmq.PORT
 
 
 def broker_connected(cloud: Cloud, units: Iterable[str]) -> Command:
     """Passes when each unit is connected to a broker: the closest to an RPC round trip that one host can check."""
-    server = external_broker.server(cloud)
     return Command(
         awaits="its daemons to connect to RabbitMQ",
-        argv=("python3", "-IS", "-", str(external_broker.port(server) if server else rabbitmq.PORT), *units),
+        argv=("python3", "-IS", "-", str(brokers(cloud)[1]), *units),
         stdin=on_host("connected.py"),
         timeout=8,
     )

@@ -7,11 +7,13 @@ since the other hosts would no longer accept its connections.
 from __future__ import annotations
 
 from fournines.model.cloud import Cloud
+from fournines.services.pacemaker import managed
 
 
 def names(cloud: Cloud, *services: str) -> str:
-    """The hosts of these services, as an SQL list."""
-    hosts = {host.name for name in services if name in cloud.services for host in cloud.services[name].hosts}
+    """The host names under which these services' daemons register, as an SQL list."""
+    present = (name for name in services if name in cloud.services)
+    hosts = {managed.host_name(cloud, name, host) for name in present for host in cloud.services[name].hosts}
     return ", ".join(f"'{host}'" for host in sorted(hosts) or ("",))
 
 

@@ -11,12 +11,13 @@ from collections.abc import Iterable
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
+from fournines.model.ports import Serving
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Http, Step
-from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Service, Upgrade
-from fournines.services.openstack.common import database
+from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.base import NEEDS
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
@@ -58,7 +59,7 @@ class HorizonOptions(Options):
 
 class Horizon(Service):
     name = "horizon"
-    strategies = (ACTIVE_ACTIVE,)
+    strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     needs = NEEDS
     # The health check gets `/`, which redirects to the login form. Balanced by source address: style sheets have
     # content-hashed names, so they must come from the controller that rendered the page while package versions differ.
@@ -128,6 +129,9 @@ class Horizon(Service):
     def processes(self, cloud: Cloud) -> Iterable[tuple[int, int]]:
         options = HorizonOptions.model_validate(cloud.services[self.name].options)
         yield options.processes or sizes(cloud).workers, options.threads
+
+    def serving(self, cloud: Cloud) -> Iterable[Serving]:
+        yield serving.api(cloud, self.name, "horizon", PORT, "/auth/login/")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Http(awaits="Horizon to respond", url=f"http://{host.management}:{PORT}/auth/login/", timeout=5)

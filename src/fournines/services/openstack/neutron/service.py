@@ -150,7 +150,7 @@ class Neutron(OpenStack):
             return
         command = f"/usr/bin/neutron-rpc-server {_ARGUMENTS}"
         yield Worker(unit="neutron-workers", command=command, processes=sum(_rpc_workers(cloud)))
-        yield Worker(unit=_PERIODIC, command=f"/usr/bin/{_PERIODIC} {_ARGUMENTS}")
+        yield Worker(unit=_PERIODIC, command=f"/usr/bin/{_PERIODIC} {_ARGUMENTS}", listens=False)
 
     def units(self, cloud: Cloud) -> tuple[str, ...]:
         return self.log_units[:-1] if _single_process(cloud) else self.log_units

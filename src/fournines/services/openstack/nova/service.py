@@ -19,6 +19,7 @@ from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack,
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.nova import flavors, pci, scheduling
+from fournines.services.pacemaker import managed
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.services.tls import authority_file
@@ -125,7 +126,7 @@ class Nova(OpenStack):
         )
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        yield from stale_heartbeats.remarks(self.name, facts)
+        yield from stale_heartbeats.remarks(self.name, facts, cloud.name)
         found = database.first_facts(facts[self.name])
         for host, reason in sorted(found.get("disabled", {}).items()):
             if not reason.startswith(MAINTAINED):
@@ -192,7 +193,11 @@ class Nova(OpenStack):
         workers, common = self._workers(cloud), common_sections(cloud, host, vault)
         return {
             _CONF: {
-                "DEFAULT": {**common["DEFAULT"], "allow_resize_to_same_host": True},
+                "DEFAULT": {
+                    **common["DEFAULT"],
+                    "host": managed.host_name(cloud, self.name, host),
+                    "allow_resize_to_same_host": True,
+                },
                 "api_database": database.oslo_options(cloud, vault, self.name, "nova_api"),
                 "database": database.oslo_options(cloud, vault, self.name),
                 "cache": {

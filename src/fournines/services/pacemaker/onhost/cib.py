@@ -14,8 +14,9 @@ SECTIONS = ("crm_config", "resources", "constraints", "rsc_defaults")
 
 
 def canonical(element: ElementTree.Element) -> str:
-    """A form that ignores whitespace and the order of attributes and elements. No element that we use is ordered."""
-    children = sorted(canonical(child) for child in element)
+    """A form that ignores whitespace and the order of attributes and elements, except in a group."""
+    children = [canonical(child) for child in element]
+    children = children if element.tag == "group" else sorted(children)
     attributes = " ".join(f"{key}={value!r}" for key, value in sorted(element.attrib.items()))
     return f"<{element.tag} {attributes}>{''.join(children)}"
 
@@ -58,8 +59,14 @@ def failure_reason(device: ElementTree.Element) -> str:
     return f"{device.get('id')}: {' '.join(error.rpartition('(Caused by ')[2].split())[:200]}; "
 
 
+def drbd_fences(configuration: ElementTree.Element) -> "list[ElementTree.Element]":
+    """The constraints by which DRBD keeps an outdated copy from being promoted. Only DRBD may remove them."""
+    return [each for each in section(configuration, "constraints") if each.get("id", "").startswith("drbd-fence-by-")]
+
+
 desired = ElementTree.fromstring(sys.stdin.read())  # noqa: S314 - our own text
 actual = ElementTree.fromstring(program("cibadmin", "--query", "--scope", "configuration"))  # noqa: S314
+section(desired, "constraints").extend(drbd_fences(actual))
 different = [name for name in SECTIONS if canonical(section(desired, name)) != canonical(section(actual, name))]
 if sys.argv[1] == "replace":
     # A constraint must refer to an existing resource, so first delete those of removed resources, such as the fence
@@ -68,7 +75,7 @@ if sys.argv[1] == "replace":
         each.get("id") for each in section(desired, "resources")
     }
     for each in section(actual, "constraints"):
-        if each.get("rsc") in removed:
+        if removed & {each.get(key) for key in ("rsc", "with-rsc", "first", "then")}:
             program("cibadmin", "--delete", "--xml-text", f'<{each.tag} id="{each.get("id")}"/>')
     for name in different:
         text = ElementTree.tostring(section(desired, name), encoding="unicode")
@@ -85,9 +92,9 @@ running = {
     for resource in status.iter("resource")
     if resource.get("role") == "Started" and resource.get("failed") == "false"
 }
-# systemd resources are not installed yet at this point; their own stages wait for them.
-wanted = {each.get("id", "") for each in desired.iter("primitive") if each.get("class") != "systemd"}
+# Other resources are not deployed yet at this point; their own stages wait for them.
 devices = {each.get("id", ""): each for each in desired.iter("primitive") if each.get("class") == "stonith"}
+wanted = {*devices, *(name for each in desired.iter("primitive") if (name := each.get("id", "")).startswith("vip"))}
 missing = wanted - running
 failed = {each.get("op_key", "").rsplit("_", 2)[0] for each in status.iter("failure")}
 why = next((failure_reason(devices[name]) for name in sorted(missing & devices.keys() & failed)), "")

@@ -34,7 +34,7 @@ addresses = json.loads(subprocess.run(["ip", "-j", "addr"], capture_output=True,
 # Every controller has the VIP on its loopback.
 local = {entry["local"] for link in addresses if link["ifname"] != "lo" for entry in link["addr_info"]}
 facts: dict[str, object] = {"vip": sys.argv[1] in local, "quorate": False, "online": [], "unclean": [], "dc": None}
-facts.update(public_vips=[each for each in sys.argv[2:] if each in local], standby=None, unfenced=[], idle=[])
+facts.update(public_vips=[each for each in sys.argv[2:] if each in local], standby=None, unfenced=[], idle=[], runs=[])
 done = subprocess.run(
     ["crm_mon", "--one-shot", "--output-as=xml"], capture_output=True, text=True, timeout=8, check=False
 )
@@ -53,6 +53,10 @@ if done.returncode == 0:
         # Without quorum, no resource runs.
         facts["unfenced"] = unfenced(status, online - standby)
     myself = subprocess.run(["crm_node", "-n"], capture_output=True, text=True, check=False).stdout.strip()
+    here = (each for each in status.iter("resource") if each.find(f"node[@name='{myself}']") is not None)
+    facts["runs"] = sorted(
+        each.get("id", "") for each in here if not each.get("resource_agent", "").startswith("stonith:")
+    )
     good = bool(facts["quorate"]) and myself in online
 else:
     facts["error"] = (done.stderr or done.stdout).strip()[-200:]

@@ -17,9 +17,12 @@ from fournines.services.rabbitmq.onhost.rabbitmq_connect import connect
 with open(sys.argv[1], encoding="utf-8") as file:
     config = json.load(file)
 folder = f"/var/lib/rabbitmq/mnesia/rabbit@{config['name']}"
+joined: set[str] = set()
 try:
-    with open(f"{folder}/cluster_nodes.config", encoding="utf-8") as file:
-        joined = set(re.findall(r"rabbit@([\w.-]+)", file.read()))
+    # An active-backup broker has no members.
+    if config["members"]:
+        with open(f"{folder}/cluster_nodes.config", encoding="utf-8") as file:
+            joined = set(re.findall(r"rabbit@([\w.-]+)", file.read()))
 except OSError as error:
     sys.exit(f"cannot read the broker's cluster membership: {error}")
 if missing := sorted(set(config["members"]) - joined):
@@ -31,7 +34,7 @@ try:
     connection = connect(config, 5)
     channel = connection.channel()
     channel.confirm_delivery()
-    queue = "fournines.check." + config["host"]
+    queue = "fournines.check." + config["host" if config["members"] else "name"]
     channel.queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum", "x-max-length": 10})
     body = uuid.uuid4().bytes
     channel.basic_publish("", queue, body, mandatory=True)

@@ -21,9 +21,9 @@ def test_only_compute_hosts_may_connect_to_libvirtd(cloud: Cloud, vault: Vault, 
     allowed = re.search(r'^tls_allowed_dn_list = \["(.*)"\]$', conf, re.MULTILINE)
     assert allowed
     accepted: set[str] = set()
-    for name, service in catalogue().items():
-        for other in cloud.services[name].hosts:
-            for each in service.certificates(cloud, other):
+    for name, placement in cloud.services.items():
+        for other in placement.hosts:
+            for each in catalogue()[name].certificates(cloud, other):
                 chain, _ = Vault(tmp_path).certificate(each.name, each.addresses)
                 if fnmatchcase(x509.load_pem_x509_certificate(chain.encode()).subject.rfc4514_string(), allowed[1]):
                     accepted.add(each.name)

@@ -46,15 +46,19 @@ def processes(unit: str) -> "list[str]":
     return found
 
 
-def main(port: int, units: "list[str]") -> None:
+def disconnected(port: int, units: "list[str]") -> "list[str]":
     table = ""
     for name in ("/proc/net/tcp", "/proc/net/tcp6"):
         if os.path.exists(name):
             with open(name) as file:
                 table += file.read()
     wanted = sockets(port, table)
-    if disconnected := [unit for unit in units if not any(socket_inodes(pid) & wanted for pid in processes(unit))]:
-        sys.exit(f"not connected to port {port}: {', '.join(disconnected)}")
+    return [unit for unit in units if not any(socket_inodes(pid) & wanted for pid in processes(unit))]
+
+
+def main(port: int, units: "list[str]") -> None:
+    if found := disconnected(port, units):
+        sys.exit(f"not connected to port {port}: {', '.join(found)}")
 
 
 if __name__ == "__main__":

@@ -1,0 +1,68 @@
+"""DRBD 8.4, the version in Debian's kernel: synchronous replication of a failover disk between two controllers.
+
+A primary that loses its peer suspends writes until a constraint keeps Pacemaker from promoting the peer, or the peer is
+fenced. An outdated copy is therefore never promoted. After a split-brain, which takes an operator's override, DRBD
+discards a side only if that side wrote nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fournines.model.managed import Managed, Operation, Primitive
+from fournines.model.ports import Port
+from fournines.model.resources import File, Resource
+from fournines.model.steps import Command
+from fournines.programs import on_host
+from fournines.services import Remark, Said
+from fournines.services.failover.disk import FailoverDisk
+from fournines.services.render import template
+from fournines.state import Vault
+
+PACKAGES = ("drbd-utils", "kmod")
+_FIRST_PORT = 7787
+
+
+def port(disk: FailoverDisk) -> Port:
+    return Port(_FIRST_PORT + disk.number)
+
+
+def resources(disk: FailoverDisk, vault: Vault) -> Iterable[Resource]:
+    # Debian's file would report each new host to LINBIT.
+    yield File(path="/etc/drbd.d/global_common.conf", content="global {\n    usage-count no;\n}\n")
+    secret = vault.password(f"drbd {disk.service}")
+    content = template("drbd.res.j2", disk=disk, port=port(disk).number, secret=secret)
+    yield File(path=f"/etc/drbd.d/{disk.service}.res", content=content, mode=0o600, secret=True)
+
+
+def clone(disk: FailoverDisk) -> Managed:
+    operations = (
+        Operation("monitor", 120, 19, "Promoted"),
+        Operation("monitor", 120, 21, "Unpromoted"),
+        *(Operation(name, 240) for name in ("start", "promote", "demote", "notify", "stop")),
+    )
+    name = f"{disk.service}-drbd"
+    member = Primitive(
+        name=name, agent="ocf:linbit:drbd", parameters={"drbd_resource": disk.service}, operations=operations
+    )
+    meta = {"promotable": "true", "promoted-max": "1", "clone-max": "2", "notify": "true"}
+    return Managed(name=f"{name}-clone", members=(member,), kind="clone", meta=meta)
+
+
+def with_facts(disk: FailoverDisk, facts: Command) -> Command:
+    """The service's facts command, which now also reports `drbd`; see `onhost/drbd_facts.py`."""
+    if not disk.replicated:
+        return facts
+    argv = ("python3", "-ISc", on_host("drbd_facts.py"), str(disk.number), *facts.argv)
+    return Command(awaits=facts.awaits, argv=argv, stdin=facts.stdin, timeout=facts.timeout)
+
+
+def remarks(disk: FailoverDisk, said: Said) -> Iterable[Remark]:
+    states = {host: facts["drbd"] for host, facts in said.items() if facts.get("drbd")}
+    if alone := [host for host, state in states.items() if state["connection"] == "StandAlone"]:
+        text = f"drbd: {disk.service} is StandAlone on {' and '.join(alone)}, as after a split-brain"
+        yield Remark(text, trouble=True, code="DRBD-STANDALONE")
+    elif behind := [(host, state) for host, state in states.items() if state["disks"] != "UpToDate/UpToDate"]:
+        host, state = behind[0]
+        text = f"drbd: {disk.service} cannot fail over: {state['connection']}, {state['disks']} on {host}"
+        yield Remark(text, trouble=True, code="DRBD-DEGRADED")

@@ -1,0 +1,90 @@
+"""`strategy: active-backup`: one MariaDB server without Galera, which fails over with its disk and its address.
+
+As with an external server, root's `mariadb` on each controller logs in over the network, so migrations, backups and
+audits need not know which host is active.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fournines.model.cloud import Cloud
+from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.steps import Command
+from fournines.services import Certificate
+from fournines.services.failover import group
+from fournines.services.failover.disk import FailoverDisk
+from fournines.services.galera.options import GaleraOptions
+from fournines.services.render import QUORUM_PRIORITY, template, unit
+from fournines.services.tls import authority_file, pem_file
+from fournines.state import Vault
+
+CNF = "/etc/mysql/mariadb.conf.d/90-fournines.cnf"
+"""The server's options, under either strategy."""
+_ADMIN = "nines_admin"
+_ADMIN_CNF = "/etc/mysql/conf.d/fournines-standalone.cnf"
+_INIT = "/etc/mysql/fournines-init.sql"
+_PEM = "/etc/mysql/tls/server.pem"
+_UNIT = "/etc/systemd/system/mariadb.service"
+HEALTH = Command(awaits="the database to respond", argv=("mariadb", "-N", "-B", "-e", "SELECT @@hostname"))
+FACTS = Command(
+    awaits="the database's status",
+    argv=("mariadb", "-N", "-B", "-r"),
+    stdin="SELECT JSON_OBJECT('writer', @@hostname, 'refuses',"
+    " JSON_EXTRACT(IF(@@read_only IN ('0', 'OFF'), '[]', '[\"read_only=ON\"]'), '$'))",
+)
+
+
+def certificate(disk: FailoverDisk) -> Certificate:
+    """One for both hosts. It has no port to monitor: MariaDB negotiates TLS within its protocol."""
+    return Certificate("galera", (disk.address, "127.0.0.1"), _PEM, None)
+
+
+def resources(cloud: Cloud, disk: FailoverDisk, options: GaleraOptions, vault: Vault) -> Iterable[Resource]:
+    authority, password = authority_file(cloud), vault.password("database administrator")
+    yield from group.resources(disk, vault)
+    values = {"cloud": cloud, "options": options, "authority": authority, "pem": _PEM, "init": _INIT}
+    yield File(path=CNF, content=template("standalone.cnf.j2", disk=disk, address=disk.address, **values))
+    yield Directory(path="/etc/mysql/tls", owner="mysql", group="mysql", mode=0o700)
+    yield pem_file(vault, certificate(disk), owner="mysql")
+    grant = f"GRANT ALL ON *.* TO '{_ADMIN}'@'%' IDENTIFIED BY '{password}' REQUIRE SSL WITH GRANT OPTION;\n"
+    yield File(path=_INIT, content=grant, group="mysql", mode=0o640, secret=True)
+    client = f"[client]\nprotocol = tcp\nhost = {disk.address}\nssl-ca = {authority}\nssl-verify-server-cert = 1\n"
+    client += f"user = {_ADMIN}\npassword = {password}\n\n[mysql]\nconnect-timeout = 5\n"
+    yield File(path=_ADMIN_CNF, content=client, mode=0o600, secret=True)
+    yield File(path=_UNIT, content=_unit(disk))
+    yield Unit(name="mariadb.service", reads=(CNF, _INIT, _UNIT), reload_reads=(_PEM, authority))
+
+
+def _unit(disk: FailoverDisk) -> str:
+    new = f"{disk.data}.new"
+    # Under another name, so that an interrupted installation is repeated.
+    install = f"rm -rf {new}; mariadb-install-db --no-defaults --skip-test-db --datadir={new}; sync -f {new}"
+    return unit(
+        "MariaDB, active/backup",
+        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
+        service=[
+            ("Type", "notify"),
+            ("User", "mysql"),
+            ("Group", "mysql"),
+            ("RuntimeDirectory", "mysqld"),
+            *group.unit_settings(disk, "mysql"),
+            # mariadbd skips an unreadable include file, and would open Debian's empty data directory.
+            ("ExecStartPre", f"/usr/bin/my_print_defaults --defaults-file={CNF} nothing"),
+            ("ExecStartPre", f"/bin/sh -ec 'test ! -d {disk.data} || exit 0; {install}; mv {new} {disk.data}'"),
+            ("ExecStart", "/usr/sbin/mariadbd"),
+            ("ExecReload", '/usr/bin/mariadb --no-defaults --skip-ssl -e "FLUSH LOCAL SSL"'),
+            # Crash recovery may take long.
+            ("TimeoutStartSec", "infinity"),
+            ("TimeoutStopSec", "120"),
+            ("Restart", "always"),
+            ("RestartSec", "1"),
+            ("Environment", "LD_PRELOAD=libjemalloc.so.2"),
+            ("Environment", "MALLOC_CONF=narenas:4,background_thread:true,dirty_decay_ms:1000"),
+            QUORUM_PRIORITY,
+            ("LimitNOFILE", "65536"),
+            ("OOMScoreAdjust", "-600"),
+            ("UMask", "007"),
+        ],
+        wanted_by=None,
+    )

@@ -1,0 +1,119 @@
+"""Services whose daemons Pacemaker runs through our agents: their resources, units, health and admission to hosts.
+
+A service only describes its daemons (`Service.serving`). Its strategy decides whether Pacemaker runs them, as clones
+or on one host. Its units change after it has declared them, as for overrides.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from dataclasses import replace
+
+from fournines.model.cloud import Cloud, Host
+from fournines.model.managed import Managed
+from fournines.model.resources import Resource, Unit
+from fournines.model.steps import Check, Command, Http, Step
+from fournines.programs import on_host
+from fournines.services import Service, catalogue
+from fournines.services.pacemaker import agents
+
+_ADMITTED = 'crm_attribute --quiet --node "$1" --name "$2" --query'
+
+
+def daemons(cloud: Cloud, service: Service) -> tuple[str, ...]:
+    """The service's units that Pacemaker runs through our agents, without `.service`."""
+    return tuple(each.name for each in service.serving(cloud)) if service.supervised(cloud) else ()
+
+
+def moves(cloud: Cloud, service: str) -> bool:
+    """Whether all the service's daemons run on one host at a time."""
+    return catalogue()[service].supervised(cloud) and cloud.services[service].strategy.moves
+
+
+def host_name(cloud: Cloud, service: str, host: Host) -> str:
+    """The name under which the service's daemons register. Those that move keep one name."""
+    return cloud.name if moves(cloud, service) else host.name
+
+
+def resources(cloud: Cloud, service: Service) -> tuple[Managed, ...]:
+    """The service's Pacemaker resources."""
+    if own := tuple(service.managed(cloud)):
+        return own
+    members = [agents.primitive(name) for name in daemons(cloud, service)]
+    needs = (need.target for need in cloud.services[service.name].needs if need.target in cloud.services)
+    after = tuple(name for name in needs if members and cloud.services[name].strategy.disk)
+    if not cloud.services[service.name].strategy.moves:
+        # A clone's failure would otherwise stop it on its host for a minute, although no other host can take over.
+        members = [replace(each, meta={"migration-threshold": "INFINITY"}) for each in members]
+        return tuple(Managed(name=f"{each.name}-clone", members=(each,), kind="clone", after=after) for each in members)
+    # Not a group, whose members would start one by one and restart together.
+    return tuple(
+        Managed(name=each.name, members=(each,), kind="primitive", beside=members[0].name if at else "", after=after)
+        for at, each in enumerate(members)
+    )
+
+
+def applied(cloud: Cloud, service: Service, host: Host, declared: Iterable[Resource]) -> list[Resource]:
+    """A member's resources, with its daemons handed to Pacemaker. Where one runs, a change restarts it in place."""
+    if not service.supervised(cloud):
+        return list(declared)
+    units = {f"{name}.service" for name in daemons(cloud, service)}
+    changed = [
+        replace(each, enabled=False, running=None, managed=True)
+        if isinstance(each, Unit) and each.name in units
+        else each
+        for each in declared
+    ]
+    return [*changed, *(file for each in service.serving(cloud) for file in agents.files(each, host.management))]
+
+
+def health(cloud: Cloud, service: Service, host: Host) -> Check | None:
+    """The member's health check. Under Pacemaker a standby member is healthy while the active one is."""
+    own = service.health(cloud, host)
+    if not service.supervised(cloud):
+        return own
+    placement = cloud.services[service.name]
+    wanted: dict[str, object] = {
+        "host": host.name,
+        "units": daemons(cloud, service),
+        "everywhere": not placement.strategy.moves,
+    }
+    if isinstance(own, Http):
+        wanted |= {"url": own.url, "status": own.status}
+    elif isinstance(own, Command):
+        # The database and the broker are reached at their own address, from any member.
+        wanted |= {"argv": own.argv, "stdin": own.stdin, "remote": placement.strategy.disk}
+    return Command(
+        awaits=f"Pacemaker to run {service.name}, and {own.awaits if own else 'its daemons to start'}",
+        argv=("python3", "-ISc", on_host("managed_health.py")),
+        stdin=json.dumps(wanted),
+        timeout=15,
+        batch=True,
+    )
+
+
+def attribute(service: str) -> str:
+    """The node attribute that admits a service's resources to a host."""
+    return f"deployed-{service}"
+
+
+def admit(cloud: Cloud, service: Service) -> Iterable[Step]:
+    """The steps that let Pacemaker start the service. They must be the last of its steps with `when="before"`."""
+    for host in cloud.services[service.name].hosts if service.supervised(cloud) else ():
+        words = (host.name, attribute(service.name))
+        yield Step(
+            name=f"hand {service.name} to Pacemaker",
+            host=host.name,
+            when="before",
+            done=Command(awaits=f"Pacemaker to accept {service.name}", argv=("sh", "-c", _ADMITTED, "sh", *words)),
+            run=Command(
+                awaits="", argv=("crm_attribute", "--node", host.name, "--name", words[1], "--update", "1"), timeout=60
+            ),
+        )
+
+
+def withdraw(host: str, services: Iterable[str]) -> Command:
+    """A command that makes Pacemaker stop these services on a host, until the next `apply` admits them again."""
+    script = 'for name; do crm_attribute --node "$0" --name "$name" --delete; done; crm_resource --wait --timeout 300s'
+    return Command(awaits="", argv=("sh", "-ec", script, host, *map(attribute, services)), timeout=330)
