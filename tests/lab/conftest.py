@@ -13,12 +13,13 @@ import pytest
 from external_site import external_lab  # noqa: F401 - a fixture that two files share
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
+from pair_support import pair_file, tie_breaker_file
 from running_lab import NUMBER, REPOSITORY, RunningLab, with_services, write_edited
 
 
 @pytest.fixture(scope="session")
 def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pytest.FixtureRequest) -> Path:
-    """clouds/lab.yaml with its own name and subnets, or for the files `test_site_*.py` tests/lab/clouds/site.yaml.
+    """clouds/lab.yaml with its own name and subnets. Tests of the site, the pair and tie-breakers get their own file.
 
     It has network and compute hosts only if a selected test is marked `guests`, and Heat only if one is marked `heat`.
     """
@@ -29,6 +30,9 @@ def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pyt
         ldap_server.write_secrets(secrets)
         site = (REPOSITORY / "tests/lab/clouds/site.yaml").read_text()
         return write_edited(site, path, ("/LDAP_FOLDER", str(secrets)), ("10.75.", f"10.{NUMBER}."))
+    for prefix, write in (("test_pair", pair_file), ("test_tie_breaker", tie_breaker_file)):
+        if any(item.path.name.startswith(prefix) for item in request.session.items):
+            return write(path.parent)
     if "guests" not in marks:
         text, number = re.subn(r"  [ng]\[1-2\]:\n(?:    .*\n)+\n", "", text)
         assert number == 2

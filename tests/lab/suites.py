@@ -87,6 +87,22 @@ SUITES = {
         "Placement, Cinder and Nova go to Debian's next suite",
         ("release",),
     ),
+    "pair": (
+        "two controllers in power losses, partitions and blackouts",
+        ("pair",),
+    ),
+    "agents": (
+        "resource agents and operations on two controllers",
+        ("pair_operations",),
+    ),
+    "tie-breaker": (
+        "qdevice and garbd; every API active/backup",
+        ("tie_breaker",),
+    ),
+    "drbd": (
+        "DRBD's failover and split-brain in two QEMU guests",
+        ("drbd",),
+    ),
     "upgrade": (
         "a lab built by the release, upgraded by apply",
         ("upgrade",),
