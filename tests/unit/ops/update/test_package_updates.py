@@ -78,3 +78,15 @@ def test_a_newer_kernel_of_the_same_flavor_needs_a_reboot(root, monkeypatch, ins
     for name in installed:
         (root / f"boot/vmlinuz-{name}").touch()
     assert updates.needs_reboot() == needed
+
+
+@pytest.mark.parametrize("apt", ["exec sleep 30", "exit 100"], ids=["slow", "refuses"])
+def test_an_unfinished_upgrade_is_reported_without_apt(root, monkeypatch, apt):
+    for folder in ("var/lib/dpkg/status", "var/lib/apt/lists", f".{updates.UPGRADE_MARKS}/nova"):
+        (root / folder).mkdir(parents=True)
+    (root / "apt-get").write_text(f"#!/bin/sh\n{apt}\n")
+    (root / "apt-get").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{root}:{os.environ['PATH']}")
+    monkeypatch.setattr(updates, "CACHE", root / "cache")
+    assert updates.brief("0.5") == {"security": [], "reboot": False, "phase": "", "upgrade": ["nova"]}
+    assert not (root / "cache").exists()

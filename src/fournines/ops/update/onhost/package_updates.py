@@ -34,8 +34,9 @@ _BOOT_PACKAGES = re.compile(r"linux-image-|firmware-|.*-microcode$")
 _DELETED = " (deleted)"
 
 
-def program(*argv: str) -> str:
-    done = subprocess.run(argv, capture_output=True, text=True, check=False, env={**os.environ, "LC_ALL": "C"})
+def program(*argv: str, timeout: "float | None" = None) -> str:
+    env = {**os.environ, "LC_ALL": "C"}
+    done = subprocess.run(argv, capture_output=True, text=True, check=False, env=env, timeout=timeout)
     if done.returncode:
         sys.exit(f"{' '.join(argv[:3])}: {(done.stderr or done.stdout).strip()[-600:]}")
     return done.stdout
@@ -48,9 +49,11 @@ def parse(simulation: str) -> "list[dict[str, Any]]":
     ]
 
 
-def pending() -> "list[dict[str, Any]]":
+def pending(timeout: "float | None" = None) -> "list[dict[str, Any]]":
     # After an interrupted installation, apt may refuse to plan. The upgrade finishes that installation first.
-    return [] if program("dpkg", "--audit").strip() and phase() else parse(program("apt-get", "-s", *UPGRADE))
+    if phase() and program("dpkg", "--audit").strip():
+        return []
+    return parse(program("apt-get", "-s", *UPGRADE, timeout=timeout))
 
 
 def needs_reboot() -> bool:
@@ -158,15 +161,17 @@ def release(what: str, *packages: str) -> "list[dict[str, Any]] | None":
     return found
 
 
-def brief() -> "dict[str, Any]":
-    """apt needs a second or more to plan, so its result is reused until the lists or the packages change."""
+def brief(timeout: str = "10") -> "dict[str, Any]":
+    """apt needs a second or more to plan, so its result is reused until the lists or the packages change. If it is
+    slow or refuses, as in the middle of an upgrade, `security` is empty and the rest is still reported."""
     key = [os.stat(f"{ROOT}/var/lib/{path}").st_mtime_ns for path in ("dpkg/status", "apt/lists")]
     cached: dict[str, Any] = {}
     with contextlib.suppress(OSError, ValueError):
         cached = json.loads(CACHE.read_text())
     if cached.get("key") != key:
-        cached = {"key": key, "security": [each["name"] for each in pending() if each["security"]]}
-        with contextlib.suppress(OSError):
+        cached = {"key": key, "security": []}
+        with contextlib.suppress(OSError, subprocess.TimeoutExpired, SystemExit):
+            cached["security"] = [each["name"] for each in pending(float(timeout)) if each["security"]]
             CACHE.write_text(json.dumps(cached))
     upgrade = sorted(path.name for path in Path(f"{ROOT}{UPGRADE_MARKS}").glob("*"))
     return {"security": cached["security"], "reboot": needs_reboot(), "phase": phase(), "upgrade": upgrade}
