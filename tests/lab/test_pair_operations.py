@@ -77,7 +77,7 @@ def test_nothing_is_restarted_while_the_database_and_the_broker_are_away(lab):
         for name in ("galera", "rabbitmq"):
             lab.on("c1", "crm_resource", "-r", name, "--meta", "--set-parameter=target-role", "-v", "Stopped")
         lab.on("c1", "crm_resource", "--wait")
-        # Four deep monitors, of which two in a row would be a failure.
+        # Three deep monitors, of which two in a row would be a failure.
         time.sleep(100)
         assert pids() == before
     finally:

@@ -18,6 +18,10 @@ def assign_hosts(
 
     Also returns a note for each probe that has no such host. `speed`: see `Beat.of`.
     """
+    controllers = {host.name for host in cloud.having("control")}
+    if len(controllers) == 2 and controllers & {*targets}:
+        # Either of the two may be the one that is fenced.
+        targets = {*targets, *controllers}
     found: list[Assignment] = []
     notes: list[str] = []
     for probe in probes:

@@ -10,6 +10,7 @@ from fournines.clients.probes import catalogue as probes
 from fournines.drills import audits, minority
 from fournines.drills.audits.disk_mounted_once import judge
 from fournines.drills.bounds import bound
+from fournines.drills.host_probes import assign_hosts
 from fournines.drills.impact import parts_on
 from fournines.ops.maintain.plan import majorities
 
@@ -47,6 +48,12 @@ def test_only_the_active_host_costs_a_takeover():
     }
     bounds = [bound(cloud.timers, parts_on((name,), views, cloud), probes()["write"], 0) for name in ("c1", "c2")]
     assert bounds == [cloud.timers.disk_failover() + cloud.timers.connect, 0]
+
+
+def test_no_probe_runs_on_the_controller_that_may_be_fenced_instead():
+    cloud = edited(file=PAIR)
+    assigned, _ = assign_hosts([probes()["block-write"]], cloud, {it.name: it.name for it in cloud.hosts}, ["c2"], 1)
+    assert [each.host for each in assigned] == ["g1"]
 
 
 def test_a_tie_breaker_leaves_one_controller_in_the_majority():

@@ -17,6 +17,7 @@ SYSTEMCTL = """#!/bin/sh
 cd "$(dirname "$0")"
 case $1 in
 show) printf 'LoadState=loaded\\nActiveState=%s\\nJob=\\nNRestarts=%s\\n' "$(cat state)" "$(cat restarts)" ;;
+is-active) grep -qx active state ;;
 start) cp started state ;;
 stop) echo inactive > state ;;
 esac
@@ -59,7 +60,7 @@ class Daemon:
 
     def run(self, action, **variables):
         environment = {"PATH": f"{self.folder}:/usr/bin:/bin", "HA_RSCTMP": str(self.folder), **variables}
-        argv = [sys.executable, "-IS", self.folder / "agent", action]
+        argv = ["sh", self.folder / "agent", action]
         return subprocess.run(argv, env=environment, capture_output=True, text=True, check=False)
 
     def deep(self, times):
