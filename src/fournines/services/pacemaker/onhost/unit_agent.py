@@ -15,7 +15,7 @@ import sys
 import time
 
 SUCCESS, FAILED, UNIMPLEMENTED, NOT_INSTALLED, MISCONFIGURED, NOT_RUNNING = 0, 1, 3, 5, 6, 7
-START_WAIT_S = 10.0
+START_WAIT_S = 3.0
 REQUEST_TIMEOUT_S = 10.0
 NEED_TIMEOUT_S = 3.0
 MAX_RESTARTS = 5
@@ -129,7 +129,7 @@ class Agent:
         while running(state := self.state()):
             if state["ActiveState"] == "active" or time.monotonic() > end:
                 return SUCCESS
-            time.sleep(0.5)
+            time.sleep(1)
         return fail(FAILED, f"{self.unit} did not start: see journalctl -u {self.unit}")
 
     def stop(self) -> int:
