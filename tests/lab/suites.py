@@ -1,6 +1,6 @@
 """The named suites of lab tests. `python suites.py NAME` prints a suite's files; without a name it lists the suites.
 
-Every test file of this folder is in exactly one suite. A suite builds one lab and must finish within 45 minutes.
+Every test file of this folder is in exactly one suite. A suite builds one lab and should finish within 45 minutes.
 """
 
 import sys

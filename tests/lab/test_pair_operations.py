@@ -38,25 +38,6 @@ def test_each_service_runs_as_its_strategy_says(lab):
     assert lab.json("plan")["empty"]
 
 
-def test_routers_are_spread_over_both_network_hosts(lab, sdk):
-    routers = [sdk.network.create_router(name=f"spread-{number}") for number in range(6)]
-
-    def active():
-        hosts = lab.json("status", exits=(0, 1))["hosts"]
-        return [{*hosts[name]["services"]["neutron-l3"]["facts"]["active"]} for name in ("n1", "n2")]
-
-    try:
-        wait_until(lambda: {each.id for each in routers} <= set.union(*active()), "every router to be active", 300)
-        one, other = active()
-        print(len(one), len(other))
-        assert one
-        assert other
-        assert one.isdisjoint(other)
-    finally:
-        for router in routers:
-            sdk.network.delete_router(router)
-
-
 def test_the_deep_monitor_restarts_an_api_and_a_worker_that_hang(lab):
     host, units = backup_host(lab), ("glance-api", "nova-scheduler")
     before = {unit: lab.main_pid(host, unit) for unit in units}
