@@ -106,6 +106,11 @@ def test_it_is_not_blamed_while_its_database_is_away(daemon):
     assert daemon.deep(2) == [0, 1]
 
 
+def test_a_failure_that_pacemaker_did_not_act_on_is_reported_anew(daemon):
+    daemon.status = 500
+    assert daemon.deep(4) == [0, 1, 0, 1]
+
+
 def test_a_restart_loop_is_a_failure(daemon):
     daemon.set(state="activating", restarts="5")
     assert daemon.deep(2) == [0, 1]

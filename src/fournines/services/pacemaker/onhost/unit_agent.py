@@ -155,12 +155,12 @@ class Agent:
             failures += 1
         elif problem or active:
             failures, healthy_at = 0, restarts
+        failed = problem and failures >= max(1, int(self.settings["patience"]))
         os.makedirs(os.path.dirname(self._record), exist_ok=True)
         with open(self._record, "w", encoding="ascii") as file:
-            file.write(f"{failures} {healthy_at}\n")
-        if problem and failures >= max(1, int(self.settings["patience"])):
-            return fail(FAILED, f"{self.unit} does not serve: {problem}")
-        return SUCCESS
+            # Pacemaker hears only of changed results, and a failure can expire while other actions delay the recovery.
+            file.write(f"{0 if failed else failures} {healthy_at}\n")
+        return fail(FAILED, f"{self.unit} does not serve: {problem}") if failed else SUCCESS
 
     def _problem(self) -> str:
         url, port = self.settings["url"], self.settings["broker_port"]
