@@ -11,6 +11,7 @@
         <nvpair id="fournines-dc-deadtime" name="dc-deadtime" value="5s" />
         <nvpair id="fournines-load-threshold" name="load-threshold" value="100000%" />
         <nvpair id="fournines-transition-delay" name="transition-delay" value="200ms" />
+        <nvpair id="fournines-priority-fencing-delay" name="priority-fencing-delay" value="0s" />
       </cluster_property_set>
     </crm_config>
     <nodes />
