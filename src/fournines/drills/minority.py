@@ -81,7 +81,7 @@ def trials(cut: Cut, targets: Sequence[str], cloud: Cloud) -> Mapping[Member, Tr
         service = catalogue().get(name)
         if service is None or placement.strategy.alive != "majority":
             continue
-        members, voters = [each.name for each in placement.hosts], cloud.services[service.voters or name]
+        members, voters = [each.name for each in placement.hosts], cloud.services.get(service.voters or name, placement)
         if voters.name == "corosync" and len(members) == 2 and not voters.tie_breaker:
             # Both halves have quorum, and fencing decides.
             continue

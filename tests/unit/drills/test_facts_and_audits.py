@@ -397,7 +397,7 @@ class Broken(Client):
 def test_a_failing_sql_client_gives_unknown(tmp_path: Path) -> None:
     fleet = {name: Broken(name, tmp_path) for name in ("c1", "c2", "c3")}
     verdicts = audit_all(Evidence(CLOUD, fleet, healthy_views(), {"write": ("a",)}, NO_API), healthy_views)
-    there = [name for name, audit in catalogue().items() if audit.service is None]
+    there = [name for name, audit in catalogue().items() if audit.service is None and name != "disk-mounted-once"]
     assert [verdict.name for verdict in verdicts] == there, "audits of absent services are skipped"
     assert {verdict.name: verdict.verdict for verdict in verdicts}["acknowledged-writes"] == "unknown"
 

@@ -73,7 +73,7 @@ class Site:
         Raises DrillError (unknown fault, class or probe; no possible fault; unhealthy cloud), HostError, LockedError.
         """
         check_focus(focus, probes_of(self.cloud, requested))
-        harmless = [fault for fault in catalogue().values() if not fault.loses_data]
+        harmless = [fault for fault in catalogue().values() if not fault.loses_data and not fault.on_request]
         chosen = [named(name) for name in dict.fromkeys(faults)] if faults else harmless
         wanted = letters(classes)
         with cloud_lock(self.cloud, self.state, self.fleet, "prove"):

@@ -76,6 +76,8 @@ class Fault(ABC):
     """No failover is possible: the affected service must stay stopped until the heal."""
     loses_data: ClassVar[bool] = False
     """Database writes from its injection on may be lost, and `recover` must follow. Campaigns omit it."""
+    on_request: ClassVar[bool] = False
+    """Campaigns omit it unless it is named."""
     unfenced: ClassVar[bool] = False
     """The target cannot be fenced."""
     target: ClassVar[str] = ""

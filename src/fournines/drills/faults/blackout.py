@@ -13,3 +13,4 @@ class Blackout(PowerLoss):
     letter = "X"
     target = "control:all"
     blocks = True
+    on_request = True

@@ -42,7 +42,7 @@ def force_quorum(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
             site.run(host, command)
             site.observer(Event("done", name, "quorum forced", host=host, seconds=time.monotonic() - begun))
 
-    awaited = {"", *commands, *(name for name, each in services.items() if each.strategy.disk)} - {"corosync"}
+    awaited = {"", *commands, *(name for name, each in services.items() if each.strategy.disk)}
 
     def pending() -> str:
         found = health_problems(site.look(left), site.cloud)

@@ -11,7 +11,7 @@ therefore retransmitted sooner and pings sent twice as often; the failure timeou
 from __future__ import annotations
 
 import base64
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Spread
 from fournines.model.columns import Letter
@@ -59,10 +59,6 @@ class Corosync(Service):
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
         return [tie_breaker.client_certificate(cloud)] if cloud.services[self.name].tie_breaker else []
-
-    def without(self, lost: Collection[str]) -> Command:
-        """After a blackout, one of two members waits for the other (`two_node` implies `wait_for_all`)."""
-        return Command(awaits="", argv=("corosync-cmapctl", "-s", "quorum.cancel_wait_for_all", "u8", "1"))
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield File(path=_CONF, content=_configuration(cloud, vault))

@@ -40,6 +40,8 @@ else
     echo '{"accepted": false, "seen": "does not hold the VIP"}'
 fi
 """
+# After a blackout one of two members waits for the other, since `two_node` implies `wait_for_all`.
+_STOP_WAITING = "! grep -qs two_node /etc/corosync/corosync.conf || corosync-cmapctl -s quorum.cancel_wait_for_all u8 1"
 # Lists known nodes that are not among the arguments. A removed node with a pending fence would block the cluster.
 _REMOVED_NODES = """crm_node --list | cut -d' ' -f2 | grep -vxF "$(printf '%s\\n' "$@")" """
 
@@ -135,9 +137,8 @@ class Pacemaker(Service):
 
     def without(self, lost: Collection[str]) -> Command:
         """Confirms the fencing manually, as their BMCs may be dead too. Resources that waited for it then start."""
-        return Command(
-            awaits="", argv=("sh", "-ec", 'for host; do stonith_admin --confirm "$host"; done', "sh", *lost), timeout=60
-        )
+        script = f'{_STOP_WAITING}; for host; do stonith_admin --confirm "$host"; done'
+        return Command(awaits="", argv=("sh", "-ec", script, "sh", *lost), timeout=60)
 
     def quorum(self, said: Said) -> tuple[int, str]:
         """Counts the members of the quorate partition."""

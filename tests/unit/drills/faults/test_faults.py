@@ -62,6 +62,7 @@ def test_storage_faults_specialise_other_faults() -> None:
         assert named(like).target == "", "the base fault has no default target"
     blocking = {name: fault.loses_data for name, fault in catalogue().items() if fault.blocks}
     assert blocking == {
+        "blackout": False,
         "controller-disks-loss": True,
         "data-loss": True,
         "power-and-bmc-loss": False,
