@@ -10,12 +10,13 @@ from fournines.model.spec import Disk as DiskSpec
 LAB_DISK_GIGABYTES = 8
 LAB_DISKS = "/srv/disks"
 """Folder of a lab host's disks. They are files, because a lab must work without loop devices."""
+LAB_LUNS = "/dev/lun"
 LAB_LUN_GIGABYTES = 4
 
 
 def lab_lun(service: str) -> str:
     """Where a lab's controllers see the shared disk of a service."""
-    return f"/dev/lun-{service}"
+    return f"{LAB_LUNS}/{service}"
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ Hosts therefore have separate caches, as on a SAN, and mounting a disk twice cor
 
     lab/luns/SERVICE.img       the disk
     lab/luns/HOST/SERVICE      a hard link to it, by which the host's loop device is found again
+    lab/luns/HOST/dev/SERVICE  that device's node
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
+import stat
 import struct
 import subprocess
 import time
@@ -18,17 +20,28 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from fournines.errors import NinesError
-from fournines.model.disks import LAB_LUN_GIGABYTES, lab_lun
+from fournines.model.disks import LAB_LUN_GIGABYTES, LAB_LUNS, lab_lun
 
 _SHUTDOWN = 0x8004587D
 """EXT4_IOC_SHUTDOWN."""
 _NO_LOG_FLUSH = 2
 
 
-def attach(folder: Path, host: str, service: str) -> str:
-    """Give the host a loop device on the disk, which is created if missing. Returns DEVICE:PATH_IN_THE_HOST."""
+def attach(folder: Path, host: str, services: Iterable[str]) -> str:
+    """Give the host a loop device on each disk, which is created if missing. Returns FOLDER:PATH_IN_THE_HOST.
+
+    The whole folder is bound, because Pacemaker's Filesystem agent unmounts a device node that is a mount point.
+    """
+    nodes = folder / host / "dev"
+    nodes.mkdir(parents=True, exist_ok=True)
+    for service in services:
+        (nodes / service).unlink(missing_ok=True)
+        os.mknod(nodes / service, stat.S_IFBLK | 0o600, os.stat(_loop_device(folder, host, service)).st_rdev)
+    return f"{nodes}:{LAB_LUNS}"
+
+
+def _loop_device(folder: Path, host: str, service: str) -> str:
     disk, link = folder / f"{service}.img", folder / host / service
-    link.parent.mkdir(parents=True, exist_ok=True)
     with open(disk, "ab") as file:
         file.truncate(LAB_LUN_GIGABYTES << 30)
     with contextlib.suppress(FileExistsError):
@@ -37,7 +50,7 @@ def attach(folder: Path, host: str, service: str) -> str:
     if done.returncode:
         message = f"cannot create a loop device for the disk of {service}: {done.stderr.strip()}"
         raise NinesError(message, "a lab with `disk: shared` needs loop devices: modprobe loop", code="LAB-UNSUPPORTED")
-    return f"{done.stdout.strip()}:{lab_lun(service)}"
+    return done.stdout.strip()
 
 
 def drop_unwritten(leader: int, services: Iterable[str]) -> None:

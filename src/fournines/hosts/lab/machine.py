@@ -377,7 +377,7 @@ class Machine:
             (self.folder / folder).mkdir(exist_ok=True)
         try:
             network.plug(self.names, self.name, definition.nics, definition.gateway)
-            shared = [luns.attach(self._luns, self.name, service) for service in definition.luns]
+            shared = [luns.attach(self._luns, self.name, definition.luns)] if definition.luns else []
         except NinesError as error:
             raise self._failed("power on", error) from error
         boot = [

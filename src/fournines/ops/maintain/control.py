@@ -9,6 +9,7 @@ from fournines.model.cloud import Cloud
 from fournines.ops.facts import PACEMAKER, facts
 from fournines.ops.maintain import Duty
 from fournines.ops.maintain.site import Site
+from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.service import standby
 
 
@@ -30,6 +31,10 @@ class Control(Duty):
                 f"nines logs {host}",
                 code="MAINTAIN-VIP-NOT-MOVED",
             )
+        # Pacemaker is also idle when a resource has failed to start elsewhere.
+        if any(managed.moves(site.cloud, name) for name in site.cloud.services):
+            for other in (name for name in self.hosts(site.cloud) if name != host):
+                site.wait_healthy(self.name, other)
         return ()
 
     def give(self, site: Site, host: str) -> None:
