@@ -90,7 +90,7 @@ def test_maintenance_moves_everything_and_the_agents_pass_ocf_tester(lab, tmp_pa
     lab.nines("agents", "--out", str(tmp_path))
     # In standby Pacemaker does not watch the units. The database and the broker would need their disks.
     for name in daemons(lab, "galera", "rabbitmq", "cinder"):
-        path = f"/root/{name}"
+        path = f"/usr/local/bin/ocf-{name}"
         lab.on(host, "sh", "-c", 'cat > "$0" && chmod +x "$0"', path, stdin=(tmp_path / name).read_text())
         assert f"{path} passed all tests" in lab.on(host, "ocf-tester", "-n", name, path)
     assert lab.on(host, f"{agents.FOLDER}/mariadb", "meta-data").startswith("<?xml")

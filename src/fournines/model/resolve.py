@@ -119,15 +119,21 @@ def _timers(spec: Spec, corosync: Placement | None) -> Timers | None:
     except ValidationError as error:
         lines = (f"timers.{'.'.join(map(str, each['loc']))}: {each['msg']}" for each in error.errors())
         raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None
-    # These two are 0 where they do not apply, so that no bound counts them.
+    own = with_membership(own, corosync)
+    return None if own is defaults else own
+
+
+def with_membership(own: Timers, corosync: Placement | None) -> Timers:
+    """The timers with defaults for `fence_delay` and `qdevice_timeout`. Each is 0 where it does not apply, so that no
+    bound counts it."""
     delay = timeout = 0
     if corosync and corosync.tie_breaker:
         timeout = max(2, own.qdevice_timeout or math.ceil(2 * own.corosync_token))
     elif corosync and len(corosync.hosts) == 2:
         delay = own.fence_delay or round(1.2 * own.fence + 3)
-    if (delay, timeout) != (own.fence_delay, own.qdevice_timeout):
-        own = own.but({"fence_delay": delay, "qdevice_timeout": timeout})
-    return None if own is defaults else own
+    if (delay, timeout) == (own.fence_delay, own.qdevice_timeout):
+        return own
+    return own.but({"fence_delay": delay, "qdevice_timeout": timeout})
 
 
 def _host(spec: Spec, name: str, index: int, gateway: IPv4Address | None) -> Host:

@@ -102,8 +102,8 @@ def test_the_subnets_of_an_example_are_placeholders(file):
 @pytest.mark.parametrize(
     ("change", "code"),
     [
-        ("services.galera.strategy=active-backup", "STRATEGY-UNSUPPORTED"),
-        ("services.corosync.tie_breaker=sto1", "STRATEGY-UNSUPPORTED"),
+        ("services.ceph-osd.strategy=external", "STRATEGY-UNSUPPORTED"),
+        ("services.galera.strategy=active-backup", "STRATEGY-INCOMPLETE"),
         ("services.galera.strategy=external", "STRATEGY-INCOMPLETE"),
     ],
 )

@@ -61,12 +61,12 @@ def test_an_error_blocks_the_build(nines: Nines, built: list[str], cloud: Path, 
 def test_accept_is_not_suggested_for_an_unsupported_design(nines: Nines, built: list[str]) -> None:
     result = nines("up", "two-controllers")
     assert (result.code, result.codes, built) == (1, ["DESIGN-UNSUPPORTED"], [])
-    assert "with STRATEGY-DRBD, STRATEGY-SHARED-DISK" in " ".join(result.err.split())
+    assert "with STRATEGY-INCOMPLETE" in " ".join(result.err.split())
     assert "--accept" not in result.err
 
 
 def test_accept_does_not_allow_an_unsupported_design(nines: Nines, built: list[str], cloud: Path) -> None:
-    cloud.write_text(cloud.read_text().replace("services:\n", "services:\n  corosync: {tie_breaker: net1}\n"))
+    cloud.write_text(cloud.read_text().replace("services:\n", "services:\n  ceph-osd: {strategy: external}\n"))
     result = nines("up", str(cloud), *ACCEPTED, "--accept", "STRATEGY-UNSUPPORTED")
     assert (result.code, result.codes, built) == (1, ["DESIGN-UNSUPPORTED"], [])
 

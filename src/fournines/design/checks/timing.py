@@ -13,6 +13,7 @@ from fournines.design.checks._figures import number
 from fournines.design.checks._formatting import listed
 from fournines.model.budgets import CLASSES, budget
 from fournines.model.columns import Column, Letter
+from fournines.model.resolve import with_membership
 from fournines.model.timers import Timers
 from fournines.services.openstack.neutron.dhcp import one_agent_per_network
 
@@ -186,16 +187,20 @@ def _budgets(design: Design) -> Iterable[Finding]:
         )
 
 
+def _defaults(design: Design) -> Timers:
+    return with_membership(design.cloud.profile.timers, design.cloud.services.get("corosync"))
+
+
 def _is_default(design: Design, bound: _Bound) -> bool:
     """Whether none of the operator's timers affects the bound."""
-    defaults = design.cloud.profile.timers
+    defaults = _defaults(design)
     own = (defaults.but({name: value}) for name, value in design.timers if value != getattr(defaults, name))
     return all(bound.seconds(timers) == bound.seconds(defaults) for timers in (design.timers, *own))
 
 
 def _slower_than_default(design: Design, bounds: Iterable[_Bound]) -> bool:
     """Whether any bound is longer than with the profile's default timers, which the operator did not choose."""
-    defaults = design.cloud.profile.timers
+    defaults = _defaults(design)
     return any(bound.seconds(design.timers) > bound.seconds(defaults) + _ROUNDING for bound in bounds)
 
 

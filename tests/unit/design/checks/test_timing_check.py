@@ -102,12 +102,13 @@ def test_active_backup_failover_includes_the_disk_takeover(good: str, findings: 
     moved = "services:\n  galera: {strategy: active-backup}\n  rabbitmq: {strategy: active-backup}\n"
     text = two.replace("services:\n", moved)
     found = budgets(findings(text))
-    assert "48.5 s until the database" in found["default timers"].why
+    # Two controllers have a fence delay of 15 s.
+    assert "63.5 s until the database" in found["default timers"].why
     assert "with the database" in found["default timers"].why
-    assert "47.5 s until the broker" in found["default timers"].why
+    assert "62.5 s until the broker" in found["default timers"].why
     clients = {each.subject: each for each in findings(text, "TIME-CLIENT")}
-    assert "broker is down for 47.5 s" in clients["rpc_response"].why
-    assert "52.5 s apart (fence, disk_takeover)" in clients["agent_down"].why
+    assert "broker is down for 62.5 s" in clients["rpc_response"].why
+    assert "67.5 s apart (fence, disk_takeover)" in clients["agent_down"].why
 
 
 @pytest.mark.parametrize(
