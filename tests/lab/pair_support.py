@@ -51,7 +51,7 @@ def tie_breaker_file(folder):
     assert number == 2
     apis = ("keystone", "glance", "placement", "nova", "neutron", "barbican", "heat", "horizon")
     return write_edited(
-        re.sub(r"  (galera|pacemaker|  supervises):.*\n", "", text),
+        re.sub(r"  (galera|neutron-l3|pacemaker|  supervises):.*\n", "", text),
         folder / "test.yaml",
         ("  # corosync: {", "  galera: {tie_breaker: s3}\n  corosync: {"),
         ("\nservices:\n", "\nservices:\n" + "".join(f"  {name}: {{strategy: active-backup}}\n" for name in apis)),

@@ -1,5 +1,6 @@
 """The resource agents and the operator's verbs on clouds/pair.yaml."""
 
+import json
 import os
 import time
 
@@ -7,6 +8,7 @@ import pytest
 from pair_support import runs, writer
 from running_lab import error_codes, wait_until
 
+from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.pacemaker import agents, managed
 
@@ -15,6 +17,8 @@ pytestmark = [
     pytest.mark.timeout(1800),
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
+
+NETWORK = ("n1", "n2")
 
 
 def backup_host(lab):
@@ -36,6 +40,32 @@ def test_each_service_runs_as_its_strategy_says(lab):
     assert "etcd" not in lab.cloud.services
     assert lab.on("s1", "sh", "-c", "ceph osd metadata | grep -c 'bluefs_dedicated_db\": \"1'").strip() == "3"
     assert lab.json("plan")["empty"]
+
+
+def test_new_routers_are_spread_over_both_network_hosts(lab, sdk):
+    external = next(sdk.network.networks(is_router_external=True))
+    routers = [sdk.network.create_router(external_gateway_info={"network_id": external.id}) for _ in range(5)]
+
+    def active():
+        return [
+            set(json.loads(lab.on(host, "python3", "-", stdin=on_host("l3_facts.py")))["active"]) for host in NETWORK
+        ]
+
+    def even():
+        time.sleep(3)
+        one, other = active()
+        return {each.id for each in routers} <= one ^ other and abs(len(one) - len(other)) <= 1
+
+    try:
+        wait_until(even, "the routers to be spread", 240)
+        print("RESULT active routers:", [len(each) for each in active()])
+        # The moved ones too are reachable.
+        for router in routers:
+            address = router.external_gateway_info["external_fixed_ips"][0]["ip_address"]
+            lab.on("n1", "ping", "-c", "1", "-w", "60", address)
+    finally:
+        for router in routers:
+            sdk.network.delete_router(router)
 
 
 def test_the_deep_monitor_restarts_an_api_and_a_worker_that_hang(lab):

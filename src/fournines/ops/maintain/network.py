@@ -73,6 +73,8 @@ class Network(Duty):
         own = (facts(site.look([host]), host, L3) or {}).get("ready", ())
 
         def bound() -> str:
+            # A router that was created meanwhile may have become active here.
+            self._move(site, host)
             still = api_read(lambda: _bound(sdk, host, own))
             return f"Neutron to bind {len(still)} router ports to their new hosts" if still else ""
 
@@ -80,7 +82,6 @@ class Network(Duty):
         api_write(lambda: sdk.network.update_agent(agent.id, admin_state_up=False))
 
         def left() -> str:
-            # A router that was created meanwhile may have become active here.
             self._move(site, host)
             ready = (facts(site.look([host]), host, L3) or {"ready": ["?"]})["ready"]
             return f"the L3 agent to remove {len(ready)} routers" if ready else ""

@@ -9,6 +9,7 @@ from fournines.model.resources import Resource, Sysctl
 from fournines.model.steps import Command
 from fournines.model.strategies import ROUTED
 from fournines.programs import on_host
+from fournines.services import Options
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.neutron.agent import METADATA_RATE_LIMIT, METADATA_RATE_LIMIT_OSLO, OSLO, NeutronAgent
 from fournines.state import Vault
@@ -16,6 +17,12 @@ from fournines.state import Vault
 _NEIGHBOURS = {"gc_thresh2": 32768, "gc_thresh3": 65536}
 """Limits of the kernel's neighbour table, which all routers of a host share. With the defaults of 512 and 1024, a few
 hundred guests overflow the table and intermittently lose connectivity."""
+
+
+class L3Options(Options):
+    spread: bool = False
+    """Whether new routers are spread evenly over the network hosts, by one failover in their first two minutes.
+    Otherwise a router is active on the host that configures it first, which may be the same for all."""
 
 
 class NeutronL3(NeutronAgent):
@@ -31,6 +38,7 @@ class NeutronL3(NeutronAgent):
     packages = (binary, "conntrack")
     log_units = (f"{binary}.service",)
     primary = "router"
+    options = L3Options
     # The agent starts its own instances for each router.
     masked = ("keepalived.service", "radvd.service")
 

@@ -18,6 +18,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Remark, Said, Service
 from fournines.services.openstack.neutron import physical, provider_networks
+from fournines.services.openstack.neutron.l3 import L3Options, NeutronL3
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, TUNNEL_BRIDGE, tunnel_address
 from fournines.services.render import unit
@@ -73,6 +74,7 @@ class L3Uplink(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         external, unnumbered = cloud.networks.get(EXTERNAL), _unnumbered(cloud)
+        spread = L3Options.model_validate(cloud.services[NeutronL3.name].options).spread
         config = {
             "address": str(host.management),
             "port": PORT,
@@ -81,6 +83,7 @@ class L3Uplink(Service):
             "tunnel": [TUNNEL_BRIDGE, str(tunnel_address(cloud, host))],
             "gateway": str(external.gateway) if external and external.gateway else None,
             **({"unnumbered": unnumbered} if unnumbered else {}),
+            **({"spread": True} if spread else {}),
         }
         yield Directory(path="/etc/fournines")
         yield Directory(path="/usr/local/lib/fournines")

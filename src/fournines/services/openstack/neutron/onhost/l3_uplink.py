@@ -2,7 +2,7 @@
 
 l3-uplink.service runs it on each network host. VRRP sees only the tunnels, so a router would stay active on a host that
 cannot reach the external network. When a link is down, the monitor queries its peers by HTTP on the management network
-and applies the rules of `l3_uplink_rule.py`.
+and applies the rules of `l3_uplink_rule.py`. It also spreads new routers, if asked to (`l3_spread_rule.py`).
 """
 
 import contextlib
@@ -20,6 +20,7 @@ from typing import Any
 from fournines.services.onhost.host_links import has_link, interfaces
 from fournines.services.openstack.neutron.onhost.l3_gateway import Gateway, UnnumberedGateway, remove_ports
 from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, keepalived, resign
+from fournines.services.openstack.neutron.onhost.l3_spread_rule import Spreader
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import (
     DEAD,
     HEALTHY,
@@ -80,6 +81,7 @@ class Uplink:
         self.networks, self._tunnels = _networks(config), Links(*config["tunnel"])
         self._others = [(address, config["port"]) for address in config["others"]]
         self._tunneled = Debounced(DEAD if ISOLATED.exists() else HEALTHY)
+        self._spreader = Spreader(list(_routers())) if config.get("spread") else None
         self._served_elsewhere: list[str] = []
         """Routers that a peer served while the tunnels were down. Remembered because VRRP may demote that peer as soon
         as the tunnels are back."""
@@ -116,6 +118,7 @@ class Uplink:
             uplinks = "; ".join(f"{words[level]} ({name})" for name, level in levels.items())
             print(f"uplink: {uplinks}{'' if tunneled else '; tunnels: link down'}", flush=True)
         if min([tunneled, *levels.values()]) == HEALTHY and not ISOLATED.exists():
+            self._spread(now)
             return
         routers = _routers()
         active = _active(routers)
@@ -143,6 +146,11 @@ class Uplink:
             for router in ISOLATED.read_text().split():
                 _reconnect(router)
             ISOLATED.unlink()
+
+    def _spread(self, now: float) -> None:
+        if self._spreader and self._spreader.due(list(_routers()), now):
+            for router in resign(self._spreader.outgoing(self.status(), self._query_peers())):
+                print(f"moving the new router {router} to a host with fewer routers", flush=True)
 
     def _levels(self) -> "dict[str, int]":
         return {name: each.state.level for name, each in self.networks.items()}
