@@ -34,7 +34,8 @@ provider: {{kind: ssh, key: {folder}/key}}
 networks:
   management: {{cidr: 10.82.0.0/24, vip: 10.82.0.10}}
 # Emulated processors are slow.
-timers: {{corosync_token: 10, corosync_consensus: 12, fence_timeout: 180, fence_delay: 40, member_start: 900}}
+timers: {{corosync_token: 10, corosync_consensus: 12, fence_timeout: 180, fence_delay: 30, member_start: 900,
+          monitor_interval: 60, monitor_patience: 100}}
 services:
   galera: {{strategy: active-backup, disk: drbd, device: /dev/vdb, address: 10.82.0.8}}
 hosts:
@@ -93,7 +94,8 @@ class Guest:
             return
         own, local = self.folder / self.name, "type=inet,{0}.host=127.0.0.1,{0}.port={1}"
         ends = f"local.{local.format('local', self.link_port)},remote.{local.format('remote', self.peer_port)}"
-        kernel = f"root=/dev/vda rw console=ttyS0 quiet mitigations=off systemd.hostname={self.name}"
+        # With random addresses, QEMU would translate each program anew whenever it starts.
+        kernel = f"root=/dev/vda rw console=ttyS0 quiet mitigations=off norandmaps systemd.hostname={self.name}"
         argv = ["qemu-system-x86_64", "-accel", "tcg", "-m", "1536", "-nodefaults"]
         argv += ["-display", "none", "-serial", f"file:{own}.console", "-device", "virtio-rng-pci", "-append", kernel]
         argv += ["-kernel", self.image / "vmlinuz", "-initrd", self.image / "initrd.img"]

@@ -3,7 +3,7 @@
 import json
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import pytest
 from qemu_pair import booted
@@ -34,9 +34,20 @@ def pair(lab_state, tmp_path_factory):
         yield found
 
 
+@pytest.fixture(autouse=True)
+def _cluster_logs(pair):
+    """Pacemaker's decisions and DRBD's state changes, for the report of a failure."""
+    since = time.time()
+    yield
+    for host in HOSTS:
+        with suppress(HostError):
+            which = "_SYSTEMD_UNIT=pacemaker.service PRIORITY=3 PRIORITY=4 PRIORITY=5 + _TRANSPORT=kernel"
+            print(pair.on(host, f"journalctl -q --since=@{since:.0f} {which} | grep -E 'pacemaker|drbd' | tail -n 300"))
+
+
 def eventually(pair, host, script, expected, timeout=900):
     def holds():
-        time.sleep(2)
+        time.sleep(4)
         try:
             seen = pair.on(host, script)
         except HostError as error:

@@ -66,8 +66,9 @@ def _vip(resources: Element, cloud: Cloud, name: str, parameters: Mapping[str, s
     operations = SubElement(vip, "operations")
     # The agent reports a failure by itself after `monitor_patience`. The timeout only catches a hung agent.
     _operation(operations, name, "monitor", f"{timers.monitor_interval:g}s", f"{timers.monitor_patience + 8}s")
-    _operation(operations, name, "start", "0s", "30s")
-    _operation(operations, name, "stop", "0s", "20s")
+    # A stop that times out gets the host fenced, so slow hosts get more time for these too.
+    _operation(operations, name, "start", "0s", f"{max(30, timers.monitor_patience + 28)}s")
+    _operation(operations, name, "stop", "0s", f"{max(20, timers.monitor_patience + 18)}s")
 
 
 def _member(parent: Element, member: Primitive) -> None:
