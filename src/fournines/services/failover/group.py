@@ -10,9 +10,8 @@ import json
 import uuid
 from collections.abc import Iterable, Mapping
 
-from fournines.model.cloud import Cloud, Needs
+from fournines.model.cloud import Cloud
 from fournines.model.managed import Managed, Operation, Primitive
-from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Obstacle, Step
 from fournines.programs import on_host
@@ -22,18 +21,9 @@ from fournines.services.pacemaker import agents
 from fournines.services.render import unit
 from fournines.state import Vault
 
-NEEDS = (Needs("pacemaker", "majority"),)
 _MOUNT_LOG = "/usr/local/lib/fournines/mount_log.py"
 _PRIORITIES = {"galera": "8", "rabbitmq": "4"}
 """The database's host wins a fence race. See `cib.py` for why they are even."""
-
-
-def packages(disk: FailoverDisk | None) -> tuple[str, ...]:
-    return ("e2fsprogs", *(drbd.PACKAGES if disk.replicated else ())) if disk else ()
-
-
-def ports(disk: FailoverDisk, clients: Port) -> tuple[Port, ...]:
-    return (clients, drbd.port(disk)) if disk.replicated else (clients,)
 
 
 def managed(cloud: Cloud, disk: FailoverDisk, daemon: str) -> Iterable[Managed]:

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from ipaddress import IPv4Address
 from typing import Annotated, Literal
 
 from pydantic import AfterValidator
 
-from fournines.model.cloud import Cloud, Strategy
+from fournines.model.cloud import Cloud
 from fournines.model.offers import Complaint
-from fournines.model.profile import Profile
 from fournines.services import Options
 
 
@@ -27,12 +26,6 @@ class DiskOptions(Options):
     device: Annotated[str, AfterValidator(_device)] | None = None
     """For the strategy active-backup: that disk's path, the same on each controller. It must be blank at first. A lab
     creates its own."""
-
-
-def lacks(strategy: Strategy, options: Mapping[str, object], profile: Profile) -> Iterable[str]:
-    """See `Service.lacks`."""
-    keys = ("address", "device") if profile.operator_hosts else ("address",)
-    return (key for key in keys if strategy.disk and not options[key])
 
 
 def complaints(cloud: Cloud, service: str) -> Iterable[Complaint]:

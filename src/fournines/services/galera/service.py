@@ -13,22 +13,21 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement, Strategy
+from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
 from fournines.model.columns import Letter
-from fournines.model.managed import Managed
 from fournines.model.offers import Complaint
-from fournines.model.ports import Port, Proxy, Serving
-from fournines.model.profile import Profile
+from fournines.model.ports import Port, Proxy
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http, Obstacle, Step
 from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
 from fournines.model.timers import Timers
 from fournines.programs import on_host
-from fournines.services import Certificate, Remark, Said, Service, Trial
+from fournines.services import Certificate, Remark, Said, Trial
 from fournines.services.external import is_external, stray_options, switch_obstacles
 from fournines.services.failover import drbd, group
 from fournines.services.failover import options as disk_options
 from fournines.services.failover.disk import disk_of
+from fournines.services.failover.service import DiskService
 from fournines.services.galera import connections, external, standalone
 from fournines.services.galera.onhost import galera_peers
 from fournines.services.galera.options import GaleraOptions
@@ -56,7 +55,7 @@ TRIAL_TABLE = (
 )
 
 
-class Galera(Service):
+class Galera(DiskService):
     """Facts: status, uuid, conf_id, size, state, ready (the member's wsrep status); writer (the host reached through
     the local proxy); refuses (enabled options that make the member reject writes or all queries). With active-backup
     only writer, refuses, and drbd (see `drbd_facts.py`)."""
@@ -67,6 +66,7 @@ class Galera(Service):
     needs = (Needs("corosync", soft=True),)
     failover = Failover("database_failover")
     proxy = Proxy(PORT, check_port=HEALTH_PORT, one_writer=True)
+    daemon, scheme, client_port = "mariadb", "mysql", Port(PORT)
     # SST (see `onhost/galera_member.py`), group communication, IST.
     ports = (Port(4444, last=4499), Port(4567), Port(4568))
     packages = (
@@ -84,31 +84,12 @@ class Galera(Service):
     def fault_class(self, unit: str) -> Letter:
         return "C" if unit == "mariadb.service" else "A"
 
-    def lacks(self, strategy: Strategy, options: Mapping[str, object], profile: Profile) -> Iterable[str]:
-        return (*super().lacks(strategy, options, profile), *disk_options.lacks(strategy, options, profile))
-
-    def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
-        return group.NEEDS if strategy.disk else self.needs
-
-    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
-        return group.packages(disk_of(cloud, self.name))
-
     def listens(self, cloud: Cloud) -> Iterable[Port]:
-        if disk := disk_of(cloud, self.name):
-            return group.ports(disk, Port(PORT))
-        voters = cloud.services[self.name].tie_breaker
-        return (replace(it, reach="voters") if voters and it.number == REPLICATION_PORT else it for it in self.ports)
+        voters, ports = cloud.services[self.name].tie_breaker, super().listens(cloud)
+        return (replace(it, reach="voters") if voters and it.number == REPLICATION_PORT else it for it in ports)
 
     def units(self, cloud: Cloud) -> tuple[str, ...]:
         return self.log_units[:1] if disk_of(cloud, self.name) else self.log_units
-
-    def serving(self, cloud: Cloud) -> Iterable[Serving]:
-        return (
-            [Serving("mariadb", server=f"mysql://{disk.address}:{PORT}")] if (disk := disk_of(cloud, self.name)) else []
-        )
-
-    def managed(self, cloud: Cloud) -> Iterable[Managed]:
-        return group.managed(cloud, disk, "mariadb") if (disk := disk_of(cloud, self.name)) else ()
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         if disk := disk_of(cloud, self.name):
@@ -369,13 +350,7 @@ def _mariadb_unit(cloud: Cloud) -> str:
             ("TimeoutStopSec", "30"),
             ("Restart", "always"),
             ("RestartSec", "2"),
-            # glibc's malloc retains memory that connections have freed: 100 MB more on a writer with 100 connections.
-            ("Environment", "LD_PRELOAD=libjemalloc.so.2"),
-            ("Environment", "MALLOC_CONF=narenas:4,background_thread:true,dirty_decay_ms:1000"),
-            QUORUM_PRIORITY,
-            ("LimitNOFILE", "65536"),
-            ("OOMScoreAdjust", "-600"),
-            ("UMask", "007"),
+            *standalone.PROCESS,
         ],
     )
 

@@ -26,6 +26,16 @@ _ADMIN_CNF = "/etc/mysql/conf.d/fournines-standalone.cnf"
 _INIT = "/etc/mysql/fournines-init.sql"
 _PEM = "/etc/mysql/tls/server.pem"
 _UNIT = "/etc/systemd/system/mariadb.service"
+PROCESS = (
+    # glibc's malloc retains memory that connections have freed: 100 MB more on a writer with 100 connections.
+    ("Environment", "LD_PRELOAD=libjemalloc.so.2"),
+    ("Environment", "MALLOC_CONF=narenas:4,background_thread:true,dirty_decay_ms:1000"),
+    QUORUM_PRIORITY,
+    ("LimitNOFILE", "65536"),
+    ("OOMScoreAdjust", "-600"),
+    ("UMask", "007"),
+)
+"""The settings of mariadbd's process in its unit, under either strategy."""
 HEALTH = Command(awaits="the database to respond", argv=("mariadb", "-N", "-B", "-e", "SELECT @@hostname"))
 FACTS = Command(
     awaits="the database's status",
@@ -79,12 +89,7 @@ def _unit(disk: FailoverDisk) -> str:
             ("TimeoutStopSec", "120"),
             ("Restart", "always"),
             ("RestartSec", "1"),
-            ("Environment", "LD_PRELOAD=libjemalloc.so.2"),
-            ("Environment", "MALLOC_CONF=narenas:4,background_thread:true,dirty_decay_ms:1000"),
-            QUORUM_PRIORITY,
-            ("LimitNOFILE", "65536"),
-            ("OOMScoreAdjust", "-600"),
-            ("UMask", "007"),
+            *PROCESS,
         ],
         wanted_by=None,
     )

@@ -10,6 +10,7 @@ from fournines.services.failover.disk import FailoverDisk, disk_of
 from fournines.services.rabbitmq.options import RabbitmqOptions
 from fournines.services.render import QUORUM_PRIORITY, unit
 
+DAEMON = "rabbitmq-server"
 PEM = "/etc/rabbitmq/tls/member.pem"
 DISTRIBUTION = "/etc/rabbitmq/distribution.config"
 DEFINITIONS = "/etc/rabbitmq/definitions.json"

@@ -5,29 +5,26 @@ With `strategy: active-backup` there is one broker, which fails over with its di
 
 from __future__ import annotations
 
-import base64
-import hashlib
 import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
-from fournines.model.cloud import Cloud, Failover, Host, Needs, Spread, Strategy
+from fournines.model.cloud import Cloud, Failover, Host, Spread
 from fournines.model.columns import Letter
-from fournines.model.managed import Managed
 from fournines.model.offers import Complaint
-from fournines.model.ports import Port, Serving
-from fournines.model.profile import Profile
+from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Obstacle, Spared, Step
 from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
-from fournines.services import Certificate, Remark, Said, Service, Trial, catalogue
+from fournines.services import Certificate, Remark, Said, Trial
 from fournines.services.external import is_external, stray_options, switch_obstacles
 from fournines.services.failover import drbd, group
 from fournines.services.failover import options as disk_options
 from fournines.services.failover.disk import disk_of
+from fournines.services.failover.service import DiskService
 from fournines.services.galera import service as galera
-from fournines.services.rabbitmq import external, node
+from fournines.services.rabbitmq import accounts, external, node
 from fournines.services.rabbitmq.options import RabbitmqOptions
 from fournines.services.render import template
 from fournines.services.sizing import sizes
@@ -36,8 +33,6 @@ from fournines.state import Vault
 
 PORT = 5671
 """TLS; there is no plain listener."""
-_PROBE = "nines"
-_DAEMON = "rabbitmq-server"
 _CONF = "/etc/rabbitmq/rabbitmq.conf"
 _ADVANCED = "/etc/rabbitmq/advanced.config"
 _ENV = "/etc/rabbitmq/rabbitmq-env.conf"
@@ -59,7 +54,7 @@ RECONCILIATION_INTERVAL_S = 60
 """How often each broker adds missing replicas to quorum queues (continuous membership reconciliation)."""
 
 
-class Rabbitmq(Service):
+class Rabbitmq(DiskService):
     """Facts: running, partitions (lists of hosts); alarms (of all brokers: list of [host, `memory` or `disk`])."""
 
     name = "rabbitmq"
@@ -67,8 +62,9 @@ class Rabbitmq(Service):
     external_options = ("addresses", "user", "password_file")
     failover = Failover("bus_failover", of="each")
     packages = ("rabbitmq-server", "python3-pika")
+    daemon, scheme, client_port = node.DAEMON, "amqp", Port(PORT, reach="cluster")
     # Clients, epmd, inter-node traffic; and rabbitmqctl, to which every member connects back with its reply.
-    ports = (Port(PORT, reach="cluster"), Port(4369), Port(25672), Port(35672, last=35682))
+    ports = (client_port, Port(4369), Port(25672), Port(35672, last=35682))
     options = RabbitmqOptions
     log_units = ("rabbitmq-server.service",)
 
@@ -79,29 +75,11 @@ class Rabbitmq(Service):
         """Each queue has its leader on one broker. An operation passes about three queues: call, reply, next cast."""
         return replace(super().spread(cloud), copies=3)
 
-    def lacks(self, strategy: Strategy, options: Mapping[str, object], profile: Profile) -> Iterable[str]:
-        return (*super().lacks(strategy, options, profile), *disk_options.lacks(strategy, options, profile))
-
-    def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
-        return group.NEEDS if strategy.disk else self.needs
-
-    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
-        return group.packages(disk_of(cloud, self.name))
-
-    def listens(self, cloud: Cloud) -> Iterable[Port]:
-        return group.ports(disk, self.ports[0]) if (disk := disk_of(cloud, self.name)) else self.ports
-
-    def serving(self, cloud: Cloud) -> Iterable[Serving]:
-        return [Serving(_DAEMON, server=f"amqp://{disk.address}:{PORT}")] if (disk := disk_of(cloud, self.name)) else []
-
-    def managed(self, cloud: Cloud) -> Iterable[Managed]:
-        return group.managed(cloud, disk, _DAEMON) if (disk := disk_of(cloud, self.name)) else ()
-
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         placement, disk = cloud.services[self.name], disk_of(cloud, self.name)
         address, members = (disk.address, []) if disk else (host.management, [each.name for each in placement.hosts])
         yield from group.resources(disk, vault) if disk else ()
-        options, (user, password) = settings(cloud), login(vault, _PROBE)
+        options, (user, password) = settings(cloud), accounts.login(vault, accounts.PROBE)
         yield File(
             path=_CONF,
             content=template(
@@ -117,7 +95,9 @@ class Rabbitmq(Service):
                 pem=node.PEM,
             ),
         )
-        yield File(path=node.DEFINITIONS, content=_definitions(cloud, vault), group="rabbitmq", mode=0o640, secret=True)
+        yield File(
+            path=node.DEFINITIONS, content=accounts.definitions(cloud, vault), group="rabbitmq", mode=0o640, secret=True
+        )
         yield Directory(path="/etc/rabbitmq/tls", owner="rabbitmq", group="rabbitmq", mode=0o700)
         for certificate in self.certificates(cloud, host):
             yield pem_file(vault, certificate, owner="rabbitmq")
@@ -201,7 +181,7 @@ class Rabbitmq(Service):
             )
         # Only in this phase, because the check starts an Erlang VM.
         if hosts and vault.rotation().phase == "retire" and "rabbitmq" in vault.rotation().kinds:
-            yield from (_delete_retired(cloud, vault, host) for host in (hosts if disk else hosts[:1]))
+            yield from (accounts.delete_retired(cloud, vault, host) for host in (hosts if disk else hosts[:1]))
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
@@ -319,72 +299,3 @@ def queues(host: str) -> Command:
         stdin=on_host("rabbitmq_broker.py"),
         timeout=30,
     )
-
-
-def account(service: str) -> str:
-    """The name of a user's password in the vault."""
-    return f"rabbitmq {service}"
-
-
-def login(vault: Vault, service: str) -> tuple[str, str]:
-    """The user and password with which the service connects."""
-    user = vault.generations("rabbitmq").name(service)
-    return user, vault.password(account(user))
-
-
-def _vhosts(cloud: Cloud) -> dict[str, str]:
-    """Client -> its virtual host: one for each service, and `/` for the health check."""
-    needing = [name for name, each in cloud.services.items() if any(need.target == "rabbitmq" for need in each.needs)]
-    clients = {catalogue()[name].part_of or name for name in needing}
-    return {_PROBE: "/", **{name: name for name in sorted(clients)}}
-
-
-def _delete_retired(cloud: Cloud, vault: Vault, host: Host) -> Step:
-    """Importing definitions deletes no user."""
-    names = ("nines", *(user for client in _vhosts(cloud) for user in vault.generations("rabbitmq").invalid(client)))
-    listed = 'all=$(rabbitmqctl -s list_users); found=$(echo "$all" | cut -f1 | grep -xF "$(printf "%s\\n" "$@")" || :)'
-    if disk_of(cloud, Rabbitmq.name):
-        listed = f"systemctl is-active --quiet {_DAEMON} || exit 0; {listed}"
-    delete = f'{listed}; for user in $found; do rabbitmqctl delete_user "$user"; done'
-    return Step(
-        name="delete the retired RabbitMQ users",
-        host=host.name,
-        done=Command(
-            awaits="retired users to be deleted", argv=("sh", "-ec", f'{listed}; test -z "$found"', *names), timeout=60
-        ),
-        run=Command(awaits="", argv=("sh", "-ec", delete, *names), timeout=600),
-    )
-
-
-def _definitions(cloud: Cloud, vault: Vault) -> str:
-    """The users and virtual hosts that each broker imports at a start or reload."""
-    vhosts = _vhosts(cloud)
-    users = {user: vhost for client, vhost in vhosts.items() for user in vault.generations("rabbitmq").valid(client)}
-    everything = dict.fromkeys(("configure", "write", "read"), ".*")
-    return (
-        json.dumps(
-            {
-                "users": [
-                    {
-                        "name": user,
-                        "password_hash": _hash(vault.password(account(user))),
-                        "hashing_algorithm": "rabbit_password_hashing_sha256",
-                        "tags": [],
-                        "limits": {},
-                    }
-                    for user in users
-                ],
-                "vhosts": [{"name": vhost, "default_queue_type": "quorum"} for vhost in vhosts.values()],
-                "permissions": [{"user": user, "vhost": vhost, **everything} for user, vhost in users.items()],
-            },
-            indent=1,
-        )
-        + "\n"
-    )
-
-
-def _hash(password: str) -> str:
-    """RabbitMQ's format: four bytes of salt, then the SHA-256 of salt and password. The salt is derived from the
-    password, so that the file is reproducible."""
-    salt = hashlib.sha256(b"salt " + password.encode()).digest()[:4]
-    return base64.b64encode(salt + hashlib.sha256(salt + password.encode()).digest()).decode()

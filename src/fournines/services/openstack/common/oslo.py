@@ -8,6 +8,7 @@ from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.programs import on_host
 from fournines.services.failover.disk import disk_of
+from fournines.services.rabbitmq import accounts
 from fournines.services.rabbitmq import external as external_broker
 from fournines.services.rabbitmq import service as rabbitmq
 from fournines.services.render import IniValue
@@ -59,7 +60,7 @@ def transport_url(cloud: Cloud, vault: Vault, service: str) -> str:
     """The service's own virtual host on all brokers. Not the VIP: the client fails over by itself."""
     if server := external_broker.server(cloud):
         return external_broker.transport_url(server)
-    login = ":".join(rabbitmq.login(vault, service))
+    login = ":".join(accounts.login(vault, service))
     members = (f"{login}@{address}:{rabbitmq.PORT}" for address in brokers(cloud)[0])
     return f"rabbit://{','.join(members)}/{service}"
 
