@@ -47,12 +47,12 @@ def _cluster_logs(pair):
 
 def eventually(pair, host, script, expected, timeout=900):
     def holds():
-        time.sleep(4)
         try:
             seen = pair.on(host, script)
         except HostError as error:
             seen = error.message
         print(time.strftime("%T"), host, script, "->", seen[-150:], flush=True)
+        time.sleep(0 if seen == expected else 4)
         return seen == expected
 
     wait_until(holds, f"{script} to print {expected} on {host}", timeout)
@@ -101,6 +101,11 @@ def writing(pair, host):
     assert {*map(int, acknowledged)} <= rows(pair, host)
 
 
+def peer_was(pair, host):
+    """What the fence handler last found. Without a finding it suspends writes until its timeout."""
+    return pair.on(host, "journalctl -qb -o cat -t crm-fence-peer.sh | grep -o 'peer is [a-z ]*' | tail -n 1")[8:]
+
+
 def mounted_once(pair):
     periods = {host: json.loads(pair.on(host, f"cat {disk_of(pair.cloud, 'galera').log}")) for host in HOSTS}
     # A guest's clock comes from its emulated RTC, in whole seconds.
@@ -123,6 +128,7 @@ def test_a_power_loss_of_the_primary_loses_no_row(pair):
     with writing(pair, backup):
         pair.guests[active].power_off()
         eventually(pair, backup, "mariadb -NBe 'SELECT @@hostname'", backup)
+    assert peer_was(pair, backup) == "fenced"
     # The fence has powered it on again.
     assert settled(pair) == (backup, active)
     assert mounted_once(pair)
@@ -132,9 +138,10 @@ def test_an_outdated_copy_is_not_promoted(pair):
     active, backup = settled(pair)
     with writing(pair, backup):
         pair.on(backup, CUT.replace("-300", "-100") % REPLICATION)
-        eventually(pair, backup, "cibadmin --query | grep -c 'rsc_location.*drbd-fence-by'", "1")
+        eventually(pair, backup, "cibadmin --query | grep -c 'rsc_location.*drbd-fence-by' || :", "1")
         behind = len(rows(pair, backup))
         wait_until(lambda: len(rows(pair, backup)) > behind + 5, "writes that only the primary has")
+        assert peer_was(pair, active) == "reachable"
         assert status_codes(pair) == ["DRBD-DEGRADED"]
         pacemaker = next(stage for stage in pair.stages() if stage.name == "pacemaker").steps[0].run
         run(pair.fleet[active], pacemaker.argv, stdin=pacemaker.stdin, timeout=120)
@@ -157,6 +164,7 @@ def test_in_a_partition_the_primary_fences_its_peer(pair):
         eventually(pair, backup, f"grep -c {boots[backup]} /proc/sys/kernel/random/boot_id || :", "0")
         assert settled(pair) == (active, backup)
     assert pair.on(active, "cat /proc/sys/kernel/random/boot_id") == boots[active]
+    assert peer_was(pair, active) == "fenced"
     assert mounted_once(pair)
 
 
@@ -172,7 +180,7 @@ def test_a_forced_split_brain_is_reported_and_resolved_as_the_manual_says(pair):
     assert status_codes(pair) == ["DRBD-STANDALONE"]
     assert not mounted_once(pair)
 
-    pair.on(backup, "drbdadm disconnect galera; drbdadm connect --discard-my-data galera")
+    pair.on(backup, "drbdadm disconnect galera || true; drbdadm connect --discard-my-data galera")
     pair.on(active, "drbdadm adjust galera; crm_attribute --name maintenance-mode --delete")
     settled(pair)
     pair.on(active, f"crm_attribute --node {active} --name standby --update on")

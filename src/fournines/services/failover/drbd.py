@@ -21,6 +21,7 @@ from fournines.state import Vault
 
 PACKAGES = ("drbd-utils", "kmod")
 _FIRST_PORT = 7787
+_FENCE_PEER = "/usr/local/lib/fournines/drbd-fence-peer"
 
 
 def port(disk: FailoverDisk) -> Port:
@@ -30,8 +31,9 @@ def port(disk: FailoverDisk) -> Port:
 def resources(disk: FailoverDisk, vault: Vault) -> Iterable[Resource]:
     # Debian's file would report each new host to LINBIT.
     yield File(path="/etc/drbd.d/global_common.conf", content="global {\n    usage-count no;\n}\n")
+    yield File(path=_FENCE_PEER, content=on_host("drbd_fence_peer.sh"), mode=0o755)
     secret = vault.password(f"drbd {disk.service}")
-    content = template("drbd.res.j2", disk=disk, port=port(disk).number, secret=secret)
+    content = template("drbd.res.j2", disk=disk, port=port(disk).number, secret=secret, fence_peer=_FENCE_PEER)
     yield File(path=f"/etc/drbd.d/{disk.service}.res", content=content, mode=0o600, secret=True)
 
 
