@@ -148,6 +148,9 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
         if offer is None:
             yield unknown_service(key, name, offers)
             continue
+        if (voters := getattr(offer, "arbitrates", None)) and not at(root, "services", voters, "tie_breaker"):
+            message = f"services.{name}: has no host; name one in services.{voters}.tie_breaker"
+            yield Problem(key, message, code="FILE-BAD-TIE-BREAKER")
         for word, mark in words(at(node, "strategy")):
             try:
                 # The spec's own validation reports an unknown strategy name.

@@ -47,6 +47,7 @@ def test_the_arbitrators_run_on_the_tie_breakers_only(tmp_path: Path) -> None:
             r":1:36: services\.corosync\.tie_breaker: c2 .*member",
         ),
         ("{galera: {strategy: active-backup, tie_breaker: n1}}", "FILE-BAD-TIE-BREAKER", r":1:59: .*quorum"),
+        ("{garbd: {}}", "FILE-BAD-TIE-BREAKER", r":1:12: .*services\.galera\.tie_breaker"),
         ("{rabbitmq: {tie_breaker: n1}}", "FILE-UNKNOWN-KEY", r":1:23: .*'services\.rabbitmq\.tie_breaker'"),
     ],
 )
