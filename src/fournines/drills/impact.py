@@ -26,6 +26,7 @@ from fournines.ops.facts import (
     writers,
 )
 from fournines.services import catalogue
+from fournines.services.failover.disk import disks_of
 from fournines.services.openstack.neutron.dhcp import one_agent_per_network
 from fournines.services.pacemaker import managed
 
@@ -59,6 +60,9 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
         for unit in managed.daemons(cloud, catalogue()[name])
     }
     if any(moving & {*(facts(views, name, PACEMAKER) or {}).get("runs", ())} for name in hosts):
+        parts.add("takeover")
+    # DRBD stalls at the loss of its backup host too.
+    if any(disk.replicated and {*hosts} & {it.name for it in disk.hosts} for disk in disks_of(cloud)):
         parts.add("takeover")
     if set(hosts) & set(router_hosts(views, cloud)):
         parts.add("router")

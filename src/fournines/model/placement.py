@@ -121,6 +121,9 @@ def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Ho
         return None
     members = _spread_over_racks(members, offer.at_most, odd=strategy.alive == "majority")
     failover = strategy.failover or offer.failover
+    if failover and strategy.disk and options.get("disk") == "drbd":
+        # A primary suspends writes until its lost peer is fenced.
+        failover = replace(failover, of="each")
     named = options.get("tie_breaker")
     tie_breaker = next((host for host in hosts if host.name == named), None)
     return Placement(

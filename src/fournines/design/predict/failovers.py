@@ -64,7 +64,9 @@ def _service_losses(
     for what, timer in (("hosts", failover.timer), ("daemons", killed)):
         if not timer:
             continue
-        yearly = _per_year(placement, analysis, hosts=what == "hosts", each=failover.of == "each")
+        # DRBD's backup host matters, but runs no daemon.
+        each = failover.of == "each" and (what == "hosts" or not placement.strategy.disk)
+        yearly = _per_year(placement, analysis, hosts=what == "hosts", each=each)
         seconds = float(getattr(cloud.timers, timer)())
         safe = what == "daemons" or not failover.fenced or all(host.bmc for host in placement.hosts)
         # Even without a failover, most failed daemons are restarted automatically.

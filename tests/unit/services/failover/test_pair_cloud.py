@@ -134,6 +134,14 @@ def test_mistakes_are_refused(change, words):
     assert words in refused(change, file=PAIR).message
 
 
+def test_with_drbd_the_loss_of_either_host_is_an_outage():
+    services = edited(file=CLASSIC).services
+    assert [(services[name].options["disk"], services[name].failover.of) for name in ("galera", "rabbitmq")] == [
+        ("drbd", "each"),
+        ("shared", "active"),
+    ]
+
+
 def test_real_hosts_need_a_device_and_fencing():
     assert edited(file=CLASSIC).services["galera"].missing == ("address", "device")
     complete = ("services.galera.address=10.30.0.8", "services.galera.device=/dev/sdb")
