@@ -42,6 +42,18 @@ def test_each_service_runs_as_its_strategy_says(lab):
     assert lab.json("plan")["empty"]
 
 
+def test_the_holder_of_the_vip_corrects_a_neighbour_that_learned_another_host(lab):
+    """As after a partition, whose loser announced the VIP."""
+    vip, wrong = lab.cloud.vip, "02:00:00:00:00:01"
+    interface = lab.on("g1", "ip", "route", "get", vip).split()[2]
+    lab.on("g1", "sysctl", f"net.ipv4.neigh.{interface}.base_reachable_time_ms=3600000")
+    try:
+        lab.on("g1", "ip", "neighbour", "replace", vip, "dev", interface, "lladdr", wrong, "nud", "reachable")
+        wait_until(lambda: wrong not in lab.on("g1", "ip", "neighbour", "show", vip), "a gratuitous ARP")
+    finally:
+        lab.on("g1", "sysctl", f"net.ipv4.neigh.{interface}.base_reachable_time_ms=30000")
+
+
 def test_new_routers_are_spread_over_both_network_hosts(lab, sdk):
     external = next(sdk.network.networks(is_router_external=True))
     routers = [sdk.network.create_router(external_gateway_info={"network_id": external.id}) for _ in range(5)]

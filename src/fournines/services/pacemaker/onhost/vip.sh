@@ -216,10 +216,16 @@ claim() {
         ip address replace "$ip/$prefix" dev "$at" nodad preferred_lft 0 || return
     fi
     if is_public; then add_routes || return; fi
+    announce 3
+}
+
+# Sends $1 gratuitous ARP requests or neighbour advertisements, in the background.
+announce() {
+    local ip=$OCF_RESKEY_ip
     if [ $VERSION = 4 ]; then
-        $SEND_ARP -i 200 -r 3 -p "/run/fournines-$NAME-arp" "$at" "$ip" auto not_used not_used >/dev/null 2>&1 &
+        $SEND_ARP -i 200 -r "$1" -p "/run/fournines-$NAME-arp$1" "$at" "$ip" auto not_used not_used >/dev/null 2>&1 &
     else
-        $SEND_UA -i 200 -c 3 "$ip" "$prefix" "$at" >/dev/null 2>&1 &
+        $SEND_UA -i 200 -c "$1" "$ip" "$OCF_RESKEY_cidr_netmask" "$at" >/dev/null 2>&1 &
     fi
 }
 
@@ -262,6 +268,9 @@ monitor() {
     else
         haproxy_responds "$CHECK_TIMEOUT_S" || return $OCF_ERR_GENERIC
     fi
+    # Both sides of a split pair have quorum. The loser claims the VIP before it is fenced, and neighbours would keep
+    # sending to it until their ARP entries expire.
+    if grep -qs two_node $NODES; then announce 1; fi
 }
 
 case $1 in
