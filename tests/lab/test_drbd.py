@@ -192,6 +192,7 @@ def test_a_forced_split_brain_is_reported_and_resolved_as_the_manual_says(pair):
 
 def test_a_replaced_disk_is_filled_from_its_peer(pair):
     active, backup = settled(pair)
+    pair.on(active, "mariadb -e 'INSERT t.t VALUES (-2)'")
     before = rows(pair, active)
     pair.on(backup, "systemctl --no-block poweroff")
     wait_until(lambda: pair.guests[backup].power() == "off", "a clean shutdown", 300)
