@@ -45,11 +45,13 @@ def pair_file(folder, *changes):
 
 
 def tie_breaker_file(folder):
-    """The pair with Galera and tie-breakers, and with every API active/backup."""
+    """The pair without guests, with Galera and tie-breakers, and with every API active/backup."""
     text = pair_file(folder).read_text()
+    text, number = re.subn(r"  [ng]\[1-2\]:.*\n(?:    .*\n)+\n", "", text)
+    assert number == 2
     apis = ("keystone", "glance", "placement", "nova", "neutron", "barbican", "heat", "horizon")
     return write_edited(
-        re.sub(r"  (galera|pacemaker|  supervises):.*\n", "", text),
+        re.sub(r"  (galera|neutron-l3|pacemaker|  supervises):.*\n", "", text),
         folder / "test.yaml",
         ("  # corosync: {", "  galera: {tie_breaker: s3}\n  corosync: {"),
         ("\nservices:\n", "\nservices:\n" + "".join(f"  {name}: {{strategy: active-backup}}\n" for name in apis)),

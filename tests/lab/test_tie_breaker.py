@@ -19,7 +19,9 @@ pytestmark = [
 
 def drilled(lab, *words):
     report = conclusive_drill(lab, *words)
-    assert failed_audits(report) == []
+    # Either controller may be fenced, and no compute host can run the block probes instead. The suite `pair` has them.
+    assert "block-write skipped: every host that could run it is a target" in report["notes"]
+    assert failed_audits(report) == ["acknowledged-blocks: unknown, nothing to check: no block write was acknowledged"]
     assert not [note for note in report["notes"] if note.startswith("not served")]
     print("RESULT", words, {probe["name"]: probe["interruption"] for probe in report["probes"]}, report["notes"])
     return report
