@@ -16,7 +16,7 @@ NEW_S = 120.0
 EVERY_S = 4.0
 """Seconds between decisions, so that the peers' counts include the previous failovers."""
 SETTLE = 3
-"""Decisions for which a router must have had a standby. By then that host knows that the router has its place."""
+"""Decisions for which a router must have had a standby. By then the standby host has seen it active here."""
 
 
 class Spreader:
@@ -46,7 +46,7 @@ class Spreader:
         before, self._movable = self._movable, {}
         for router in list(self._new):
             if any(router in other["serves"] for other in others):
-                # It has its place. If it comes here later, that is a failover or maintenance, and it must stay.
+                # Active on a peer. If it fails over to this host later, it must not move back.
                 if router not in served:
                     del self._new[router]
                 continue
