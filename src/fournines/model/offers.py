@@ -33,8 +33,8 @@ class Complaint(NamedTuple):
 class Offer(Protocol):
     """The part of a service that the model uses; `fournines.services.Service` implements it.
 
-    Optional are its members `per_host`, `config_format`, `objections`, `upgrade`, `arbitrates`, `on_demand`, `lacks`
-    and `needs_for`.
+    Optional are its members `per_host`, `config_format`, `objections`, `upgrade`, `arbitrates`, `on_demand`, `lacks`,
+    `wanted` and `needs_for`.
     """
 
     name: ClassVar[str]
@@ -101,16 +101,36 @@ def read_host_options(offer: Offer, data: Mapping[str, object], own: Mapping[str
     return read_options(offer, {**data, **chosen}).model_dump(include=set(chosen)) if chosen else {}
 
 
-def missing_roles(offers: Offers, roles: set[str], chosen: Mapping[str, str | None]) -> dict[str, list[str]]:
+def is_wanted(offer: Offer, chosen: Mapping[str, Mapping[str, object]]) -> bool:
+    """Whether a cloud with these entries under `services` runs the service."""
+    hook = getattr(offer, "wanted", None)
+    return hook(chosen) if hook else offer.by_default or offer.name in chosen
+
+
+def unwanted_message(name: str) -> str:
+    return (
+        f"services.{name}: does not run with this cloud's other services and options; "
+        "remove the entry, or enable the service or backend that it belongs to"
+    )
+
+
+def missing_roles(
+    offers: Offers,
+    roles: set[str],
+    chosen: Mapping[str, str | None],
+    options: Mapping[str, Mapping[str, object]] | None = None,
+) -> dict[str, list[str]]:
     """Role that no host has -> the required services that need it.
 
     Required are the control plane, the services in the cloud file (`chosen`: name -> strategy), the services that have
     a host, and the dependencies of all these. Any other service without a host is left out of the cloud.
     """
+    listed: Mapping[str, Mapping[str, object]] = options or {name: {} for name in chosen}
+    offers = {name: offer for name, offer in offers.items() if is_wanted(offer, listed)}
     wanted = [
         name
         for name, offer in offers.items()
-        if name in chosen or (offer.by_default and ("control" in offer.roles or roles & {*offer.roles}))
+        if name in chosen or "control" in offer.roles or roles & {*offer.roles}
         if not getattr(offer, "arbitrates", None)
     ]
     seen: set[str] = set()
@@ -131,11 +151,12 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
     """Every problem with services and timers in a document whose ranges are expanded."""
     services = entries(at(root, "services"))
     hosts = entries(at(root, "hosts"))
+    listed = {name: _data(node) for name, (_, node) in services.items()}
     if hosts:
         # The spec's own validation reports a misspelt role; the missing role cannot be determined then.
         roles = {word for host in hosts.values() for word, _ in words(at(host.value, "roles"))}
         chosen = {name: text(at(node, "strategy")) for name, (_, node) in services.items()}
-        missing = missing_roles(offers, roles, chosen) if roles <= set(get_args(Role)) else {}
+        missing = missing_roles(offers, roles, chosen, listed) if roles <= set(get_args(Role)) else {}
         for role, names in missing.items():
             yield Problem(
                 place(root, ("hosts",), key=True), missing_role_message(role, names), code="FILE-MISSING-ROLE"
@@ -148,6 +169,8 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
         if offer is None:
             yield unknown_service(key, name, offers)
             continue
+        if not is_wanted(offer, listed):
+            yield Problem(key, unwanted_message(name), code="FILE-SERVICE-DEPENDENCY")
         if (voters := getattr(offer, "arbitrates", None)) and not at(root, "services", voters, "tie_breaker"):
             message = f"services.{name}: has no host; name one in services.{voters}.tie_breaker"
             yield Problem(key, message, code="FILE-BAD-TIE-BREAKER")

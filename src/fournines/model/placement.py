@@ -15,11 +15,13 @@ from fournines.model.offers import (
     Offer,
     Offers,
     choose_strategy,
+    is_wanted,
     missing_role_message,
     missing_roles,
     read_host_options,
     read_options,
     read_overrides,
+    unwanted_message,
 )
 from fournines.model.overrides import Overrides
 from fournines.model.profile import profile_of
@@ -29,18 +31,21 @@ from fournines.model.strategies import ACTIVE_ACTIVE, CLONED, EXTERNAL
 
 def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[str, Placement]:
     """Raises SpecError for unknown or unplaceable services and dependency cycles."""
+    listed = {name: choice.options for name, choice in spec.services.items()}
     for name in spec.services:
         if name not in offers:
             message = f"services: unknown service {name}; choose from {', '.join(offers)}"
             raise SpecError(message, code="FILE-UNKNOWN-NAME")
+        if not is_wanted(offers[name], listed):
+            raise SpecError(unwanted_message(name), code="FILE-SERVICE-DEPENDENCY")
     roles = {str(role) for host in hosts for role in host.roles}
     chosen = {name: choice.strategy for name, choice in spec.services.items()}
-    for role, names in missing_roles(offers, roles, chosen).items():
+    for role, names in missing_roles(offers, roles, chosen, listed).items():
         raise SpecError(missing_role_message(role, names), code="FILE-MISSING-ROLE")
     placed = {
         name: placement
         for name, offer in sorted(offers.items())
-        if (offer.by_default or name in spec.services)
+        if is_wanted(offer, listed)
         and (profile_of(spec.provider.kind).resource_patches or not offer.resource_patch)
         and (placement := _place(offer, spec, hosts))
     }

@@ -192,6 +192,10 @@ class Service(ABC):
     primary: ClassVar[str] = ""
     """The drill target that `NAME:primary` means, such as `writer` or `vip` (`fournines.drills.targets`)."""
 
+    def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:
+        """Whether the cloud runs the service. `chosen` holds the entries under `services`, not yet validated."""
+        return self.by_default or self.name in chosen
+
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
         """The hosts eligible to run the service, in order. Empty: the cloud does not have the service."""
         return tuple(host for host in hosts if host.roles & {*self.roles})
