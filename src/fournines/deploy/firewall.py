@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from ipaddress import IPv4Network, collapse_addresses
 
 from fournines.errors import NinesError
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.model.ports import Port, Reach
 from fournines.model.resources import Directory, File, Resource, Unit
@@ -83,7 +84,8 @@ def listeners(cloud: Cloud, host: Host) -> tuple[Listener, ...]:
                 if here
                 else []
             )
-            ports += [Port(service.proxy.port, reach="host")] if proxied else []
+            local = cells.proxy_port(cloud, host, name, service.proxy.port) if proxied else None
+            ports += [Port(local, reach="host")] if local else []
         if service.mesh and here and service.mesh.ways(placement.hosts, host):
             last = service.mesh.leads + len(placement.hosts) - 1
             ports += [
@@ -227,8 +229,9 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
     voters = [*cloud.having("control"), *(each.tie_breaker for each in cloud.services.values() if each.tie_breaker)]
     voting = ", ".join(dict.fromkeys(each.management for each in voters))
     ports = [each.port for each in listeners(cloud, host)]
+    control = (*cloud.having("control"), *(cells.controllers(cloud, host.cell) if "cell" in host.roles else ()))
     return [
-        *_addresses("control", (other.management for other in cloud.hosts if "control" in other.roles)),
+        *_addresses("control", dict.fromkeys(other.management for other in control)),
         *_addresses("cluster", (other.management for other in cloud.hosts)),
         *_addresses("links", (str(address) for other in cloud.hosts for address in other.addresses.values())),
         "chain input {",

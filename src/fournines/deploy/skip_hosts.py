@@ -9,7 +9,7 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Role
 from fournines.model.steps import Stage
 
-_REQUIRED_ROLES: frozenset[Role] = frozenset({"control", "storage"})
+_REQUIRED_ROLES: frozenset[Role] = frozenset({"control", "storage", "cell"})
 """These hosts hold quorum votes or replicas: with one down, restarting another may take the cloud down."""
 
 

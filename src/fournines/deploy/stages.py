@@ -49,7 +49,7 @@ def renewal(cloud: Cloud, vault: Vault, hosts: Collection[str]) -> tuple[Stage, 
         for part in stage.parts:
             # Include the CA, so that preflight refuses hosts that were built with another one.
             paths = {authority_file(cloud)}
-            if stage.name in catalogue():
+            if stage.name in cloud.services:
                 paths = {each.path for each in catalogue()[stage.name].certificates(cloud, cloud.host(part.host))}
             own = tuple(renewed for each in part.resources if (renewed := _renewed(each, paths)))
             if own and part.host in hosts:

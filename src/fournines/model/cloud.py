@@ -21,7 +21,7 @@ from fournines.model.profile import Profile, profile_of
 from fournines.model.site import Bmc, PackageSource
 from fournines.model.timers import Timers
 
-Role = Literal["control", "network", "compute", "storage"]
+Role = Literal["control", "network", "compute", "storage", "cell"]
 ProviderKind = Literal["lab", "ssh"]
 
 
@@ -189,6 +189,8 @@ class Host:
     """The host shares a kernel, so it cannot set kernel-wide sysctls, raise limits or create cgroups for guests."""
     domain: str | None = None
     """Its DNS domain. `name` never includes it."""
+    cell: str | None = None
+    """One of `Cloud.cells`; None in the first cell, and outside any."""
 
     @property
     def management(self) -> str:
@@ -198,7 +200,7 @@ class Host:
     @property
     def compute_only(self) -> bool:
         """Whether the host only runs guests, so that no other host depends on it."""
-        return self.roles.isdisjoint(("control", "network", "storage"))
+        return self.roles.isdisjoint(("control", "network", "storage", "cell"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -294,6 +296,8 @@ class Cloud:
     package_source: PackageSource = field(default_factory=PackageSource)
     source: bytes = field(default=b"", compare=False, repr=False)
     """The cloud file, for backups."""
+    cells: Mapping[str, int] = field(default_factory=dict[str, int])
+    """Name -> id of the cells besides `cell`; see `fournines.model.cells`."""
 
     def network(self, purpose: str) -> Network:
         """The network that carries this traffic: `tunnel`, `storage` and `replication` have defaults."""
