@@ -57,13 +57,16 @@ class NovaCompute(OpenStack):
     strategies = (LOCAL,)
     needs = (
         Needs("libvirt", "local"),
-        Needs("neutron-openvswitch", "local"),
+        # One of the two, by Neutron's backend.
+        Needs("neutron-openvswitch", "local", optional=True),
+        Needs("ovn-controller", "local", optional=True),
+        Needs("ovn-metadata", "local", soft=True, optional=True),
         BUS,
         *ceph.NEEDS,
         Needs("nova", "any"),
         # It admits a booting host. Running guests do not depend on it.
         Needs("instance-ha", "any", soft=True, first=True, optional=True),
-        Needs("neutron-dhcp", "any", soft=True),
+        Needs("neutron-dhcp", "any", soft=True, optional=True),
         Needs("cinder", "any", soft=True),
         Needs("glance", "any", soft=True),
         Needs("nova-ssh", "local", soft=True),
