@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any, Literal, cast
 
 from fournines.model.columns import Column, Letter, OwnBudgets
+from fournines.model.derived import per_cloud
 from fournines.model.disks import Disk
 from fournines.model.networks import FALLBACK, Network, PhysicalNetwork, ProviderNetwork, Public, PublicVip
 from fournines.model.overrides import Overrides, files_in
@@ -203,6 +205,17 @@ class Host:
         return self.roles.isdisjoint(("control", "network", "storage", "cell"))
 
 
+class _Hosts(tuple[Host, ...]):
+    """Hosts with a membership test in constant time."""
+
+    @cached_property
+    def _by_name(self) -> Mapping[str, Host]:
+        return {host.name: host for host in self}
+
+    def __contains__(self, host: object) -> bool:
+        return isinstance(host, Host) and host in (self._by_name.get(host.name),)
+
+
 @dataclass(frozen=True, slots=True)
 class Daemon:
     """One service running on one host."""
@@ -239,6 +252,9 @@ class Placement:
     overrides: Mapping[str | None, Overrides] = field(default_factory=dict[str | None, Overrides])
     """Host -> its own `config` and `policy`; under None, those of the whole service."""
 
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "hosts", _Hosts(self.hosts))
+
     def options_on(self, host: Host) -> Mapping[str, object]:
         """The options of the member on that host."""
         return {**self.options, **self.host_options.get(host.name, {})}
@@ -260,7 +276,7 @@ class Load:
     """Peak concurrent requests on the busiest API."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, weakref_slot=True)
 class Cloud:
     name: str
     region: str
@@ -330,16 +346,18 @@ class Cloud:
         return self.own_timers or self.profile.timers
 
     @property
+    @per_cloud
     def fidelity(self) -> Literal["container", "metal"]:
         shared_kernel = not self.profile.operator_hosts or any(host.container for host in self.hosts)
         return "container" if shared_kernel else "metal"
 
     def host(self, name: str) -> Host:
         """The host of that name. Raises KeyError."""
-        for host in self.hosts:
-            if host.name == name:
-                return host
-        raise KeyError(name)
+        return self._by_name()[name]
+
+    @per_cloud
+    def _by_name(self) -> Mapping[str, Host]:
+        return {host.name: host for host in self.hosts}
 
     def with_hosts(self, changed: Iterable[Host]) -> Cloud:
         """A copy in which these hosts replace those with the same names, also in every placement."""
@@ -372,11 +390,13 @@ class Cloud:
             named += files_in([value for each in placement.overrides.values() for value in each.config.values()])
         return [name for name in dict.fromkeys(named) if name]
 
+    @per_cloud
     def having(self, role: Role) -> tuple[Host, ...]:
         """Hosts with that role, in the spec's order."""
-        return tuple(host for host in self.hosts if role in host.roles)
+        return _Hosts(host for host in self.hosts if role in host.roles)
 
     @property
+    @per_cloud
     def endpoints(self) -> Mapping[str, Endpoint]:
         """Every endpoint by name, in deployment order."""
         return {each.name: each for placement in self.services.values() for each in placement.endpoints}
