@@ -1,4 +1,4 @@
-"""What the public VIP adds to the dependencies of the APIs."""
+"""What public addresses add to the dependencies of the APIs and the name servers."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Needs
 from fournines.model.networks import EXTERNAL
+from fournines.services.bind import service as bind
 
 
 def crosses_switch(cloud: Cloud) -> bool:
@@ -14,9 +15,15 @@ def crosses_switch(cloud: Cloud) -> bool:
 
 
 def with_public_path(cloud: Cloud) -> Cloud:
-    """The cloud as customers depend on it: such a controller's HAProxy serves them only while its switch forwards."""
-    if not crosses_switch(cloud) or "haproxy" not in cloud.services:
-        return cloud
-    haproxy = cloud.services["haproxy"]
-    needs = (*haproxy.needs, Needs("openvswitch", "local"))
-    return replace(cloud, services={**cloud.services, "haproxy": replace(haproxy, needs=needs)})
+    """The cloud as customers depend on it: an address on that bridge serves them only while the switch forwards."""
+    if crosses_switch(cloud) and "haproxy" in cloud.services:
+        cloud = _behind_switch(cloud, "haproxy")
+    if {"bind", "openvswitch"} <= cloud.services.keys() and bind.network(cloud) == EXTERNAL:
+        cloud = _behind_switch(cloud, "bind")
+    return cloud
+
+
+def _behind_switch(cloud: Cloud, name: str) -> Cloud:
+    placement = cloud.services[name]
+    needs = (*placement.needs, Needs("openvswitch", "local"))
+    return replace(cloud, services={**cloud.services, name: replace(placement, needs=needs)})

@@ -1,0 +1,20 @@
+"""List DNS zones: Designate's API, designate-central over the message bus, and the database."""
+
+from __future__ import annotations
+
+from fournines.clients.probes import ApiProbe, Session
+from fournines.clients.probes._rest import listed
+
+
+class ZoneRead(ApiProbe):
+    name = "zone-read"
+    service = "designate"
+    # This is an RPC call, which is lost if its queue's broker dies, so the `create` budgets apply.
+    column = "create"
+    title = "listing DNS zones"
+    interval_s = 2
+    deadline_s = 10
+
+    async def once(self, session: Session, seq: int) -> str | None:
+        await listed(session, self.service, "/v2/zones?limit=1", "zones")
+        return None

@@ -1,0 +1,1 @@
+"""BIND: the authoritative name servers of Designate."""

@@ -1,0 +1,1 @@
+"""Designate: DNS zones for projects, and records for floating IPs."""
