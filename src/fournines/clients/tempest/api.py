@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from fournines.clients.verify.client import TripError
 from fournines.model.cloud import Cloud
 
-_ROOTS = {"neutron": "/v2.0", "glance": "/v2", "barbican": "/v1"}
+_ROOTS = {"neutron": "/v2.0", "glance": "/v2", "barbican": "/v1", "designate": "/v2", "octavia": "/v2"}
 """The version paths that catalogue URLs omit."""
 _MICROVERSIONS = {"nova": "compute 2.53", "cinder": "volume 3.58"}
 """The first in which every listing names the owning project, and services have UUIDs."""
@@ -48,6 +48,8 @@ class Api:
             page = self.call("GET", service, path)
             found += page[key]
             links = [each["href"] for each in page.get(f"{key}_links", ()) if each["rel"] == "next"]
+            if service == "designate":
+                links = [page.get("links", {}).get("next")]
             following: str | None = page.get("next") or next(iter(links), None)
             if not following or not page[key]:
                 return found
@@ -78,6 +80,8 @@ class Api:
             "Content-Type": content_type,
             "OpenStack-API-Version": _MICROVERSIONS.get(service, ""),
             "X-Auth-Token": self.token,
+            "X-Auth-All-Projects": "true" if service == "designate" else "",
+            "X-Designate-Delete-Shares": "true" if service == "designate" else "",
         }
         headers = {name: value for name, value in wanted.items() if value}
         response = self.session.request(

@@ -57,6 +57,7 @@ class _Cleanup:
         stores = [each["id"] for each in existing if each["id"] in self._projects]
         self._projects |= {each["id"] for each in existing}
         left = self._stage(self._settings)
+        left += self._stage(partial(self._delete_all, kinds.PLUGINS))
         left += self._stage(partial(self._delete_all, kinds.SERVERS))
         left += self._stage(partial(self._delete_all, kinds.STORAGE))
         left += self._stage(partial(self._empty_projects, stores))
@@ -109,6 +110,9 @@ class _Cleanup:
             raise
         if kind.owner:
             return [each for each in items if each.get(kind.owner) in self._projects]
+        if kind.domain:
+            suffix = f".{self._ledger.prefix}.test"
+            return [each for each in items if any(each[name].rstrip(".").endswith(suffix) for name in kind.names)]
         prefix = f"{self._ledger.prefix}-"
         return [each for each in items if any(str(each.get(name)).startswith(prefix) for name in kind.names)]
 

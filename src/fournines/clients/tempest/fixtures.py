@@ -24,7 +24,7 @@ _FLAVOR_MEGABYTES = (96, 128)
 _PROJECTS_PER_WORKER = 3
 """A class takes up to two. Workers share none: a member and the reader of its project are not released together."""
 _EXTERNAL_TIMEOUT_S = 300
-_BOOTS = r"\.api\.(compute|volume|image)\.|\.scenario\.(?!test_dashboard|test_object_storage)"
+_BOOTS = r"\.api\.(compute|volume|image)\.|\.scenario\.(?!test_dashboard|test_object_storage|v2\.)|\.test_traffic_ops\."
 """The tests that may use an image or a flavor."""
 
 

@@ -29,6 +29,8 @@ class Kind:
     """The field with the project's ID. Empty for a type outside projects."""
     names: tuple[str, ...] = ("name",)
     """For a type outside projects: the fields that may have the prefix."""
+    domain: bool = False
+    """`names` are domain names, which have the prefix as their last label but one."""
     listing: str = ""
     """Appended to `path` to list the resources of all projects."""
     id: str = "id"
@@ -78,9 +80,18 @@ def _unplug_router(api: Api, path: str, router: Item) -> None:
 
 
 def _delete_port(api: Api, path: str, port: Item) -> None:
-    # The DHCP agent would recreate its port. It goes with its network.
-    if port["device_owner"] != "network:dhcp":
+    # The DHCP agent, or OVN's driver, would recreate its port. It goes with its network.
+    if port["device_owner"] not in ("network:dhcp", "network:distributed"):
         api.call("DELETE", "neutron", path)
+
+
+def _delete_balancer(api: Api, path: str, balancer: Item) -> None:
+    api.call("DELETE", "octavia", f"{path}?cascade=true")
+
+
+def _delete_zone(api: Api, path: str, zone: Item) -> None:
+    if zone.get("action") != "DELETE":
+        api.call("DELETE", "designate", path)
 
 
 def _empty_aggregate(api: Api, path: str, aggregate: Item) -> None:
@@ -108,6 +119,16 @@ def _neutron(path: str, key: str = "", **more: Any) -> Kind:
 
 
 _ERROR = {"status": "error"}
+PLUGINS = (
+    # First: while a TLD exists, customers can create no zone outside it.
+    Kind("designate", "/tlds", "tlds", domain=True),
+    Kind("designate", "/blacklists", "blacklists", names=("pattern",), domain=True),
+    Kind("designate", "/tsigkeys", "tsigkeys", domain=True),
+    Kind("designate", "/zones/tasks/imports", "imports", "project_id"),
+    Kind("designate", "/zones/tasks/exports", "exports", "project_id"),
+    Kind("designate", "/zones", "zones", "project_id", listing="?limit=max", delete=_delete_zone),
+    Kind("octavia", "/lbaas/loadbalancers", "loadbalancers", "project_id", delete=_delete_balancer),
+)
 SERVERS = (
     Kind("nova", "/servers", "servers", "tenant_id", listing="/detail?all_tenants=1"),
     Kind("nova", "/os-server-groups", "server_groups", "project_id", listing="?all_projects=True"),

@@ -33,7 +33,7 @@ from fournines.state import State, write_private
 
 _REQUEST_TIMEOUT_S = 120
 _TEST_TIMEOUT_S = 1800
-_PINGS = r"\.scenario\.(?!test_dashboard|test_object_storage)"
+_PINGS = r"^tempest\b.*\.scenario\.(?!test_dashboard|test_object_storage)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,7 @@ def run(cloud: Cloud, state: State, request: Request, observer: Observer) -> Out
     admin = not real if request.admin is None else request.admin
     with _signals_interrupt():
         installation = install.ensure(observer)
-        selection = select(request.selection, installation.listing)
+        selection = select(request.selection, installation.listing, cloud.services)
         if admin and features.has_guests(cloud) and selection.has(_PINGS) and not shutil.which("ping"):
             raise NinesError(
                 "Tempest's scenario tests need ping on this machine",
@@ -160,6 +160,7 @@ class _Run:
             made = fixtures.create(self._at, self._api, self._ledger, self._selection, members, self._observer)
         self._private.mkdir(mode=0o700)
         common = config.sections(self._at.cloud, self._vault.ca_file, offered, made)
+        common |= config.plugin_sections(self._at.cloud, self._ledger.prefix)
         common["DEFAULT"] = {
             "resource_name_prefix": self._ledger.prefix,
             "log_dir": str(self.folder),

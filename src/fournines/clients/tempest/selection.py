@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 import tomllib
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import ClassVar
 
+from fournines.clients.tempest.plugins import PLUGINS, plugin_of
 from fournines.errors import NinesError
 
 AREAS = ("identity", "image", "compute", "network", "volume", "object storage", "scenario")
@@ -70,14 +71,17 @@ def exclusions() -> tuple[Exclusion, ...]:
 
 
 def area(test_id: str) -> str:
-    """One of AREAS."""
+    """One of AREAS, or that of a plugin."""
+    if plugin := plugin_of(test_id):
+        return plugin.area
     found = re.search(r"\.api\.(\w+)\.", test_id)
     return found[1].replace("_", " ") if found else "scenario"
 
 
 def matcher(wanted: str) -> Callable[[str], object]:
     """The predicate on test IDs for `smoke`, `api` or a regular expression. Raises SelectionError."""
-    named = {"smoke": r"\[.*\bsmoke\b", "api": r"^tempest\.api\.(?!.*\[.*\bslow\b)"}
+    more = (rf"^{each.package}\.tests\.scenario\..*\.{name}\b" for each in PLUGINS for name in each.smoke)
+    named = {"smoke": "|".join((r"\[.*\bsmoke\b", *more)), "api": r"^tempest\.api\.(?!.*\[.*\bslow\b)"}
     remedy = "give smoke, api, or a regular expression such as 'tempest\\.api\\.image'"
     if not wanted:
         raise SelectionError("the value of --tempest is empty", remedy, code="TEMPEST-SELECTION-INVALID")
@@ -88,13 +92,16 @@ def matcher(wanted: str) -> Callable[[str], object]:
         raise SelectionError(message, remedy, code="TEMPEST-SELECTION-INVALID") from None
 
 
-def select(wanted: str, listing: Path) -> Selection:
-    """The wanted tests among those in the file. Raises SelectionError if none would run."""
+def select(wanted: str, listing: Path, services: Collection[str] = ()) -> Selection:
+    """The wanted tests among those in the file, for a cloud with these services. Raises SelectionError if none runs."""
     methods: dict[str, list[str]] = {}
     excluded: dict[str, str] = {}
+    absent: set[str] = set()
     for tagged in filter(matcher(wanted), listing.read_text(encoding="utf-8").split()):
         test_id = tagged.partition("[")[0]
-        if reason := next((each.reason for each in exclusions() if re.search(each.regex, tagged)), None):
+        if (plugin := plugin_of(test_id)) and plugin.service not in services:
+            absent.add(plugin.service)
+        elif reason := next((each.reason for each in exclusions() if re.search(each.regex, tagged)), None):
             excluded[test_id] = reason
         else:
             name, _, method = test_id.rpartition(".")
@@ -102,6 +109,8 @@ def select(wanted: str, listing: Path) -> Selection:
     if not methods:
         reasons = " ".join(dict.fromkeys(excluded.values()))
         found = f"only excluded tests. {reasons}" if excluded else "no test"
+        if absent and not excluded:
+            found = f"only tests of {' and '.join(sorted(absent))}, which this cloud does not have"
         raise SelectionError(
             f"--tempest {wanted!r} matches {found}", f"see the test IDs in {listing}", code="TEMPEST-SELECTION-INVALID"
         )

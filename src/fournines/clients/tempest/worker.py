@@ -128,6 +128,25 @@ def _unplug_disabled_routers_at_once() -> None:
     base.remove_router_interface = remove
 
 
+def _adapt_octavia(prefix: str) -> None:
+    """The plugin's members run a Go program, which it ships only as source and starts with scp and screen. BusyBox's
+    httpd gives the same responses over TCP. The plugin also creates a user, a role and a project without the prefix."""
+    module: Any = importlib.import_module("octavia_tempest_plugin.tests.test_base")
+    module.data_utils.rand_name.__defaults__ = ("", prefix)
+
+    def serve(address: str, key: str, first_id: int, revoke_cert: bool = False) -> None:
+        guest = module.remote_client.RemoteClient(address, module.CONF.validation.image_ssh_user, pkey=key)
+        # The image already serves /www on port 80.
+        pages = f"mkdir /run/www; printf {first_id} >/www/index.html; printf {first_id + 1} >/run/www/index.html"
+        guest.exec_command(f"sudo sh -ec '{pages}; busybox httpd -p 81 -h /run/www </dev/null >/dev/null 2>&1'")
+
+    def no_udp_server(address: str, first_id: int) -> None:
+        """The tests that send UDP are excluded."""
+
+    base = module.LoadBalancerBaseTestWithCompute
+    base._install_start_webserver, base._validate_udp_server = staticmethod(serve), staticmethod(no_udp_server)
+
+
 def _read(jobs: queue.SimpleQueue[str]) -> None:
     """Standard input closes when nines dies, even of SIGKILL. This process leads a group, with the tests' pings."""
     for line in sys.stdin:
@@ -156,6 +175,8 @@ def _run() -> None:
     while True:
         job = json.loads(jobs.get())
         module, _, name = job["group"].rpartition(".")
+        if prefix and module.startswith("octavia_tempest_plugin."):
+            _adapt_octavia(prefix)
         case = getattr(importlib.import_module(module), name)
         result = _Result(send, job["group"])
         unittest.TestSuite(case(method) for method in job["methods"]).run(result)
