@@ -18,6 +18,7 @@ from fournines.drills.audits import Verdict
 from fournines.drills.faults import Cut, Fault
 from fournines.errors import HostError
 from fournines.hosts import Fleet, Host, Power, run
+from fournines.model.cells import service_of
 from fournines.model.cloud import Cloud
 from fournines.services import Trial, catalogue
 
@@ -78,7 +79,7 @@ def trials(cut: Cut, targets: Sequence[str], cloud: Cloud) -> Mapping[Member, Tr
     """The trial for each member that this partition leaves in a minority."""
     found: dict[Member, Trial] = {}
     for name, placement in cloud.services.items():
-        service = catalogue().get(name)
+        service = catalogue()[name] if service_of(name) in catalogue() else None
         if service is None or placement.strategy.alive != "majority":
             continue
         members, voters = [each.name for each in placement.hosts], cloud.services.get(service.voters or name, placement)

@@ -56,7 +56,9 @@ _TABLE: Mapping[Letter, tuple[float | None, ...]] = {
 }
 
 
-ROLES: Mapping[Role, Letter] = MappingProxyType({"control": "D", "storage": "F", "network": "G", "compute": "H"})
+ROLES: Mapping[Role, Letter] = MappingProxyType(
+    {"control": "D", "storage": "F", "network": "G", "compute": "H", "cell": "D"}
+)
 """The fault class of a power loss, by host role."""
 
 

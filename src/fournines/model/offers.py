@@ -9,6 +9,7 @@ from typing import Any, ClassVar, NamedTuple, Protocol, cast, get_args
 from pydantic import BaseModel, ValidationError
 
 from fournines.errors import SpecError
+from fournines.model.cells import name_in
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Role, Strategy
 from fournines.model.overrides import Objection
 from fournines.model.profile import profile_of
@@ -34,7 +35,7 @@ class Offer(Protocol):
     """The part of a service that the model uses; `fournines.services.Service` implements it.
 
     Optional are its members `per_host`, `config_format`, `objections`, `upgrade`, `arbitrates`, `on_demand`, `lacks`,
-    `wanted` and `needs_for`.
+    `wanted`, `needs_for`, and `per_cell` with `cell_endpoints`.
     """
 
     name: ClassVar[str]
@@ -279,6 +280,9 @@ def _check_host_entries(root: Document, cloud: Cloud) -> Iterator[Problem]:
     for host in cloud.hosts:
         for name, (mark, _) in entries(at(root, "hosts", host.name, "services")).items():
             where = f"hosts.{host.name}.services.{name}"
+            if cloud.cells and name not in cloud.services and name_in(name, min(cloud.cells)) in cloud.services:
+                # Only cells have it, and its `objections` report a host that does not run it.
+                continue
             if name not in cloud.services:
                 message = f"{where}: this cloud has no {name}; remove the entry, or list the service under `services`"
                 yield Problem(mark, message, code="FILE-MISPLACED-KEY")

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
-from typing import cast
+from typing import Any, cast
 
 from pydantic import ValidationError
 
 from fournines.errors import SpecError
-from fournines.model.cloud import Host, Placement
+from fournines.model.cells import name_in
+from fournines.model.cloud import Host, Needs, Placement
 from fournines.model.offers import (
     Offer,
     Offers,
@@ -61,6 +62,7 @@ def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[
             placed[name] = Placement(name, EXTERNAL, (), (), ())
         elif members and (placement := _place(offer, spec, hosts, members)):
             placed[name] = placement
+    placed = _with_cells(spec, offers, hosts, placed)
     placed = {
         name: replace(
             placement, needs=tuple(need for need in placement.needs if need.target in placed or not need.optional)
@@ -81,6 +83,46 @@ def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[
     except CycleError as error:
         cycle: list[str] = error.args[1]
         raise SpecError(f"service dependency cycle: {' <- '.join(cycle)}", code="FILE-SERVICE-DEPENDENCY") from None
+
+
+def _with_cells(
+    spec: Spec, offers: Offers, hosts: tuple[Host, ...], placed: dict[str, Placement]
+) -> dict[str, Placement]:
+    """Adds each cell's placements. Their needs stay within the cell where it has the target. Any other service's need
+    of a target that only cells have becomes one for each cell."""
+    repeated = [name for name in placed if getattr(offers[name], "per_cell", False)] if spec.cells else []
+    only_cells = {name for name in repeated if offers[name].roles == ("cell",)}
+
+    def expanded(need: Needs) -> list[Needs]:
+        targets = [name_in(need.target, cell) for cell in spec.cells] if need.target in only_cells else [need.target]
+        return [replace(need, target=target) for target in targets]
+
+    found = {
+        name: replace(each, needs=tuple(one for need in each.needs for one in expanded(need)))
+        for name, each in placed.items()
+        if name not in only_cells
+    }
+    controllers = [host for host in hosts if "cell" in host.roles]
+    for cell, entry in spec.cells.items():
+        members = tuple(host for host in controllers if host.cell == cell)
+        elsewhere = {host.name for host in controllers if host.cell != cell}
+        for name in repeated:
+            offer, first = offers[name], placed[name]
+            found[name_in(name, cell)] = Placement(
+                name_in(name, cell),
+                offer.strategies[0],
+                members,
+                tuple(
+                    replace(need, target=name_in(need.target, cell)) if need.target in repeated else need
+                    for need in offer.needs
+                    if not need.soft
+                ),
+                cast("Any", offer).cell_endpoints(cell, entry.id),
+                {key: None if key == "tie_breaker" else value for key, value in first.options.items()},
+                offer.failover,
+                overrides={host: each for host, each in first.overrides.items() if host not in elsewhere},
+            )
+    return found
 
 
 def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Host, ...] = ()) -> Placement | None:

@@ -74,6 +74,7 @@ def resolve(spec: Spec, offers: Offers) -> Cloud:
         name=spec.name,
         region=spec.region,
         cell=spec.cell,
+        cells={name: cell.id for name, cell in sorted(spec.cells.items(), key=lambda each: each[1].id)},
         # Rounded: 99.99 / 100 is not 0.9999 in binary.
         sla=round(spec.sla / 100, 12),
         provider=spec.provider.kind,
@@ -152,6 +153,7 @@ def _host(spec: Spec, name: str, index: int, gateway: IPv4Address | None) -> Hos
         ssh=_ssh(spec.provider, host) if isinstance(spec.provider, SshProvider) else None,
         disks=resolve_disks(name, host.disks, lab=spec.provider.kind == "lab"),
         domain=host.domain or spec.site.domain,
+        cell=host.cell if host.cell in spec.cells else None,
         cores=host.cores,
         memory_gigabytes=host.memory_gigabytes,
         container=spec.provider.kind == "lab",

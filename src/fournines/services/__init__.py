@@ -12,10 +12,12 @@ from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache
+from types import MappingProxyType
 from typing import Any, ClassVar, Literal, Self
 
 from pydantic import ConfigDict
 
+from fournines.model.cells import cell_of, name_in, service_of
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Placement, Role, Spread, Strategy
 from fournines.model.columns import Letter
 from fournines.model.managed import Managed
@@ -143,6 +145,8 @@ class Service(ABC):
     account can only validate tokens."""
     by_default: ClassVar[bool] = True
     """Runs in every cloud that has hosts of its roles. Otherwise only if the cloud file lists it under `services`."""
+    per_cell: ClassVar[bool] = False
+    """Also placed on the controllers of each of the cloud's `cells`, as NAME.CELL; see `fournines.model.cells`."""
     on_demand: ClassVar[bool] = False
     """Runs only if another service needs it, or the cloud file lists it."""
     resource_patch: ClassVar[bool] = False
@@ -191,6 +195,15 @@ class Service(ABC):
     """Stop `leaves` at once, seconds before other services' units: all requests stall until its clients have moved."""
     primary: ClassVar[str] = ""
     """The drill target that `NAME:primary` means, such as `writer` or `vip` (`fournines.drills.targets`)."""
+
+    @property
+    def cell(self) -> str | None:
+        """The cell that this copy of a `per_cell` service belongs to; None for the service itself."""
+        return cell_of(self.name)
+
+    def cell_endpoints(self, cell: str, number: int) -> tuple[Endpoint, ...]:
+        """The endpoints of a `per_cell` service in the cell with that name and id."""
+        return ()
 
     def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:
         """Whether the cloud runs the service. `chosen` holds the entries under `services`, not yet validated."""
@@ -352,17 +365,40 @@ class Service(ABC):
         return placement.hosts
 
 
+class _Catalogue(dict[str, Service]):
+    def __missing__(self, key: str) -> Service:
+        return _in_cell(key)
+
+
+@cache
+def _in_cell(name: str) -> Service:
+    service = catalogue().get(service_of(name))
+    if service is None or not service.per_cell or not cell_of(name):
+        raise KeyError(name)
+    return type(type(service).__name__, (type(service),), {"name": name, "roles": ("cell",), "primary": ""})()
+
+
 @cache
 def catalogue() -> Mapping[str, Service]:
-    """Every service by name, sorted. Raises TypeError when two modules define the same name."""
-    return instances(sys.modules[__name__], Service)
+    """Every service by name, sorted. Raises TypeError when two modules define the same name.
+
+    Indexing also finds the copy for a cell, such as `galera.cell2`. Iteration, `in` and `get` do not.
+    """
+    return MappingProxyType(_Catalogue(instances(sys.modules[__name__], Service)))
 
 
 @cache
-def daemons() -> Mapping[str, tuple[Service, str]]:
+def daemons(*cells: str) -> Mapping[str, tuple[Service, str]]:
     """Daemon name -> (service, unit). A daemon's name is its unit without `.service` and `@*`; a service's name
-    stands for its main daemon."""
-    found = catalogue().values()
+    stands for its main daemon. Those of these cells are named like `mariadb.cell2`."""
+    every = catalogue().values()
+    found = _daemons([each for each in every if each.roles != ("cell",)])
+    for cell in cells:
+        found |= _daemons([_in_cell(name_in(each.name, cell)) for each in every if each.per_cell])
+    return found
+
+
+def _daemons(found: Collection[Service]) -> dict[str, tuple[Service, str]]:
     every = [(service, unit) for service in found for unit in service.log_units if unit not in service.jobs]
     main = {service.name: (service, service.log_units[0]) for service in found if service.log_units}
-    return {unit.removesuffix(".service").removesuffix("@*"): (service, unit) for service, unit in every} | main
+    return {name_in(unit.removesuffix(".service").removesuffix("@*"), it.cell): (it, unit) for it, unit in every} | main

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.services import catalogue
 from fournines.services.galera import service as galera
@@ -16,7 +17,14 @@ _BASE, _PER_PROCESS = 1024, 150
 
 def used_megabytes(cloud: Cloud, host: Host) -> int:
     """MiB used by the host's OSDs and its share of the control plane. Small daemons are ignored."""
+    if "cell" in host.roles:
+        return osd_megabytes(cloud, host) + _cell_controller(cloud, host.cell)
     return osd_megabytes(cloud, host) + (_controller(cloud) if "control" in host.roles else 0)
+
+
+def _cell_controller(cloud: Cloud, cell: str | None) -> int:
+    processes = sum(count for count, _ in catalogue()[cells.name_in("nova-cell", cell)].processes(cloud))
+    return _BASE + processes * _PER_PROCESS + (galera.settings(cloud, cell).buffer_pool_megabytes or 0) * 5 // 4
 
 
 def _controller(cloud: Cloud) -> int:

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
+from fournines.model.derived import per_cloud
 from fournines.model.profile import ASSUMED_CORES, ASSUMED_GIGABYTES, MAX_WORKERS, Sizes, sizes_for
 from fournines.services.ceph import cluster as ceph
 
@@ -15,11 +17,12 @@ _CONNECTIONS = 130
 """Database connections that one controller keeps open for each step of `Sizes.workers`, at most."""
 
 
-def sizes(cloud: Cloud) -> Sizes:
+@per_cloud
+def sizes(cloud: Cloud, cell: str | None = None) -> Sizes:
     """Controllers whose cores or memory are unknown do not count, so an unreachable one resizes nothing."""
     if cloud.profile.sizes is not None:
         return cloud.profile.sizes
-    hosts = cloud.having("control")
+    hosts = cells.controllers(cloud, cell)
     # Explicit database options come first: the defaults get the remaining memory and connections.
     stated: Mapping[str, object] = cloud.services["galera"].options if "galera" in cloud.services else {}
     pool, limit = stated.get("buffer_pool_megabytes"), stated.get("max_connections")

@@ -31,12 +31,14 @@ def logs(
 def _units(service: str | None, known: list[str]) -> list[str]:
     from fournines.deploy import base, stages
     from fournines.errors import NinesError
+    from fournines.model.cells import service_of
     from fournines.model.spec.problems import suggest
     from fournines.services import catalogue
 
     # Errors in these stages suggest `nines logs HOST STAGE`, although they are not services.
     if service in (None, base.NAME, stages.LAST):
         return []
+    service = next((name for name in known if service_of(name) == service), service)
     if service not in known:
         raise NinesError(
             f"no such service on this host: {service}{suggest(service, known)}", code="LOGS-SERVICE-UNKNOWN"

@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import all_up, want
+from fournines.model.cells import name_in
 from fournines.services.pacemaker import managed
 
 _SERVER = f"{NAME}-no-room"
@@ -55,6 +56,10 @@ class Nova(Trip):
         wanted = [(binary, name) for name in names for binary in _CONTROL]
         if _COMPUTE in at.cloud.services:
             wanted += [(_COMPUTE, host.name) for host in at.cloud.services[_COMPUTE].hosts]
+        wanted += [("nova-conductor", host.name) for host in at.cloud.having("cell")]
+        for cell in at.cloud.cells:
+            page = at.http.get(at.cloud.url(name_in("nova-novncproxy", cell)))
+            want(page.status_code == 200, f"status {page.status_code} from the console proxies of {cell}")
         declared = {*names, *(host.name for host in at.cloud.hosts)}
         up = all_up([each for each in compute.services() if each.host in declared], wanted)
         key = Ed25519PrivateKey.generate().public_key().public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH)

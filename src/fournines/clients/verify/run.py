@@ -14,6 +14,7 @@ from fournines.clients.verify._public import on_public_vips
 from fournines.clients.verify.client import clients, failures
 from fournines.errors import WaitError
 from fournines.events import Event, Observer, silent
+from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.state import Vault
 
@@ -53,8 +54,9 @@ class Verified:
 
 
 def apis(cloud: Cloud) -> tuple[str, ...]:
-    """The services with a public endpoint, in deployment order."""
-    return tuple(each.name for each in cloud.services.values() if any(endpoint.public for endpoint in each.endpoints))
+    """The services with a public endpoint, in deployment order. Nova's round trip covers its cells."""
+    public = (each.name for each in cloud.services.values() if any(endpoint.public for endpoint in each.endpoints))
+    return tuple(name for name in public if not cells.cell_of(name))
 
 
 def verify(

@@ -113,7 +113,7 @@ def _single_host_zones(hosts: tuple[Host, ...]) -> Iterable[Finding]:
 def _daemons(cloud: Cloud) -> Iterable[Finding]:
     """Checks real controllers whose memory is declared. Hosts with the same figures share one finding."""
     small: dict[tuple[int, int], list[str]] = {}
-    for host in cloud.having("control") if cloud.profile.production_checks else ():
+    for host in (*cloud.having("control"), *cloud.having("cell")) if cloud.profile.production_checks else ():
         needs = used_megabytes(cloud, host)
         if host.memory_gigabytes is not None and needs > host.memory_gigabytes * 1024:
             small.setdefault((needs, host.memory_gigabytes), []).append(host.name)

@@ -183,6 +183,7 @@ def _number(design: Design, voters: _Voters) -> Iterable[Finding]:
 def _add_voters_fix(design: Design, voters: _Voters) -> str:
     """The fix that brings the voters to three. With an even number of hosts in the role, one of them may not vote."""
     having = sum(1 for host in design.cloud.hosts if not host.roles.isdisjoint(voters.roles))
+    having = len(voters.hosts) if "cell" in voters.roles else having
     lacking = max(1, 3 - having)
     return f"give {voters.role} to {lacking} more host{'s' if lacking > 1 else ''} under `hosts`, in other racks"
 

@@ -12,7 +12,7 @@ from typing import TypeVar
 from fournines.design.checks._formatting import listed
 from fournines.model.cloud import Cloud, Host, Role
 
-ROLES: tuple[Role, ...] = ("control", "network", "storage", "compute")
+ROLES: tuple[Role, ...] = ("control", "cell", "network", "storage", "compute")
 
 _Item = TypeVar("_Item")
 _Key = TypeVar("_Key", bound=Hashable)

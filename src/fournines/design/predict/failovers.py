@@ -17,6 +17,7 @@ from functools import lru_cache
 
 from fournines.design.predict.analysis import Analysis
 from fournines.design.predict.rates import Rate
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Placement
 from fournines.model.timers import LAB, Timers
 from fournines.services import catalogue
@@ -55,11 +56,25 @@ def losses(analysis: Analysis, cloud: Cloud) -> Iterator[Loss]:
             yield from _service_losses(placement, placement.failover, analysis, cloud, rate)
 
 
+def _cell_share(placement: Placement, analysis: Analysis, cloud: Cloud) -> float:
+    """The share of requests that meet the placement's cell: that of its compute hosts among the cells in the tree.
+    Nova's lists, quota and scheduler read every cell's database, so its failover delays them all."""
+    cell = cells.cell_of(placement.name)
+    if not cell or placement.strategy.reach == "proxy":
+        return 1.0
+    if any(cells.cell_of(need.target) == cell for need in analysis.visible.needs):
+        return 1.0
+    counted = {cells.cell_of(each.name) for each in analysis.structure.dependencies}
+    sizes = {name: len(hosts) for name, hosts in cells.compute_hosts(cloud).items() if name in counted}
+    return sizes.get(cell, 0) / max(1, sum(sizes.values()))
+
+
 def _service_losses(
     placement: Placement, failover: Failover, analysis: Analysis, cloud: Cloud, rate: Rate
 ) -> Iterator[Loss]:
     copies = catalogue()[placement.name].spread(cloud).copies
     share = min(1.0, copies / len(placement.hosts)) if copies else 1.0
+    share *= _cell_share(placement, analysis, cloud)
     killed = failover.timer if failover.killed is None else failover.killed
     for what, timer in (("hosts", failover.timer), ("daemons", killed)):
         if not timer:

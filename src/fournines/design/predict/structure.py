@@ -4,6 +4,7 @@
     a member is down    when its daemons, its host, its disks, or a dependency on the same host are down
     a host is down      when the host itself, its rack, all its feeds or all its switches are down
     a group is down     after a common-cause failure of hosts (`groups.py`), a service's members, feeds or switches
+    a cell's members    are all down while that cell's own services are
 
 Members that hold replicas are counted by failure domain (`Service.spread`). Soft needs are ignored, as are
 `Needs.changes` for read-only services. An external service is assumed never to fail.
@@ -30,11 +31,15 @@ from fournines.design.predict.parts import Part
 from fournines.design.predict.public_path import with_public_path
 from fournines.design.predict.visible import Visible
 from fournines.errors import NinesError
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Spread
 from fournines.services import Service, catalogue
 
 _MAX_VOTERS = 10
 """The largest quorum attempted. Each extra voter more than doubles the BDD; eleven did not finish in minutes."""
+_MAX_CELLS = 2
+"""The cells that count as alternatives to each other. Each further one multiplies the BDD, and leaving it out only
+adds the time for which the two largest are down at once."""
 
 
 @dataclass(frozen=True)
@@ -162,7 +167,33 @@ class Structures:
         ]
         # A need for "one" is for the host only, so a common-cause failure of the daemons does not affect it.
         common = self._common_causes(placement, set()) if need.alive != "one" else ()
+        if (
+            need.alive == "any"
+            and self.cloud.cells
+            and any(cells.cell_of(it.target) for it in placement.needs if it.soft)
+        ):
+            return self._gate(name, "or", [*below, self._no_cell(name, placement, changes, met), *common])
         return self._gate(name, "or", [*below, self._too_few(need, placement), *common])
+
+    def _no_cell(self, name: str, placement: Placement, changes: bool, met: dict[str, Placement]) -> str:
+        """The gate for "in each cell, the members or the cell's own services are down". A soft need of a cell's
+        service is a hard one for the members in that cell."""
+        members: dict[str | None, list[Host]] = {}
+        for host in placement.hosts:
+            members.setdefault(host.cell, []).append(host)
+        if members.keys() == {None}:
+            return self._too_few(Needs(placement.name), placement)
+        each: list[str] = []
+        for cell in sorted(members, key=lambda cell: -len(members[cell]))[:_MAX_CELLS]:
+            what = f"{placement.name} members in {cell or self.cloud.cell}"
+            down = self._all_down(what, what, members[cell], partial(self._member_failure, placement))
+            own = [
+                self._need_unmet(it, changes, met)
+                for it in placement.needs
+                if cell and cells.cell_of(it.target) == cell
+            ]
+            each.append(self._gate(f"{name} in {cell or self.cloud.cell}", "or", [down, *own]))
+        return self._gate(f"{name} in any cell", "and", each)
 
     def _global(self, placement: Placement, seen: set[str]) -> Iterable[Needs]:
         """The needs common to all members: the service's non-local needs, and those of its local dependencies."""
@@ -346,9 +377,7 @@ class Structures:
 
         found: dict[str, None] = {}
         later: list[str] = []
-        for host in sorted(
-            self.cloud.hosts, key=lambda host: ("control" not in host.roles, self._sites[host.name], host.index)
-        ):
+        for host in sorted(self.cloud.hosts, key=lambda host: (_rank(host), self._sites[host.name], host.index)):
             if own := sorted(on.get(host.name, ()), key=hosts_part_first):
                 found.update(dict.fromkeys(self._below(self._site(host))[1]))
                 if "control" in host.roles:
@@ -381,6 +410,11 @@ class Structures:
                 gates[name] = self._gates[name]
                 pending.extend(reversed(gates[name].inputs))
         return gates, parts
+
+
+def _rank(host: Host) -> tuple[int, str]:
+    """Controllers, then those of one cell after another, then all other hosts."""
+    return (0, "") if "control" in host.roles else (1, host.cell or "") if "cell" in host.roles else (2, "")
 
 
 def _roles(host: Host) -> str:

@@ -20,7 +20,8 @@ File = Mapping[str, Any]
 """The cloud file as plain data, with ranges expanded."""
 Rule = Callable[[Cloud, File], Change | None]
 
-_ROLES: tuple[Role, ...] = get_args(Role)
+_ROLES: tuple[Role, ...] = tuple(role for role in get_args(Role) if role != "cell")
+"""Each cell is a quorum of its own, which the quorum check reviews."""
 _RACKS = 3
 """The fewest racks in which a majority survives the loss of any one."""
 
@@ -44,6 +45,8 @@ def _add_hosts(role: Role, cloud: Cloud, file: File) -> Change | None:
         if usable:
             entry["rack"] = min(usable, key=racks.count)
             racks.append(entry["rack"])
+        if role == "compute" and model.cell:
+            entry["cell"] = model.cell
         if role == "storage":
             entry["disks"] = file["hosts"][model.name]["disks"]
         if bmc := file["hosts"][model.name].get("bmc"):

@@ -13,11 +13,13 @@ import json
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from fournines.drills.audits import Audit, Evidence, Outcome
+from fournines.drills.audits import Evidence, Outcome
+from fournines.drills.audits._cells import CellAudit
 from fournines.drills.audits._polling import poll_until_ok
 from fournines.drills.request_rate import now
 from fournines.errors import HostError
 from fournines.hosts import Fleet, run
+from fournines.model import cells
 from fournines.services.rabbitmq import node
 from fournines.services.rabbitmq import service as rabbitmq
 
@@ -27,16 +29,17 @@ _CATCH_UP_S = 30
 _NO_QUEUES = "nothing to check: no quorum queues"
 
 
-class QuorumQueuesWhole(Audit):
+class QuorumQueuesWhole(CellAudit):
     name = "quorum-queues-whole"
     service = _BROKER
 
-    def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        brokers = [host.name for host in evidence.cloud.services[_BROKER].hosts]
+    def look_in(self, evidence: Evidence, cell: str | None) -> tuple[Outcome, str]:
+        service = cells.name_in(_BROKER, cell)
+        brokers = [host.name for host in evidence.cloud.services[service].hosts]
         if not brokers:
             return "unknown", "cannot check the queues of an external RabbitMQ"
         within_s = rabbitmq.RECONCILIATION_INTERVAL_S + _CATCH_UP_S
-        nodes = {host.name: node.name(evidence.cloud, host) for host in evidence.cloud.services[_BROKER].hosts}
+        nodes = {host.name: node.name(evidence.cloud, host) for host in evidence.cloud.services[service].hosts}
         return poll_until_ok(
             lambda: judge(_query(evidence.fleet, nodes), dict.fromkeys(nodes.values())),
             within_s,

@@ -9,10 +9,12 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 
-from fournines.drills.audits import Audit, Evidence, Outcome
+from fournines.drills.audits import Evidence, Outcome
+from fournines.drills.audits._cells import CellAudit
 from fournines.drills.differences import PROOF, Checksums, Comparison, Difference, Pair, compare
 from fournines.errors import HostError
 from fournines.hosts import Fleet, run
+from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.ops.facts import GALERA
 from fournines.parallel import parallel
@@ -26,14 +28,15 @@ _EXISTS = ""
 """A pseudo-cell that records that a table exists, even when it is empty."""
 
 
-class TablesEqual(Audit):
+class TablesEqual(CellAudit):
     name = "tables-equal"
 
     def applies(self, cloud: Cloud) -> bool:
         return not cloud.services[GALERA].strategy.disk
 
-    def look(self, evidence: Evidence) -> tuple[Outcome, str]:
-        members = [host.name for host in evidence.cloud.services[GALERA].hosts]
+    def look_in(self, evidence: Evidence, cell: str | None) -> tuple[Outcome, str]:
+        service = cells.name_in(GALERA, cell)
+        members = [host.name for host in evidence.cloud.services[service].hosts]
         if not members:
             return "unknown", "cannot check the members of an external database"
         checksums, unreachable = _read(evidence.fleet, members, 1)

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from fournines.drills.faults import Fault
 from fournines.errors import DrillError
 from fournines.hosts import Host, run
+from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.model.cloud import Host as Specified
 from fournines.model.columns import Letter
@@ -46,7 +47,7 @@ class DaemonFault(Fault):
         if self.units:
             return self
         subject = target.partition(":")[0]
-        known = daemons()
+        known = daemons(cell) if (cell := cells.cell_of(subject)) else daemons()
         if subject not in known:
             near = difflib.get_close_matches(subject, known, n=1)
             hint = f"did you mean {near[0]}?" if near else f"for example: {self.name} --target galera:primary"
@@ -67,16 +68,16 @@ class DaemonFault(Fault):
         """For each eligible daemon: its member on each host, and its primary if it has one."""
         found: dict[Letter, list[str]] = {}
         for name, hosts in self.subjects(cloud) if not self.units else ():
-            service, unit = daemons()[name]
+            service, unit = daemons(*cloud.cells)[name]
             members = [*(["primary"] if service.primary else []), *(host.name for host in hosts)]
             found.setdefault(self.letter_of(service.fault_class(unit)), []).extend(f"{name}:{each}" for each in members)
         return [targets for _, targets in sorted(found.items())]
 
     def subjects(self, cloud: Cloud) -> Iterator[tuple[str, Sequence[Specified]]]:
         """(name, hosts) of every daemon that the cloud itself runs, without aliases."""
-        for name, (service, unit) in daemons().items():
+        for name, (service, unit) in daemons(*cloud.cells).items():
             placement = cloud.services.get(service.name)
-            alias = name != unit.removesuffix(".service").removesuffix("@*")
+            alias = cells.service_of(name) != unit.removesuffix(".service").removesuffix("@*")
             if not alias and placement is not None and placement.hosts and unit in service.units(cloud):
                 yield name, placement.hosts
 

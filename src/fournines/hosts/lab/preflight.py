@@ -27,7 +27,7 @@ Smaller = Callable[[], Cloud | None]
 _MB = 2**20
 # PSS measured in labs: controller 2.2 to 2.5 GB, network host with one router 0.7 to 1.1, storage host with two disks
 # 0.28 to 0.44, compute host 0.53 plus 0.17 per guest, host without services 15 MiB (30 MiB charged to its cgroup).
-_ROLE_MB = {"control": 2500, "network": 1100, "compute": 700, "storage": 100}
+_ROLE_MB = {"control": 2500, "network": 1100, "compute": 700, "storage": 100, "cell": 700}
 _BARE_MB = 60
 _DISK_MB = 150
 _SPARE_MB = 400

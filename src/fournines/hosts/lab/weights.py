@@ -39,7 +39,7 @@ def of_host(roles: Collection[str]) -> int:
     emulated guests need much too. Ceph recovery uses all it can get: with busy loops on three storage hosts, tokens
     took 6 to 10 s with equal weights and 0.3 to 0.5 s with these.
     """
-    return 3 if {"control", "compute"} & {*roles} else 4 if "network" in roles else 1
+    return 3 if {"control", "cell", "compute"} & {*roles} else 4 if "network" in roles else 1
 
 
 def loads_late(roles: Collection[str]) -> bool:

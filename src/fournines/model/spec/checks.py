@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from fournines.model.spec import addresses, bmc, disks, provider_networks, public_vip
+from fournines.model.spec import addresses, bmc, cells, disks, provider_networks, public_vip
 from fournines.model.spec.document import Mapping, at, entries, text, words
 from fournines.model.spec.problems import Mark, Problem, show
 
@@ -17,6 +17,7 @@ def check(root: Mapping) -> Iterator[Problem]:
     """Every cross-field problem of a document whose ranges are expanded."""
     lab = text(at(root, "provider", "kind")) in (None, "lab")
     yield from _domains(root)
+    yield from cells.check(root)
     yield from public_vip.check(root, lab)
     for section in (addresses, provider_networks, bmc, disks):
         yield from section.check(root, lab)

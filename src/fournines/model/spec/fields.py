@@ -14,7 +14,7 @@ from pydantic import AfterValidator, Field, WithJsonSchema
 from fournines.model.spec.ranges import RANGE
 
 NetworkName = Literal["management", "tunnel", "storage", "replication", "external", "public"]
-RoleName = Literal["control", "network", "compute", "storage"]
+RoleName = Literal["control", "network", "compute", "storage", "cell"]
 StrategyName = Literal["active-active", "active-backup", "quorum", "external"]
 
 _DISK_NAME = "[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?"

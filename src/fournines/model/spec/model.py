@@ -15,6 +15,7 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Dis
 from fournines.model.columns import ClassName, Column
 from fournines.model.spec.base import Model
 from fournines.model.spec.bmc import Bmc
+from fournines.model.spec.cells import FIRST, Cell, CellName
 from fournines.model.spec.descriptions import Described
 from fournines.model.spec.disks import MIN_DISK_GIGABYTES as MIN_DISK_GIGABYTES
 from fournines.model.spec.disks import Disk
@@ -106,13 +107,16 @@ class Host(Model):
     lockstep with the name."""
 
     roles: Roles
-    """One or more of control, network, compute and storage. The roles decide which services run on the host."""
+    """One or more of control, network, compute, storage and cell (a controller of one of `cells`). The roles decide
+    which services run on the host."""
     networks: dict[NetworkName, HostAddress]
     """The host's IPv4 address on each of its networks. `management` is required."""
     devices: dict[PhysicalName, Device] = {}
     """The host's interface on each physical network, where it differs from the network's `device`."""
     domain: DnsDomain | None = None
     """The host's DNS domain; by default `site.domain`. It may also follow the name: cmp1.dc1.example.net."""
+    cell: DomainName | None = None
+    """The Nova cell of a host with the role cell or compute, from the top-level `cells`. By default the first cell."""
     rack: DomainName | None = None
     """The host's rack, from the top-level `racks`."""
     feeds: DomainNames | None = None
@@ -175,8 +179,10 @@ class Spec(Model):
     """Availability target (SLO), in per cent. Predictions and drill reports are compared with it."""
     region: DomainName = "RegionOne"
     """Name of the Keystone region."""
-    cell: DomainName = "cell1"
-    """Name of the Nova cell."""
+    cell: DomainName = FIRST
+    """Name of the first Nova cell, which uses the controllers' database and broker."""
+    cells: dict[CellName, Annotated[Cell, BeforeValidator(none_as_empty)]] = {}
+    """Further Nova cells by name. Each runs on its own hosts with the role cell."""
     provider: Annotated[LabProvider | SshProvider, Discriminator("kind")] = LabProvider()
     """Where the hosts are: `{kind: lab}` for containers on this machine, `{kind: ssh}` for your own machines."""
     feeds: DomainNames = ()

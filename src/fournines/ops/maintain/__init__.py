@@ -19,6 +19,7 @@ from graphlib import TopologicalSorter
 from typing import ClassVar, Final
 
 from fournines.deploy.inspect import HostView
+from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.ops.maintain.site import Site
 from fournines.registry import instances
@@ -97,14 +98,15 @@ def unknown(cloud: Cloud, views: Views) -> list[str]:
 
 
 def _marked(duty: Duty, views: Views) -> frozenset[str] | None:
-    """The hosts that carry this duty's mark; None if unknown."""
+    """The hosts that carry this duty's mark in any cell; None if unknown."""
     if duty.mark is None:
         return frozenset()
     service, key = duty.mark
     reported: list[Mapping[str, str] | Sequence[str]] = [
         member.facts[key]
         for view in views.values()
-        if (member := view.services.get(service)) and member.facts and member.facts.get(key) is not None
+        for name, member in view.services.items()
+        if cells.service_of(name) in (service, f"{service}-cell") and member.facts and member.facts.get(key) is not None
     ]
     if not reported:
         return None

@@ -13,10 +13,12 @@ from fournines.clients.verify.client import failures
 from fournines.errors import NinesError, WaitError
 from fournines.events import Event
 from fournines.model.cloud import Cloud
+from fournines.model.steps import Command
 from fournines.ops.maintain import REASON, Duty, Views
 from fournines.ops.maintain._cold_migration import migrate_stopped
 from fournines.ops.maintain._guests import Guest, Guests, next_step, sort
 from fournines.ops.maintain.site import Site, api_read, api_write
+from fournines.services.openstack.common import database
 
 SERVICE = "nova-compute"
 AT_ONCE = 2
@@ -56,9 +58,9 @@ class Compute(Duty):
                 "wait for running tasks; confirm the resize of, unrescue, stop or delete the other guests",
                 code="MAINTAIN-GUEST-STUCK",
             )
-        if not _destinations(found, host) and (guests.movable or guests.moving):
+        if not _destinations(site.cloud, found, host) and (guests.movable or guests.moving):
             raise NinesError(
-                f"cannot migrate {len(guests.movable)} guests from {host}: no other compute host is enabled and up",
+                f"cannot migrate {len(guests.movable)} guests from {host}: {_no_destination(site.cloud)}",
                 "add a compute host to the cloud file and apply it, or stop the guests",
                 code="MAINTAIN-NO-COMPUTE-HOST",
             )
@@ -68,8 +70,10 @@ class Compute(Duty):
         _enable(sdk, host, reason=REASON)
         cold = _Drain(site, sdk, host).all()
         _await_cleanup(site, sdk, host)
-        if cold and not _destinations(api_read(lambda: list(sdk.compute.services(binary=SERVICE))), host):
-            staying = {guest.id: "no other compute host is enabled and up" for guest in cold}
+        if site.cloud.cells:
+            _require_drained(site, host)
+        if cold and not _destinations(site.cloud, api_read(lambda: list(sdk.compute.services(binary=SERVICE))), host):
+            staying = {guest.id: _no_destination(site.cloud) for guest in cold}
         else:
             staying = migrate_stopped(site, sdk, host, cold)
         return [f"{guest.text} stays on the host: {staying[guest.id]}" for guest in cold if guest.id in staying]
@@ -166,8 +170,27 @@ def _await_cleanup(site: Site, sdk: Any, host: str) -> None:
         site.note("compute", error.message, host)
 
 
-def _destinations(services: Sequence[Any], host: str) -> list[Any]:
-    return [each for each in services if each.host != host and each.status == "enabled" and each.state == "up"]
+def _require_drained(site: Site, host: str) -> None:
+    """With several cells, Nova's lists silently omit one that fails to answer."""
+    query = (
+        f"SET wsrep_sync_wait = 1; SELECT count(*) FROM nova.instances WHERE host = '{host}' AND NOT deleted"
+        " AND vm_state IN ('active', 'paused')"
+    )
+    member = database.hosts(site.cloud, site.cloud.host(host).cell)[0].name
+    if count := int(site.run(member, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
+        message = f"{count} guests still run on {host}, which Nova did not list"
+        raise NinesError(message, "see nines status for its cell, then run it again", code="MAINTAIN-MIGRATION-FAILED")
+
+
+def _destinations(cloud: Cloud, services: Sequence[Any], host: str) -> list[Any]:
+    """No guest migrates to another cell."""
+    cell = cloud.host(host).cell
+    excluded = {host, *(each.name for each in cloud.hosts if each.cell != cell)}
+    return [each for each in services if each.host not in excluded and each.status == "enabled" and each.state == "up"]
+
+
+def _no_destination(cloud: Cloud) -> str:
+    return f"no other compute host{' of its cell' if cloud.cells else ''} is enabled and up"
 
 
 def _service(sdk: Any, host: str) -> Any:

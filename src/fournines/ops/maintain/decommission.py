@@ -97,7 +97,8 @@ def _move_data(site: Site, host: str, mon: str) -> None:
 def _require_no_guests(site: Site, host: str) -> None:
     if host not in members(site.cloud, "nova-compute"):
         return
-    asked = next((each.name for each in database.hosts(site.cloud) if each.name != host), host)
+    servers = database.hosts(site.cloud, site.cloud.host(host).cell)
+    asked = next((each.name for each in servers if each.name != host), host)
     query = f"SELECT count(*) FROM nova.instances WHERE host = '{host}' AND NOT deleted"
     if count := int(site.run(asked, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
         remedy = f"migrate, evacuate or delete them: openstack server list --all-projects --host {host}"

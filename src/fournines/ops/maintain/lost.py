@@ -13,6 +13,7 @@ from functools import partial
 from fournines.errors import HostError, NinesError
 from fournines.events import Event
 from fournines.hosts import Power
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Placement
 from fournines.model.steps import Command
 from fournines.ops.facts import health_problems, summarize_problems
@@ -32,7 +33,10 @@ def force_quorum(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
     began = time.monotonic()
     site.observer(Event("start", "look", "checking which members are reachable"))
     services = site.cloud.services
-    commands = {name: command for name in _forcible(site.cloud) if (command := catalogue()[name].without(lost))}
+    # The quorums of other cells are not concerned, and may be down themselves.
+    concerned = {host.cell for host in site.cloud.hosts if host.name in lost} or {None}
+    quorums = [name for name in _forcible(site.cloud) if cells.cell_of(name) in concerned]
+    commands = {name: command for name in quorums if (command := catalogue()[name].without(lost))}
     left = _survivors(site, [services[name] for name in commands], lost)
     site.observer(Event("done", "look", f"remaining: {', '.join(left)}", seconds=time.monotonic() - began))
     for name, command in commands.items():

@@ -8,15 +8,16 @@ import hashlib
 import shutil
 import tarfile
 import tempfile
-from collections.abc import Generator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Generator, Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import IO, Annotated
 
 from pydantic import AwareDatetime, BaseModel, Field, ValidationError
 
 from fournines.errors import NinesError
-from fournines.services.backup.onhost.database_backup import DUMP, FORMAT, MANIFEST, STATE
+from fournines.model.spec.cells import CellName
+from fournines.services.backup.onhost.database_backup import DUMP, FORMAT, MANIFEST, STATE, cell_dump
 from fournines.state import age
 from fournines.state.snapshot import Snapshot, unseal
 
@@ -32,6 +33,7 @@ class Manifest(_Format):
     time: AwareDatetime
     databases: Annotated[list[Annotated[str, Field(pattern=r"^\w+$")]], Field(min_length=1)]
     sha256: dict[str, str]
+    cells: list[CellName] = []
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +43,8 @@ class Archive:
     dump: IO[bytes]
     state: Snapshot | None
     """None if it has none, or one that was encrypted for other keys."""
+    cells: Mapping[str, IO[bytes]] = field(default_factory=dict[str, "IO[bytes]"])
+    """Cell -> the dump of its databases."""
 
     @property
     def time(self) -> str:
@@ -52,12 +56,18 @@ class Archive:
 def opened(name: str, file: IO[bytes], identities: Sequence[age.Identity], scratch: Path) -> Generator[Archive]:
     """Raises NinesError. The decrypted data is in unnamed files of the folder `scratch`, so not even SIGKILL leaves
     it behind."""
-    with tempfile.TemporaryFile(dir=scratch) as dump:
+    dumps: dict[str, IO[bytes]] = {}
+    with contextlib.ExitStack() as files:
+
+        def create(member: str) -> IO[bytes]:
+            dumps[member] = files.enter_context(tempfile.TemporaryFile(dir=scratch))
+            return dumps[member]
+
         try:
             with tempfile.TemporaryFile(dir=scratch) as plain:
                 age.decrypt(file, plain, identities)
                 plain.seek(0)
-                manifest, sealed = _unpack(name, plain, dump)
+                manifest, sealed = _unpack(name, plain, create)
         except age.DecryptionError as error:
             if error.wrong_key:
                 remedy = "name the private key of one of services.backup.recipients_file, as it was at that time"
@@ -66,11 +76,11 @@ def opened(name: str, file: IO[bytes], identities: Sequence[age.Identity], scrat
         state = None
         with contextlib.suppress(age.DecryptionError):
             state = unseal(sealed, identities) if sealed else None
-        yield Archive(name, manifest, dump, state)
+        yield Archive(name, manifest, dumps[DUMP], state, {cell: dumps[cell_dump(cell)] for cell in manifest.cells})
 
 
-def _unpack(name: str, plain: IO[bytes], dump: IO[bytes]) -> tuple[Manifest, bytes]:
-    """Returns the manifest and the encrypted state."""
+def _unpack(name: str, plain: IO[bytes], create: Callable[[str], IO[bytes]]) -> tuple[Manifest, bytes]:
+    """Copies each dump into the file that `create` gives for it. Returns the manifest and the encrypted state."""
     try:
         with tarfile.open(fileobj=plain, mode="r:") as tar:
 
@@ -84,13 +94,15 @@ def _unpack(name: str, plain: IO[bytes], dump: IO[bytes]) -> tuple[Manifest, byt
                 message = f"{name} has archive format {version}, and this version of nines reads {FORMAT}"
                 raise NinesError(message, "use a newer nines", code="BACKUP-DAMAGED")
             manifest = Manifest.model_validate_json(text)
-            if DUMP not in manifest.sha256 or {*manifest.databases} & {*_SYSTEM_DATABASES}:
+            dumps = {DUMP, *map(cell_dump, manifest.cells)}
+            if dumps - manifest.sha256.keys() or {*manifest.databases} & {*_SYSTEM_DATABASES}:
                 raise _damaged(name, "its manifest is not valid")
             for each, digest in manifest.sha256.items():
                 if _sha256(member(each)) != digest:
                     raise _damaged(name, f"{each} does not match its checksum")
-            shutil.copyfileobj(member(DUMP), dump)
-            dump.flush()
+            for each in dumps:
+                shutil.copyfileobj(member(each), dump := create(each))
+                dump.flush()
             return manifest, member(STATE).read() if STATE in manifest.sha256 else b""
     except (tarfile.TarError, KeyError, ValidationError):
         raise _damaged(name, "it is not a backup of nines") from None

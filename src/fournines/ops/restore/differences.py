@@ -66,18 +66,18 @@ def compare(
 
 def find(site: Site, domains: Sequence[Domain]) -> list[Difference]:
     """Raises HostError."""
-    cloud, host = site.cloud, database.hosts(site.cloud)[0].name
+    cloud = site.cloud
 
-    def against(kind: str, actual: Mapping[str, str], query: str) -> list[Difference]:
+    def against(kind: str, actual: Mapping[str, str], query: str, *cells: str) -> list[Difference]:
         """The query's columns: ID, description, whether it must exist."""
-        rows = select(site, host, query)
+        rows = [row for cell in (None, *cells) for row in select(site, database.hosts(cloud, cell)[0].name, query)]
         return compare(kind, actual, {row[0]: row[1] for row in rows}, {row[0] for row in rows if row[2] != "1"})
 
     found: list[Difference] = []
     if "nova" in cloud.services:
         placed = "host IS NOT NULL AND vm_state != 'error'"
         guests = f"SELECT uuid, display_name, {placed} FROM nova.instances WHERE deleted = 0"
-        found += against("guest", {each.id: f"on {each.host}" for each in domains}, guests)
+        found += against("guest", {each.id: f"on {each.host}" for each in domains}, guests, *cloud.cells)
         ports = (
             "SELECT p.mac_address, CONCAT(p.id, ' of guest ', p.device_id), b.vif_type != 'unbound'"
             " FROM neutron.ports p JOIN neutron.ml2_port_bindings b ON b.port_id = p.id AND b.status = 'ACTIVE'"

@@ -17,6 +17,7 @@ from fournines.parallel import parallel
 from fournines.programs import on_host
 
 ROWS = "SELECT uuid, COALESCE(host, ''), vm_state FROM nova.instances WHERE deleted = 0"
+NODES = "SELECT host, uuid FROM nova.compute_nodes WHERE deleted = 0"
 _NOT_RUNNING = ("building", "stopped", "suspended", "shelved", "shelved_offloaded")
 
 
@@ -76,16 +77,44 @@ def statements(correction: Correction) -> str:
     provider = "(SELECT r.id FROM placement.resource_providers r JOIN nova.compute_nodes n ON BINARY n.uuid = r.uuid"
     provider += " WHERE n.deleted = 0 AND n.host = {})"
     old = f"(SELECT host FROM nova.instances WHERE uuid = {guest})"
-    ports = f"port_id IN (SELECT id FROM neutron.ports WHERE device_id = {guest})"
-    moves = (
-        f"UPDATE placement.allocations SET resource_provider_id = COALESCE({provider.format(host)},"
-        f" resource_provider_id) WHERE consumer_id = {guest} AND resource_provider_id = {provider.format(old)}",
-        f"DELETE FROM neutron.ml2_port_bindings WHERE {ports} AND status = 'INACTIVE'",
-        f"UPDATE neutron.ml2_port_bindings SET host = {host} WHERE {ports}",
-        f"UPDATE IGNORE neutron.ml2_port_binding_levels SET host = {host} WHERE {ports}",
-        f"UPDATE nova.instances i LEFT JOIN nova.compute_nodes n ON n.deleted = 0 AND n.host = {host}"
-        f" SET i.host = {host}, i.node = COALESCE(n.hypervisor_hostname, {host}), i.compute_id = n.id,"
-        f" i.task_state = NULL WHERE i.uuid = {guest}",
+    return _transaction(*_shared(correction, provider.format(old), provider.format(host)), *_own(correction))
+
+
+def statements_in_cell(correction: Correction, old_host: str, nodes: Mapping[str, str]) -> tuple[str, str]:
+    """A transaction for the controllers' database, and one for the guest's cell. `nodes`: that cell's `NODES`."""
+    old, new = (
+        f"(SELECT id FROM placement.resource_providers WHERE uuid = '{uuid.UUID(nodes[host])}')"
+        if host in nodes
+        else "NULL"
+        for host in (old_host, correction.host or "")
     )
-    start = f"UPDATE nova.instances SET vm_state = 'active', power_state = 1, task_state = NULL WHERE uuid = {guest}"
-    return ";\n".join(("BEGIN", *moves * bool(correction.host), *[start] * correction.started, "COMMIT;\n"))
+    return _transaction(*_shared(correction, old, new)), _transaction(*_own(correction))
+
+
+def _shared(correction: Correction, old_provider: str, provider: str) -> Iterable[str]:
+    guest, host = f"'{uuid.UUID(correction.guest)}'", f"'{correction.host}'"
+    ports = f"port_id IN (SELECT id FROM neutron.ports WHERE device_id = {guest})"
+    if correction.host:
+        yield (
+            f"UPDATE placement.allocations SET resource_provider_id = COALESCE({provider},"
+            f" resource_provider_id) WHERE consumer_id = {guest} AND resource_provider_id = {old_provider}"
+        )
+        yield f"DELETE FROM neutron.ml2_port_bindings WHERE {ports} AND status = 'INACTIVE'"
+        yield f"UPDATE neutron.ml2_port_bindings SET host = {host} WHERE {ports}"
+        yield f"UPDATE IGNORE neutron.ml2_port_binding_levels SET host = {host} WHERE {ports}"
+
+
+def _own(correction: Correction) -> Iterable[str]:
+    guest, host = f"'{uuid.UUID(correction.guest)}'", f"'{correction.host}'"
+    if correction.host:
+        yield (
+            f"UPDATE nova.instances i LEFT JOIN nova.compute_nodes n ON n.deleted = 0 AND n.host = {host}"
+            f" SET i.host = {host}, i.node = COALESCE(n.hypervisor_hostname, {host}), i.compute_id = n.id,"
+            f" i.task_state = NULL WHERE i.uuid = {guest}"
+        )
+    if correction.started:
+        yield f"UPDATE nova.instances SET vm_state = 'active', power_state = 1, task_state = NULL WHERE uuid = {guest}"
+
+
+def _transaction(*steps: str) -> str:
+    return ";\n".join(("BEGIN", *steps, "COMMIT;\n"))

@@ -11,9 +11,11 @@ that a reboot or Pacemaker starts meanwhile, and the mark blocks `apply`. A kill
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import IO
 
 from fournines.deploy import causes
 from fournines.deploy import stages as deploy
@@ -21,20 +23,21 @@ from fournines.deploy.apply import apply
 from fournines.deploy.preflight import preflight
 from fournines.errors import HostError, NinesError
 from fournines.events import Event
+from fournines.model.cells import name_in, service_of
 from fournines.model.steps import Command, Stage
 from fournines.ops import backups
 from fournines.ops.facts import GALERA, MON, OSD, members
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import differences, guests
+from fournines.ops.restore import cells, differences, guests
 from fournines.ops.restore.archive import Archive
 from fournines.parallel import parallel
 from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.backup import options as backup_options
 from fournines.services.backup import service as backup
-from fournines.services.backup.onhost.database_backup import DUMP
+from fournines.services.backup.onhost.database_backup import DUMP, cell_dump
 from fournines.services.backup.onhost.database_restore import MARKER
-from fournines.services.openstack.common import database
+from fournines.services.openstack.common import cell_access, database
 from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.service import moved_units
 
@@ -64,6 +67,7 @@ class Restored:
 def examine(site: Site, archive: Archive) -> Situation:
     """Raises NinesError if the restore cannot run."""
     cloud, began = site.cloud, time.monotonic()
+    cells.require_declared(cloud, archive)
     site.observer(Event("start", "look"))
     stages = deploy.stages(cloud, site.vault)
     stages = tuple(replace(each, obstacles=()) if each.name == backup_options.NAME else each for each in stages)
@@ -75,20 +79,26 @@ def examine(site: Site, archive: Archive) -> Situation:
             "rebuild the monitors' store from the OSDs first, as Ceph's manual describes",
             code="RESTORE-CEPH-LOST",
         )
-    hosts = [host.name for host in database.hosts(cloud)]
-    up = [name for name in hosts if states[name].health[GALERA].ok]
-    lost = differences.created_since(site, up[0], archive.time) if up else {}
+    lost, all_up = Counter[str](), True
+    for cell in (None, *cloud.cells):
+        hosts = [host.name for host in database.hosts(cloud, cell)]
+        up = [name for name in hosts if states[name].health[name_in(GALERA, cell)].ok]
+        lost.update(differences.created_since(site, up[0], archive.time) if up else {})
+        all_up &= up == hosts
+        if cell and cell not in archive.cells:
+            site.note("look", f"the archive lacks {cell}, whose database stays as it is; see docs/cells.md")
     # The restore needs libvirt to respond on every host.
     guests.domains(site, states.keys() - {*new})
     site.observer(Event("done", "look", seconds=time.monotonic() - began))
-    return Situation(stages, new, up == hosts, lost)
+    return Situation(stages, new, all_up, dict(lost))
 
 
 def restore(site: Site, archive: Archive, found: Situation, journal: Path, readers: Sequence[str] | None) -> Restored:
     """`readers`: public keys for the archive of the replaced databases; None discards them. Raises NinesError."""
     if not found.database_up:
-        galera = next(stage for stage in found.stages if stage.name == GALERA)
-        apply((*causes.needed_by(galera, found.stages), galera), site.fleet, site.observer, journal)
+        clusters = [stage for stage in found.stages if service_of(stage.name) == GALERA]
+        needed = {each.name: each for stage in clusters for each in (*causes.needed_by(stage, found.stages), stage)}
+        apply(tuple(needed.values()), site.fleet, site.observer, journal)
     hosts = [host.name for host in database.hosts(site.cloud)]
     first, databases = hosts[0], database.declared(site.cloud)
     users = [each.service for each in databases]
@@ -96,18 +106,22 @@ def restore(site: Site, archive: Archive, found: Situation, journal: Path, reade
     _lock_accounts(site, hosts, users, "LOCK")
     replaced = next(filter(None, marks), "-" if readers is None else "") or _save(site, hosts, users, readers or ())
     parallel(lambda host: _shell(site, host, 'printf %s "$2" > "$1" && sync "$1"', MARKER, replaced), hosts)
-    _stop_daemons(site, users)
+    _stop_daemons(site, [*users, *(name_in("nova-cell", cell) for cell in site.cloud.cells)])
 
     began = time.monotonic()
     site.observer(Event("start", _STAGE, f"loading {len(archive.manifest.databases)} databases", first))
-    program = ("python3", "-ISc", on_host("database_restore.py"), archive.manifest.sha256[DUMP])
-    archive.dump.seek(0)
-    command = (*program, *archive.manifest.databases)
-    site.stream(_STAGE, first, command, backup.TIMEOUT_S, code="RESTORE-FAILED", remedy=_AGAIN, stdin=archive.dump)
+    _load(site, first, archive.dump, archive.manifest.sha256[DUMP], archive.manifest.databases)
     for each in databases:
         if each.after_restore and {*each.schemas} <= {*archive.manifest.databases}:
             differences.select(site, first, each.after_restore)
     corrections = _correct_guests(site, first, found) if "nova" in archive.manifest.databases else []
+    for cell, dump in archive.cells.items():
+        member = cells.hosts(site.cloud)[cell][0]
+        _shell(site, member, 'touch "$1"', MARKER)
+        _load(site, member, dump, archive.manifest.sha256[cell_dump(cell)], cell_access.SCHEMAS)
+        _shell(site, member, 'rm "$1"', MARKER)
+        own = {host.name for host in site.cloud.hosts if host.cell == cell} - {*found.new_hosts}
+        corrections += cells.correct_guests(site, first, member, guests.domains(site, own))
     site.observer(Event("done", _STAGE, "loaded", first, time.monotonic() - began))
 
     _lock_accounts(site, hosts, users, "UNLOCK")
@@ -117,11 +131,23 @@ def restore(site: Site, archive: Archive, found: Situation, journal: Path, reade
     return Restored(None if replaced == "-" else replaced, corrections)
 
 
+def _load(site: Site, host: str, dump: IO[bytes], digest: str, databases: Sequence[str]) -> None:
+    dump.seek(0)
+    command = ("python3", "-ISc", on_host("database_restore.py"), digest, *databases)
+    site.stream(_STAGE, host, command, backup.TIMEOUT_S, code="RESTORE-FAILED", remedy=_AGAIN, stdin=dump)
+
+
 def _shell(site: Site, host: str, script: str, *words: str) -> str:
     return site.run(host, Command(awaits="", argv=("sh", "-c", script, "sh", *words), timeout=600))
 
 
 def _lock_accounts(site: Site, hosts: Sequence[str], services: Sequence[str], how: str) -> None:
+    """On the controllers' database, whose members are `hosts`, and on each cell's."""
+    for cluster in (hosts, *cells.hosts(site.cloud).values()):
+        _lock_on(site, cluster, services, how)
+
+
+def _lock_on(site: Site, hosts: Sequence[str], services: Sequence[str], how: str) -> None:
     users = [user for service in services for user in site.vault.generations("database").valid(service)]
     accounts = ", ".join(f"'{user}'@'%'" for user in users)
     site.run(hosts[0], database.write(f"ALTER USER IF EXISTS {accounts} ACCOUNT {how}"))
@@ -137,7 +163,10 @@ def _save(site: Site, hosts: Sequence[str], users: Sequence[str], readers: Itera
     settings = backup.settings(site.cloud, hosts[0], readers, REPLACED)
     existing = {row[0] for row in differences.select(site, hosts[0], "SHOW DATABASES")}
     if not existing & {*settings["databases"]} - {"fournines"}:
+        cells.save_in_place(site, REPLACED)
         return "-"
+    if site.cloud.cells:
+        settings["cells"] = {cell: settings["cells"][cell] for cell in cells.with_data(site)}
     command = ("python3", "-ISc", on_host("database_backup.py"), "-", "take")
     remedy = "nothing was replaced. Correct the cause, or restore without saving the current databases: --discard"
     try:

@@ -33,7 +33,8 @@ def holders(site: Site) -> dict[str, list[str]]:
     attached = Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=_ATTACHED, timeout=120)
     outputs = run_parallel({host: lambda h=host: site.run(h, running) for host in members(cloud, "libvirt")})
     found: dict[str, set[str]] = {}
-    for output in (*outputs.values(), site.run(database.hosts(cloud)[0].name, attached)):
+    recorded = [site.run(database.hosts(cloud, cell)[0].name, attached) for cell in (None, *cloud.cells)]
+    for output in (*outputs.values(), *recorded):
         for uuids in (re.findall(_UUID, line) for line in output.splitlines()):
             for secret in users.keys() & uuids[1:]:
                 found.setdefault(users[secret], set()).add(uuids[0])

@@ -10,7 +10,7 @@ from fournines.ops.facts import MON, members
 
 
 def order(cloud: Cloud, hosts: Collection[str]) -> list[str]:
-    """Servers before their clients: Ceph's monitors, storage, controllers, network hosts, compute hosts.
+    """Servers before their clients: Ceph's monitors, storage, controllers, those of cells, network and compute hosts.
 
     Controllers go from last to first, so that the preferred database writer is restarted last.
     """
@@ -18,8 +18,8 @@ def order(cloud: Cloud, hosts: Collection[str]) -> list[str]:
 
     def rank(name: str) -> tuple[int, int]:
         host = cloud.host(name)
-        if "control" in host.roles:
-            return (0 if name in monitors else 2), -host.index
+        if host.roles & {"control", "cell"}:
+            return (0 if name in monitors else 3 if host.cell else 2), -host.index
         group = 0 if name in monitors else 1 if "storage" in host.roles else 4 if host.compute_only else 3
         return group, host.index
 
@@ -33,18 +33,20 @@ class Room:
     zone: str
     capacity: Mapping[str, float]
     used: Mapping[str, float]
+    cell: str | None = None
 
 
 def batch(waiting: Sequence[str], rooms: Mapping[str, Room], most: int) -> list[str]:
     """The first waiting host, and up to `most - 1` others that can be drained with it.
 
-    Invariant: a batch of several lies in one zone, and in every resource class the zone's guests fit on its other hosts
-    even if the largest of those fails meanwhile.
+    Invariant: a batch of several lies in one zone of one cell, and in every resource class the guests there fit on the
+    other hosts even if the largest of those fails meanwhile.
     """
     chosen = [waiting[0]]
     if waiting[0] not in rooms:
         return chosen
-    zone = {name: room for name, room in rooms.items() if room.zone == rooms[waiting[0]].zone}
+    first = rooms[waiting[0]]
+    zone = {name: room for name, room in rooms.items() if (room.zone, room.cell) == (first.zone, first.cell)}
 
     def fits(away: Collection[str]) -> bool:
         staying = [room for name, room in zone.items() if name not in away]

@@ -106,9 +106,10 @@ def _rooms(site: Site) -> dict[str, Room]:
         # Disks are in Ceph, which every host reports in full.
         used = {kind: n for kind, n in get(f"/{provider['uuid']}/usages", "usages").items() if kind != "DISK_GB"}
         capacity = {kind: (it["total"] - it["reserved"]) * it["allocation_ratio"] for kind, it in inventories.items()}
-        return Room(zones[provider["name"]], capacity, used)
+        return Room(zones[provider["name"]], capacity, used, cells.get(provider["name"]))
 
     services = api_read(lambda: list(sdk.compute.services(binary=compute.SERVICE)))
+    cells = {host.name: host.cell for host in site.cloud.hosts}
     zones = {each.host: each.availability_zone for each in services if (each.status, each.state) == ("enabled", "up")}
     return {each["name"]: room(each) for each in get("", "resource_providers") if each["name"] in zones}
 

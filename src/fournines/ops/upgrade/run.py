@@ -62,6 +62,9 @@ class Upgrader:
                 "hand them to systemd for the upgrade, as docs/pair.md describes",
                 code="UPGRADE-SUPERVISED",
             )
+        if site.cloud.cells and "nova" in upgraded(site.cloud):
+            message, remedy = "cannot upgrade Nova in a cloud with `cells`", "leave it out of site.openstack.services"
+            raise NinesError(message, remedy, code="UPGRADE-CELLS")
         stages = deploy.stages(site.cloud, site.vault)
         return Upgrader(site, stages, projects(site.cloud, stages))
 

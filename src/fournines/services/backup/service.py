@@ -20,7 +20,7 @@ from fournines.services import Remark, Said, Service
 from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.backup.options import NAME, BackupOptions, options, recipients
 from fournines.services.external import read_authority, read_password
-from fournines.services.openstack.common import database
+from fournines.services.openstack.common import cell_access, database
 from fournines.services.render import timer, unit
 from fournines.state import Vault
 
@@ -137,4 +137,9 @@ class Backup(Service):
 def settings(cloud: Cloud, host: str, readers: Iterable[str], folder: str) -> dict[str, Any]:
     """The settings of `onhost/database_backup.py` for one archive in a folder, without retention."""
     databases = ["fournines", *sorted(name for each in database.declared(cloud) for name in each.schemas)]
-    return {"cloud": cloud.name, "host": host, "folder": folder, "recipients": list(readers), "databases": databases}
+    found = {"cloud": cloud.name, "host": host, "folder": folder, "recipients": list(readers), "databases": databases}
+    cells = {
+        cell: {"server": cell_access.client_options(cloud, cell), "databases": cell_access.SCHEMAS}
+        for cell in cloud.cells
+    }
+    return {**found, "cells": cells} if cells else found

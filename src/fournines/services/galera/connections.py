@@ -55,7 +55,9 @@ def total(cloud: Cloud) -> ConnectionCount:
 
 def proxy_limit(cloud: Cloud) -> int:
     """`maxconn` of a controller's local HAProxy, through which all its daemons reach the database and etcd."""
-    return max(4000, _round_up(sum(connection_count(catalogue()[name], cloud).most for name in cloud.services) + _STEP))
+    most = {name: connection_count(catalogue()[name], cloud).most for name in cloud.services}
+    # Each of Nova's processes has three pools, and one more for each further cell.
+    return max(4000, _round_up(sum(most.values()) + len(cloud.cells) * most.get("nova", 0) // 3 + _STEP))
 
 
 def _round_up(connections: int) -> int:

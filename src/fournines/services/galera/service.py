@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
 from fournines.model.columns import Letter
 from fournines.model.offers import Complaint
@@ -61,6 +62,7 @@ class Galera(DiskService):
     only writer, refuses, and drbd (see `drbd_facts.py`)."""
 
     name = "galera"
+    per_cell = True
     strategies = (QUORUM_PROXIED, EXTERNAL, SHARED_DISK)
     external_options = ("address", "user", "password_file")
     needs = (Needs("corosync", soft=True),)
@@ -96,13 +98,14 @@ class Galera(DiskService):
             yield from standalone.resources(cloud, disk, settings(cloud), vault)
             return
         placement = cloud.services[self.name]
-        options = settings(cloud)
+        options = settings(cloud, self.cell)
         hosts, probe = placement.hosts, vault.generations("database").name(_PROBE)
         yield File(
             path=_CNF,
             content=template(
                 "galera.cnf.j2",
                 cloud=cloud,
+                cluster=cells.name_in(cloud.name, self.cell),
                 host=host,
                 address=host.management,
                 hosts=hosts,
@@ -140,6 +143,8 @@ class Galera(DiskService):
         return external.resources(cloud)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        if self.cell:
+            return
         own = ("address",) if cloud.services[self.name].strategy.disk else ()
         yield from stray_options(
             cloud, self.name, (key for key in (*self.external_options, "ca_file") if key not in own)
@@ -147,6 +152,8 @@ class Galera(DiskService):
         yield from disk_options.complaints(cloud, self.name)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+        if self.cell:
+            return
         yield from switch_obstacles(cloud, self.name, own=_CNF, external=external.ADMIN_CNF)
         yield from group.obstacles(cloud, vault, self.name, _CNF, "^datadir")
         if is_external(cloud, self.name):
@@ -212,7 +219,7 @@ class Galera(DiskService):
                 ),
                 run=database.write(f"CREATE OR REPLACE USER '{user}'@'%' IDENTIFIED BY '{password}'", secret=True),
             )
-        yield from database.drop_retired(cloud, vault, _PROBE)
+        yield from database.drop_retired(cells.seen_from(cloud, self.cell), vault, _PROBE)
         yield Step(
             name="create the table for split-brain checks",
             host=cloud.services[self.name].hosts[0].name,
@@ -242,8 +249,8 @@ class Galera(DiskService):
         down = [host for host, member in members.items() if not member]
         if 0 < 2 * len(down) < len(members) and not any(each.get("status") == "Primary" for each in members.values()):
             yield Remark(
-                f"galera has no primary component and may be waiting for {', '.join(down)}, which may have the latest "
-                f"commits: power it on, or if it is dead: nines lost {' '.join(down)}",
+                f"{self.name} has no primary component and may be waiting for {', '.join(down)}, which may have the "
+                f"latest commits: power it on, or if it is dead: nines lost {' '.join(down)}",
                 trouble=True,
                 code="GALERA-AWAITS-MEMBER",
             )
@@ -253,9 +260,9 @@ class Galera(DiskService):
         return tuple(reversed(placement.hosts))
 
 
-def settings(cloud: Cloud) -> GaleraOptions:
+def settings(cloud: Cloud, cell: str | None = None) -> GaleraOptions:
     """The cloud file's options, with all defaults filled in."""
-    default = sizes(cloud)
+    default = sizes(cloud, cell)
     return GaleraOptions.model_validate(cloud.services[Galera.name].options).sized(
         buffer_pool_megabytes=default.buffer_pool_megabytes,
         log_megabytes=default.redo_log_megabytes,

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.ports import Mesh, Port, Proxy, Pulse
 from fournines.model.resources import File, Resource, Unit
@@ -48,14 +49,20 @@ class HaproxyLocal(Service):
     pulse = Pulse("/run/haproxy-local.sock", "show version\n")
     leaves = ()
 
+    def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
+        """Also on the controllers of cells."""
+        return tuple(host for host in hosts if host.roles & {"control", "cell"})
+
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        ports = {it.name: cells.proxy_port(cloud, host, it.name, proxy.port) for it, proxy in proxied(cloud)}
         certificates = tuple(self.certificates(cloud, host))
         yield File(
             path=_CFG,
             content=template(
                 "haproxy-local.cfg.j2",
                 timers=cloud.timers,
-                proxied=proxied(cloud),
+                proxied=[each for each in proxied(cloud) if ports[each[0].name]],
+                ports=ports,
                 health_port=HEALTH_PORT,
                 connections=proxy_limit(cloud),
                 here=host,
@@ -91,11 +98,9 @@ class HaproxyLocal(Service):
 def proxied(cloud: Cloud) -> tuple[tuple[Placement, Proxy], ...]:
     """The services of this cloud that are reached through the local proxy, sorted by name."""
     return tuple(
-        (cloud.services[name], service.proxy)
-        for name, service in catalogue().items()
-        if service.proxy
-        and name in cloud.services
-        and (cloud.services[name].strategy.reach == "proxy" or cloud.services[name].strategy.disk)
+        (placement, proxy)
+        for name, placement in sorted(cloud.services.items())
+        if (placement.strategy.reach == "proxy" or placement.strategy.disk) and (proxy := catalogue()[name].proxy)
     )
 
 

@@ -27,6 +27,7 @@ from fournines.services.openstack.common import oslo as _oslo
 from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.nova import cell_mappings
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -176,8 +177,7 @@ def _segment(cloud: Cloud, vault: Vault) -> Step:
     queries = (
         f"SELECT 1 FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM masakari.failover_segments WHERE name = '{_SEGMENT}'"
         " AND deleted = 0 AND recovery_method = 'auto')",
-        "SELECT 1 FROM nova.services s WHERE s.binary = 'nova-compute' AND s.deleted = 0"
-        f" AND s.host IN ({listed}) AND s.host NOT IN ({ours})",
+        f"SELECT 1 FROM {cell_mappings.registered(cloud)} AND s.host IN ({listed}) AND s.host NOT IN ({ours})",
         f"{ours} AND h.name NOT IN ({listed})",
     )
     return admin_steps.step(

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 from pydantic import Field
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Step
@@ -21,8 +22,9 @@ from fournines.services import Options, Remark, Said, Service
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import external as external_ceph
 from fournines.services.ceph.options import is_external
+from fournines.services.galera import service as galera
 from fournines.services.instance_ha.compute_agent import SECRET
-from fournines.services.openstack.common import oslo
+from fournines.services.openstack.common import database, oslo
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.render import unit
 from fournines.services.tls import authority_file
@@ -81,7 +83,7 @@ class InstanceHa(Service):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield Directory(path="/etc/fournines")
         yield Directory(path="/usr/local/lib/fournines")
-        yield File(path=_PROGRAM, content=on_host("instance_ha.py"))
+        yield File(path=_PROGRAM, content=on_host("instance_ha_cells.py" if cloud.cells else "instance_ha.py"))
         yield File(path=_CONF, content=self._config(cloud, vault), mode=0o600, secret=True)
         if blocklists(cloud):
             yield from ceph.client_files(cloud, host, vault, _USER, "root")
@@ -140,7 +142,7 @@ class InstanceHa(Service):
             for host in hosts
             if "storage" not in host.roles and blocklists(cloud)
         }
-        config = {
+        config: dict[str, object] = {
             "keystone": login["auth_url"],
             "nova": cloud.url(_NOVA),
             "masakari": cloud.url("masakari") if "masakari" in cloud.services else None,
@@ -157,6 +159,12 @@ class InstanceHa(Service):
             "fall": timers.guest_check_fall,
             "fence_timeout": timers.fence_timeout,
         }
+        if cloud.cells:
+            user, password = database.login(vault, _NOVA)
+            config["database"] = {"user": user, "password": password, "database": _NOVA}
+            config["database_ports"] = {
+                host.name: cells.database_port(cloud, host.cell) if host.cell else galera.PORT for host in hosts
+            }
         return json.dumps(config, indent=1) + "\n"
 
 

@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import cache
 from typing import cast
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.model.overrides import Objection, Overrides, file_of
 from fournines.model.resources import File
@@ -133,15 +134,15 @@ class Oslo(Format):
             (setting.section, setting.name): setting
             for entry in entries
             for setting in self.settings(entry)
-            if entry.service == service.name or setting.section not in private
+            if entry.service == cells.service_of(service.name) or setting.section not in private
         }
 
     def _reached(self, cloud: Cloud, service: Service) -> list[Service]:
         """The service, and those that inherit from it."""
         return [
             each
-            for each in catalogue().values()
-            if each.name in cloud.services and each.config_format == "oslo" and service.name in self.sources(each)
+            for each in (catalogue()[name] for name in sorted(cloud.services))
+            if each.config_format == "oslo" and service.name in self.sources(each)
         ]
 
 

@@ -6,6 +6,7 @@ import base64
 import hashlib
 import json
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Command, Step
 from fournines.services import catalogue
@@ -28,16 +29,20 @@ def login(vault: Vault, service: str) -> tuple[str, str]:
     return user, vault.password(account(user))
 
 
-def _vhosts(cloud: Cloud) -> dict[str, str]:
+def _vhosts(cloud: Cloud, cell: str | None) -> dict[str, str]:
     """Client -> its virtual host: one for each service, and `/` for the health check."""
-    needing = [name for name, each in cloud.services.items() if any(need.target == "rabbitmq" for need in each.needs)]
+    broker = cells.name_in("rabbitmq", cell)
+    needing = [name for name, each in cloud.services.items() if any(need.target == broker for need in each.needs)]
     clients = {catalogue()[name].part_of or name for name in needing}
     return {PROBE: "/", **{name: name for name in sorted(clients)}}
 
 
 def delete_retired(cloud: Cloud, vault: Vault, host: Host) -> Step:
     """Importing definitions deletes no user."""
-    names = ("nines", *(user for client in _vhosts(cloud) for user in vault.generations("rabbitmq").invalid(client)))
+    names = (
+        "nines",
+        *(user for client in _vhosts(cloud, host.cell) for user in vault.generations("rabbitmq").invalid(client)),
+    )
     listed = 'all=$(rabbitmqctl -s list_users); found=$(echo "$all" | cut -f1 | grep -xF "$(printf "%s\\n" "$@")" || :)'
     if disk_of(cloud, "rabbitmq"):
         listed = f"systemctl is-active --quiet {node.DAEMON} || exit 0; {listed}"
@@ -52,9 +57,9 @@ def delete_retired(cloud: Cloud, vault: Vault, host: Host) -> Step:
     )
 
 
-def definitions(cloud: Cloud, vault: Vault) -> str:
+def definitions(cloud: Cloud, vault: Vault, cell: str | None = None) -> str:
     """The users and virtual hosts that each broker imports at a start or reload."""
-    vhosts = _vhosts(cloud)
+    vhosts = _vhosts(cloud, cell)
     users = {user: vhost for client, vhost in vhosts.items() for user in vault.generations("rabbitmq").valid(client)}
     everything = dict.fromkeys(("configure", "write", "read"), ".*")
     return (

@@ -9,6 +9,7 @@ import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host, Spread
 from fournines.model.columns import Letter
 from fournines.model.offers import Complaint
@@ -58,6 +59,7 @@ class Rabbitmq(DiskService):
     """Facts: running, partitions (lists of hosts); alarms (of all brokers: list of [host, `memory` or `disk`])."""
 
     name = "rabbitmq"
+    per_cell = True
     strategies = (QUORUM, EXTERNAL, SHARED_DISK)
     external_options = ("addresses", "user", "password_file")
     failover = Failover("bus_failover", of="each")
@@ -79,12 +81,13 @@ class Rabbitmq(DiskService):
         placement, disk = cloud.services[self.name], disk_of(cloud, self.name)
         address, members = (disk.address, []) if disk else (host.management, [each.name for each in placement.hosts])
         yield from group.resources(disk, vault) if disk else ()
-        options, (user, password) = settings(cloud), accounts.login(vault, accounts.PROBE)
+        options, (user, password) = settings(cloud, self.cell), accounts.login(vault, accounts.PROBE)
         yield File(
             path=_CONF,
             content=template(
                 "rabbitmq.conf.j2",
                 cloud=cloud,
+                cluster=cells.name_in(cloud.name, self.cell),
                 address=address,
                 nodes=members or [node.MOVING],
                 options=options,
@@ -96,7 +99,11 @@ class Rabbitmq(DiskService):
             ),
         )
         yield File(
-            path=node.DEFINITIONS, content=accounts.definitions(cloud, vault), group="rabbitmq", mode=0o640, secret=True
+            path=node.DEFINITIONS,
+            content=accounts.definitions(cloud, vault, self.cell),
+            group="rabbitmq",
+            mode=0o640,
+            secret=True,
         )
         yield Directory(path="/etc/rabbitmq/tls", owner="rabbitmq", group="rabbitmq", mode=0o700)
         for certificate in self.certificates(cloud, host):
@@ -107,7 +114,7 @@ class Rabbitmq(DiskService):
         yield File(path=_PLUGINS, content="[].\n")
         yield File(
             path=_COOKIE,
-            content=vault.password("erlang cookie"),
+            content=vault.password(cells.name_in("erlang cookie", self.cell)),
             owner="rabbitmq",
             group="rabbitmq",
             mode=0o400,
@@ -151,6 +158,8 @@ class Rabbitmq(DiskService):
         return external.resources(cloud)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        if self.cell:
+            return
         placement = cloud.services[self.name]
         if placement.options["address"] and not placement.strategy.disk:
             text = "services.rabbitmq.address: requires `strategy: active-backup`; an external cluster has `addresses`"
@@ -185,21 +194,23 @@ class Rabbitmq(DiskService):
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
-        yield from switch_obstacles(cloud, self.name, own=node.DEFINITIONS, external=external.CONF)
-        yield from group.obstacles(cloud, vault, self.name, _CONF, "rabbit@localhost$")
+        if not self.cell:
+            yield from switch_obstacles(cloud, self.name, own=node.DEFINITIONS, external=external.CONF)
+            yield from group.obstacles(cloud, vault, self.name, _CONF, "rabbit@localhost$")
         if is_external(cloud, self.name):
             yield from external.obstacles(cloud)
         if not cloud.profile.operator_hosts:
             return
-        database = galera.settings(cloud)
+        database = galera.settings(cloud, self.cell)
         to_install = _PACKAGES_MB + (database.gcache_megabytes or 0) + (database.log_megabytes or 0)
-        megabytes = (settings(cloud).disk_free_megabytes, disk_reserve(cloud) // 1_000_000, to_install)
+        limit = settings(cloud, self.cell).disk_free_megabytes
+        megabytes = (limit, limit if self.cell else disk_reserve(cloud) // 1_000_000, to_install)
         for host in cloud.services[self.name].hosts:
             argv = ("python3", "-IS", "-", host.name, _CONF, "/var/lib/rabbitmq", *map(str, megabytes))
             yield Obstacle(
                 host=host.name,
                 found=Command(awaits="", argv=argv, stdin=on_host("rabbitmq_disk.py")),
-                remedy=f"free up disk space there, or lower services.{self.name}.disk_free_megabytes",
+                remedy="free up disk space there, or lower services.rabbitmq.disk_free_megabytes",
             )
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
@@ -263,14 +274,14 @@ class Rabbitmq(DiskService):
         }
         yield from drbd.remarks(disk, facts[self.name]) if (disk := disk_of(cloud, self.name)) else ()
         for host, kind in sorted(alarms):
-            remedy = "free up disk space there" if kind == "disk" else f"raise services.{self.name}.memory_megabytes"
-            text = f"rabbitmq: {kind} alarm on {host}; all brokers block publishers until it clears: {remedy}"
+            remedy = "free up disk space there" if kind == "disk" else "raise services.rabbitmq.memory_megabytes"
+            text = f"{self.name}: {kind} alarm on {host}; all brokers block publishers until it clears: {remedy}"
             yield Remark(text, trouble=True, code="RABBITMQ-DISK-ALARM" if kind == "disk" else "RABBITMQ-MEMORY-ALARM")
 
 
-def settings(cloud: Cloud) -> RabbitmqOptions:
+def settings(cloud: Cloud, cell: str | None = None) -> RabbitmqOptions:
     """The cloud file's options, with all defaults filled in."""
-    options, default = RabbitmqOptions.model_validate(cloud.services[Rabbitmq.name].options), sizes(cloud)
+    options, default = RabbitmqOptions.model_validate(cloud.services[Rabbitmq.name].options), sizes(cloud, cell)
     memory = options.memory_megabytes or default.rabbitmq_megabytes
     return options.sized(
         memory_megabytes=memory,

@@ -26,7 +26,7 @@ _CONF = "/etc/fournines/liveness.json"
 
 class Liveness(Service):
     name = "liveness"
-    roles = ("control", "network", "compute")
+    roles = ("control", "network", "compute", "cell")
     strategies = (LOCAL,)
     packages = ()
     log_units = (_UNIT,)

@@ -38,6 +38,10 @@ class Watchdog(Service):
     jobs = log_units
     leaves = ()
 
+    def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
+        """Also on the controllers of cells."""
+        return tuple(host for host in hosts if host.roles & {"control", "cell"})
+
     def health(self, cloud: Cloud, host: Host) -> Check:
         runs = 'systemctl is-active "$1.timer" && ! systemctl is-failed --quiet "$1.service"'
         return Command(awaits="the watchdog's timer to be active", argv=("sh", "-c", runs, "sh", f"fournines-{_NAME}"))
@@ -49,8 +53,9 @@ class Watchdog(Service):
                 "units": service.log_units,
                 "ages": stale_heartbeats.ages(*service.heartbeat, host.name if managed.moves(cloud, name) else None),
             }
-            for name, service in catalogue().items()
-            if name in cloud.services and isinstance(service, OpenStack) and any(service.heartbeat)
+            for name in sorted(cloud.services)
+            if isinstance(service := catalogue()[name], OpenStack) and any(service.heartbeat)
+            if service.cell == host.cell
         }
         down = cloud.timers.service_down
         yield Directory(path="/etc/fournines")

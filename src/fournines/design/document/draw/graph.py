@@ -145,7 +145,7 @@ def _ordered(links: Sequence[tuple[_Node, _Node]]) -> list[list[_Node]]:
 
 
 def _mermaid(found: Sequence[Edge], services: Sequence[str]) -> Iterator[str]:
-    """Service names come from the catalogue, never from the cloud file, so they need no quoting."""
+    """Service names and cell names have only letters, digits and hyphens, so they need no quoting."""
     yield "flowchart TD"
     for name in reversed(services):
         for changes, arrow in ((False, "-->"), (True, "-.->")):

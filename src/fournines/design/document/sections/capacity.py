@@ -19,6 +19,7 @@ from fournines.design.document.subject import Subject
 from fournines.design.document.wording import count, grouped
 from fournines.design.faulttree.streams import YEAR_S
 from fournines.design.predict.rates import rates
+from fournines.model.cells import compute_hosts
 from fournines.model.cloud import Cloud, Host
 from fournines.services.ceph import classes
 from fournines.services.ceph import cluster as ceph
@@ -161,7 +162,12 @@ def _cell(design: Design) -> Iterator[str]:
     cloud = design.cloud
     agents, controllers = len(design.hosts_of("neutron-openvswitch")), len(cloud.having("control"))
     queues = agents * AGENT_QUEUES + controllers * sizes(cloud).workers * WORKER_QUEUES
-    yield f"All compute hosts are in the Nova cell {cloud.cell}, and share one database and one message broker."
+    if cloud.cells:
+        hosts = compute_hosts(cloud)
+        each_cell = ", ".join(f"{cell or cloud.cell} {len(hosts.get(cell, ()))}" for cell in (None, *cloud.cells))
+        yield f"Compute hosts by Nova cell: {each_cell}. Each cell has its own database and message broker."
+    else:
+        yield f"All compute hosts are in the Nova cell {cloud.cell}, and share one database and one message broker."
     yield f"The cloud needs an estimated {queues:,} quorum queues, and RabbitMQ advises a review above {MAX_QUEUES:,}:"
     if queues > MAX_QUEUES:
         yield "plan the split now."
@@ -173,7 +179,7 @@ def _cell(design: Design) -> Iterator[str]:
             for name, each in cloud.services.items()
         )
         yield f"At peak, daemons open up to {peak:,} of {settings(cloud).max_connections or 0:,} database connections."
-    yield "nines builds one cell, so growth beyond that takes a second cloud."
+    yield "A further cell takes over Nova's share of both for its compute hosts, but not Neutron's."
 
 
 def _region(cloud: Cloud) -> str:

@@ -8,6 +8,7 @@ from fournines.design.document.blocks import Block, Bullets, Heading, Paragraph,
 from fournines.design.document.impact import agents_each, failover_s
 from fournines.design.document.subject import Subject
 from fournines.design.document.wording import bound, count, grouped, texts, where
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Placement, Strategy
 from fournines.services import Service, catalogue
 from fournines.services.ceph import cluster as ceph
@@ -59,7 +60,7 @@ def blocks(subject: Subject) -> Iterator[Block]:
 
 
 def _row(cloud: Cloud, placement: Placement) -> Sequence[Text]:
-    head = placement.name, texts()["purpose"].get(placement.name, "")
+    head = placement.name, texts()["purpose"].get(cells.service_of(placement.name), "")
     if not placement.hosts:
         return head
     spread = catalogue()[placement.name].spread(cloud)

@@ -19,12 +19,13 @@ MIN_FREE_SHARE = 0.1
 """Of the file system, after the load. A controller with a nearly full disk takes itself out of service."""
 
 
-def verify(file: "IO[bytes]", databases: Sequence[str]) -> "dict[str, int]":
-    """Returns the numbers of tables and rows. Exits with the differences."""
+def verify(file: "IO[bytes]", databases: Sequence[str], source: Sequence[str] = ()) -> "dict[str, int]":
+    """Returns the numbers of tables and rows. Exits with the differences. `source`: the `server` of the dump."""
     names = ", ".join(f"'{name}'" for name in databases)
     live = query(
         "SELECT CONCAT(table_schema, '.', table_name), COALESCE(data_length + index_length, 0)"
-        f" FROM information_schema.tables WHERE table_type = 'BASE TABLE' AND table_schema IN ({names})"
+        f" FROM information_schema.tables WHERE table_type = 'BASE TABLE' AND table_schema IN ({names})",
+        source,
     )
     sizes = {table: int(size) for table, size in (line.split("\t") for line in live)}
     disk = shutil.disk_usage(SCRATCH.parent)

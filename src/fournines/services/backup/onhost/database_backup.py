@@ -85,6 +85,23 @@ def sha256(file: Any) -> str:
     return hashlib.file_digest(file, "sha256").hexdigest()
 
 
+def cell_dump(cell: str) -> str:
+    """The archive's member with that cell's databases."""
+    return f"cell-{cell}.sql.gz"
+
+
+def dump_cells(cells: "dict[str, Any]", files: contextlib.ExitStack) -> "dict[str, IO[bytes]]":
+    """Omits a cell whose dump fails: while one is down, the rest of the cloud still needs its backups."""
+    found: dict[str, IO[bytes]] = {}
+    for cell, own in cells.items():
+        progress(f"the dump of {cell}")
+        file = files.enter_context(tempfile.TemporaryFile(dir="/var/tmp"))  # noqa: SIM115
+        with contextlib.suppress(SystemExit):
+            dump(own["databases"], file, own["server"])
+            found[cell] = file
+    return found
+
+
 def take(settings: "dict[str, Any]", verified: bool, wait_s: float = 0) -> None:
     store, cloud, host = store_of(settings), settings["cloud"], settings["host"]
     # Half-loaded databases must not displace good archives. A restore itself saves what it replaces, without `keep`.
@@ -99,12 +116,19 @@ def take(settings: "dict[str, Any]", verified: bool, wait_s: float = 0) -> None:
         sql, sealed, stored = (files.enter_context(tempfile.TemporaryFile(dir="/var/tmp")) for _ in range(3))
         progress("the dump")
         dump(databases, sql)
-        compared = verify(sql, databases) if verified else None
-        members: dict[str, IO[bytes]] = {DUMP: sql}
+        cells = settings.get("cells", {})
+        dumps = dump_cells(cells, files)
+        compared = None
+        if verified:
+            counts = [verify(sql, databases)]
+            counts += [verify(file, cells[cell]["databases"], cells[cell]["server"]) for cell, file in dumps.items()]
+            compared = {key: sum(each[key] for each in counts) for key in counts[0]}
+        members: dict[str, IO[bytes]] = {DUMP: sql, **{cell_dump(cell): file for cell, file in dumps.items()}}
         if (HOME / STATE).exists():
             members[STATE] = io.BytesIO((HOME / STATE).read_bytes())
         manifest = {"format": FORMAT, "cloud": cloud, "host": host, "server": server, "databases": databases}
         manifest |= {"time": time.strftime(TIME, time.gmtime(began)), "verified": compared}
+        manifest |= {"cells": list(dumps)} if cells else {}
         manifest |= {"sha256": {member: sha256(file) for member, file in members.items()}}
         progress("the archive to be encrypted and stored")
         encrypt({MANIFEST: io.BytesIO(json.dumps(manifest).encode()), **members}, settings["recipients"], began, sealed)
@@ -115,6 +139,9 @@ def take(settings: "dict[str, Any]", verified: bool, wait_s: float = 0) -> None:
         if sha256(stored) != digest:
             store.delete(name)
             sys.exit(f"{store.place(name)} differed when it was read back")
+    if missing := [cell for cell in cells if cell not in dumps]:
+        store.sizes()
+        sys.exit(f"{store.place(name)} lacks {', '.join(missing)}, whose dump failed; no older archive was deleted")
     for each in expired(older, began, settings["keep"]) if "keep" in settings else ():
         store.delete(each)
     store.sizes()

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.steps import CachedResult, Command, Obstacle, Step
 from fournines.programs import on_host
@@ -57,9 +58,9 @@ def declared(cloud: Cloud) -> list[Database]:
     return [each for each in found if isinstance(each, Database)]
 
 
-def hosts(cloud: Cloud) -> tuple[Host, ...]:
+def hosts(cloud: Cloud, cell: str | None = None) -> tuple[Host, ...]:
     """The hosts on which root's `mariadb` has all privileges: the members; the controllers if it is external."""
-    return cloud.services["galera"].hosts or cloud.having("control")
+    return cloud.services[cells.name_in("galera", cell)].hosts or cloud.having("control")
 
 
 def external_server(cloud: Cloud) -> GaleraOptions | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.programs import on_host
@@ -56,12 +57,12 @@ def account(service: str) -> str:
     return f"service {service}"
 
 
-def transport_url(cloud: Cloud, vault: Vault, service: str) -> str:
+def transport_url(cloud: Cloud, vault: Vault, service: str, cell: str | None = None) -> str:
     """The service's own virtual host on all brokers. Not the VIP: the client fails over by itself."""
     if server := external_broker.server(cloud):
         return external_broker.transport_url(server)
     login = ":".join(accounts.login(vault, service))
-    members = (f"{login}@{address}:{rabbitmq.PORT}" for address in brokers(cloud)[0])
+    members = (f"{login}@{address}:{rabbitmq.PORT}" for address in brokers(cloud, cell)[0])
     return f"rabbit://{','.join(members)}/{service}"
 
 
@@ -70,13 +71,13 @@ def broker_count(cloud: Cloud) -> int:
     return len(brokers(cloud)[0])
 
 
-def brokers(cloud: Cloud) -> tuple[tuple[str, ...], int]:
+def brokers(cloud: Cloud, cell: str | None = None) -> tuple[tuple[str, ...], int]:
     """The addresses and the port that clients connect to."""
     if server := external_broker.server(cloud):
         return server.addresses, external_broker.port(server)
     if disk := disk_of(cloud, "rabbitmq"):
         return (disk.address,), rabbitmq.PORT
-    return tuple(host.management for host in cloud.services["rabbitmq"].hosts), rabbitmq.PORT
+    return tuple(host.management for host in cloud.services[cells.name_in("rabbitmq", cell)].hosts), rabbitmq.PORT
 
 
 def broker_connected(cloud: Cloud, units: Iterable[str]) -> Command:

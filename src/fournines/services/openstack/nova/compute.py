@@ -19,7 +19,7 @@ from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.common.uwsgi import ARENAS
 from fournines.services.openstack.neutron import openvswitch
-from fournines.services.openstack.nova import guest_keys, huge_pages, libvirt, pci, pinning
+from fournines.services.openstack.nova import cell_mappings, guest_keys, huge_pages, libvirt, pci, pinning
 from fournines.services.openstack.nova import service as nova
 from fournines.services.openstack.nova.onhost.virtualization import REMEDY
 from fournines.services.openstack.nova.options import CPU_MODES, PER_HOST, NovaComputeOptions, options_on
@@ -64,6 +64,7 @@ class NovaCompute(OpenStack):
         BUS,
         *ceph.NEEDS,
         Needs("nova", "any"),
+        nova.CELLS,
         # It admits a booting host. Running guests do not depend on it.
         Needs("instance-ha", "any", soft=True, first=True, optional=True),
         Needs("neutron-dhcp", "any", soft=True, optional=True),
@@ -143,6 +144,7 @@ class NovaCompute(OpenStack):
                     **_cpu(options.cpu_model),
                     **(_rbd(cloud, vault) if ceph.used(cloud) else {}),
                 },
+                **(cell_mappings.NO_UPCALLS if host.cell else {}),
                 **pinning.sections(options),
                 **pci.sections(cloud, options.pci_devices),
                 **{name: section for name, section in common.items() if name != "DEFAULT"},

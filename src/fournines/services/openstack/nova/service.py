@@ -1,4 +1,7 @@
-"""Nova's control plane: API, metadata, conductor, scheduler, console proxy; cells v2 with cell0 and one cell."""
+"""Nova's control plane: API, metadata, conductor, scheduler, console proxy; cell0 and the first cell.
+
+Its conductors serve the first cell, and are the superconductors of all others (`cell.py`).
+"""
 
 from __future__ import annotations
 
@@ -7,32 +10,43 @@ from typing import cast
 
 from pydantic import PositiveInt
 
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.resources import Resource
 from fournines.model.steps import Command, Obstacle, Step
 from fournines.services import Options, Remark, Said, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
-from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED
 from fournines.services.openstack import barbican
-from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
+from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker, wsgi_module
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
-from fournines.services.openstack.nova import flavors, pci, scheduling
+from fournines.services.openstack.nova import cell_mappings, cell_status, departures, flavors, pci, scheduling
 from fournines.services.pacemaker import managed
 from fournines.services.sizing import sizes
-from fournines.services.supervision import stale_heartbeats
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
-_CONF = "/etc/nova/nova.conf"
-_CELL0 = "00000000-0000-0000-0000-000000000000"
+CONF = "/etc/nova/nova.conf"
 _CONSOLE_PORT = 6080
-_MAX_CONSOLES = 128
+MAX_CONSOLES = 128
 """Per proxy. It forks for each console without any limit, so one tenant could exhaust a controller's memory."""
 _DEFAULT_ZONE = "nova"
-PAUSED = 3
-"""The `power_state` of a guest that the hypervisor has paused."""
+PAUSED = cell_status.PAUSED
+# It forks for each connection.
+CONSOLE = Endpoint(
+    "nova-novncproxy",
+    _CONSOLE_PORT,
+    "/vnc_auto.html",
+    # A GET would be cut off after the first bytes, and log an error each time.
+    check="HEAD /vnc_auto.html",
+    check_every_s=10,
+    idle_s=3600,
+    keep_alive=True,
+)
+CELLS = Needs("nova-cell", "any", soft=True, first=True, optional=True)
+"""Only the members in a cell cannot do without it."""
 
 
 class NovaOptions(Options):
@@ -61,22 +75,13 @@ class Nova(OpenStack):
         Needs("neutron", "any", soft=True),
         Needs("cinder", "any", soft=True),
         barbican.NEEDED,
+        CELLS,
     )
     endpoints = (
         Endpoint("nova", 8774, "/v2.1", "compute"),
         # Only the metadata agents on network hosts call it.
         Endpoint("nova-metadata", 8775, public=False),
-        # It forks for each connection.
-        Endpoint(
-            "nova-novncproxy",
-            _CONSOLE_PORT,
-            "/vnc_auto.html",
-            # A GET would be cut off after the first bytes, and log an error each time.
-            check="HEAD /vnc_auto.html",
-            check_every_s=10,
-            idle_s=3600,
-            keep_alive=True,
-        ),
+        CONSOLE,
     )
     oslo = ("nova.conf", "oslo.cache", "oslo.limit", "oslo.privsep", *DAEMONS)
     packages = ("nova-api", "nova-conductor", "nova-scheduler", "nova-consoleproxy")
@@ -86,7 +91,7 @@ class Nova(OpenStack):
         service="nova",
         schemas=("nova_api", "nova", "nova_cell0"),
         package="nova-common",
-        conf=_CONF,
+        conf=CONF,
         # cell0 has the same schema as any cell. Copying it takes seconds, migrating it half a minute.
         migrate="nova-manage api_db sync && nova-manage db sync --local_cell",
         # This upgrades cell0 too, through its cell mapping.
@@ -102,7 +107,7 @@ class Nova(OpenStack):
         together=("nova-conductor.service", "nova-scheduler.service"),
         online="nova-manage db online_data_migrations",
     )
-    heartbeat = ("nova.services", "last_seen_up")
+    heartbeat = cell_status.HEARTBEAT
     log_units = tuple(
         f"nova-{each}.service" for each in ("api", "api-metadata", "conductor", "scheduler", "novncproxy", "purge")
     )
@@ -110,41 +115,14 @@ class Nova(OpenStack):
     helpers = ("nova-novncproxy.service",)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        return database.facts(
-            "Nova's service list",
-            cloud,
-            host,
-            disabled="SELECT host, COALESCE(disabled_reason, '') FROM nova.services"
-            " WHERE `binary` = 'nova-compute' AND disabled AND NOT deleted",
-            silent=f"{stale_heartbeats.query(*self.heartbeat, cloud.timers.service_down)} AND NOT deleted",
-            errors="SELECT COALESCE(host, 'no host'), COUNT(*) FROM nova.instances"
-            " WHERE vm_state = 'error' AND NOT deleted GROUP BY host",
-            paused="SELECT host, COUNT(*) FROM nova.instances WHERE vm_state = 'active' AND task_state IS NULL"
-            f" AND power_state = {PAUSED} AND NOT deleted GROUP BY host",
-            stranded="SELECT host, COUNT(*) FROM nova.instances WHERE NOT deleted"
-            f" AND host NOT IN ({removed_hosts.names(cloud, 'nova-compute')}) GROUP BY host",
-        )
+        return cell_status.facts(cloud, host)
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        yield from stale_heartbeats.remarks(self.name, facts, cloud.name)
-        found = database.first_facts(facts[self.name])
-        for host, reason in sorted(found.get("disabled", {}).items()):
-            if not reason.startswith(MAINTAINED):
-                text = f"nova: {host} is disabled and gets no new guests: {reason or 'no reason given'}"
-                yield Remark(text, code="NOVA-COMPUTE-DISABLED")
-        if errors := found.get("errors"):
-            where = ", ".join(f"{number} on {host}" for host, number in sorted(errors.items()))
-            text = f"guests in error: {where}: openstack server list --all-projects --status ERROR"
-            yield Remark(text, code="NOVA-GUESTS-ERROR")
-        for host, number in sorted(found.get("paused", {}).items()):
-            guests = f"{number} guests on {host} were paused unexpectedly by the hypervisor"
-            which = "openstack server list --all-projects --status ACTIVE --power-state paused"
-            text = f"{guests}: {which}; `virsh domstate --reason ID` on the host shows why"
-            yield Remark(text, code="NOVA-GUESTS-PAUSED")
-        for host, number in sorted(found.get("stranded", {}).items()):
-            guests = f"{number} guests are on {host}, which is not a compute host in the cloud file, and cannot start"
-            which = f"openstack server list --all-projects --host {host}"
-            yield Remark(f"{guests}: move each with openstack server evacuate; {which}", code="NOVA-GUESTS-STRANDED")
+        return cell_status.remarks(cloud, self.name, facts)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        declared = super().resources(cloud, host, vault)
+        return cell_mappings.resources(cloud, vault, declared, CONF) if cloud.cells else declared
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
         options = self._options(cloud)
@@ -165,12 +143,12 @@ class Nova(OpenStack):
         )
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int | None:
-        return _MAX_CONSOLES if endpoint == "nova-novncproxy" else super().capacity(cloud, endpoint)
+        return MAX_CONSOLES if endpoint == "nova-novncproxy" else super().capacity(cloud, endpoint)
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         for name, count in self._workers(cloud).items():
-            yield Worker(unit=f"nova-{name}", command=f"/usr/bin/nova-{name} --config-file={_CONF}", processes=count)
-        yield Worker(unit="nova-novncproxy", command=f"/usr/bin/nova-novncproxy --config-file={_CONF}", notifies=False)
+            yield Worker(unit=f"nova-{name}", command=f"/usr/bin/nova-{name} --config-file={CONF}", processes=count)
+        yield Worker(unit="nova-novncproxy", command=f"/usr/bin/nova-novncproxy --config-file={CONF}", notifies=False)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
@@ -179,52 +157,52 @@ class Nova(OpenStack):
             # it, Nova suspends the guest until its whole disk has been copied to the host.
             pools, caps = [ceph_pools.VMS], ceph.rbd_caps("vms", "volumes", "images")
             yield ceph.provide(cloud, vault, self.name, pools=pools, users={"client.nova": caps})
-        yield _map_cells(cloud)
-        yield _delete_removed_services(cloud, vault)
+        yield cell_mappings.step(cloud)
+        yield from (departures.delete_services(cloud, vault, cell) for cell in (None, *cloud.cells))
         yield flavors.step(cloud, vault)
         if not cloud.having("compute"):
             yield aggregates(cloud, vault)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
-        yield from _removed_but_running(cloud)
+        yield from departures.still_running(cloud, None)
+        yield from cell_mappings.obstacles(cloud)
         yield from _zone_changes(cloud)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         workers, common = self._workers(cloud), common_sections(cloud, host, vault)
-        return {
-            _CONF: {
-                "DEFAULT": {
-                    **common["DEFAULT"],
-                    "host": managed.host_name(cloud, self.name, host),
-                    "allow_resize_to_same_host": True,
-                },
-                "api_database": database.oslo_options(cloud, vault, self.name, "nova_api"),
-                "database": database.oslo_options(cloud, vault, self.name),
-                "cache": {
-                    "enabled": True,
-                    "backend": "oslo_cache.memcache_pool",
-                    "memcache_servers": oslo.MEMCACHED,
-                    "memcache_dead_retry": oslo.CACHE_DEAD_S,
-                    "memcache_socket_timeout": 1.0,
-                },
-                # Otherwise a listing silently omits the guests of a cell whose database is unreachable.
-                "api": {"list_records_by_skipping_down_cells": False},
-                "conductor": {"workers": workers["conductor"]},
-                "scheduler": {"workers": workers["scheduler"], "discover_hosts_in_cells_interval": 60},
-                **scheduling.sections(cloud),
-                **pci.sections(cloud),
-                "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
-                **{name: section for name, section in common.items() if name != "DEFAULT"},
-                "neutron": {
-                    **common["neutron"],
-                    "service_metadata_proxy": True,
-                    "metadata_proxy_shared_secret": vault.password("nova metadata"),
-                },
-                "vnc": {"novncproxy_host": host.management, "novncproxy_port": _CONSOLE_PORT, **common["vnc"]},
-                "oslo_middleware": {"enable_proxy_headers_parsing": True},
-                **oslo.messaging(cloud),
-            }
+        sections: Sections = {
+            "DEFAULT": {
+                **common["DEFAULT"],
+                "host": managed.host_name(cloud, self.name, host),
+                "allow_resize_to_same_host": True,
+            },
+            "api_database": database.oslo_options(cloud, vault, self.name, "nova_api"),
+            "database": database.oslo_options(cloud, vault, self.name),
+            "cache": {
+                "enabled": True,
+                "backend": "oslo_cache.memcache_pool",
+                "memcache_servers": oslo.MEMCACHED,
+                "memcache_dead_retry": oslo.CACHE_DEAD_S,
+                "memcache_socket_timeout": 1.0,
+            },
+            # Otherwise a listing silently omits the guests of a cell whose database is unreachable.
+            "api": {"list_records_by_skipping_down_cells": False},
+            "conductor": {"workers": workers["conductor"]},
+            "scheduler": {"workers": workers["scheduler"], "discover_hosts_in_cells_interval": 60},
+            **scheduling.sections(cloud),
+            **pci.sections(cloud),
+            "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
+            **{name: section for name, section in common.items() if name != "DEFAULT"},
+            "neutron": {
+                **common["neutron"],
+                "service_metadata_proxy": True,
+                "metadata_proxy_shared_secret": vault.password("nova metadata"),
+            },
+            "vnc": {"novncproxy_host": host.management, "novncproxy_port": _CONSOLE_PORT, **common["vnc"]},
+            "oslo_middleware": {"enable_proxy_headers_parsing": True},
+            **oslo.messaging(cloud),
         }
+        return {CONF: cell_mappings.configured(cloud, sections)}
 
     def _workers(self, cloud: Cloud) -> Mapping[str, int]:
         options, default = self._options(cloud), sizes(cloud).workers
@@ -242,7 +220,7 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
             "use_stderr": True,
             "my_ip": host.management,
             "host": host.name,
-            "transport_url": oslo.transport_url(cloud, vault, user),
+            "transport_url": oslo.transport_url(cloud, vault, user, host.cell),
             "state_path": "/var/lib/nova",
             "report_interval": cloud.timers.service_report,
             "service_down_time": cloud.timers.service_down,
@@ -258,7 +236,7 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
             "catalog_info": "volumev3::internalURL",
         },
         "vnc": {
-            "novncproxy_base_url": cloud.public_url("nova-novncproxy"),
+            "novncproxy_base_url": cloud.public_url(cells.name_in(CONSOLE.name, host.cell)),
             "server_listen": host.management,
             "server_proxyclient_address": host.management,
         },
@@ -269,93 +247,23 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
     }
 
 
-def _map_cells(cloud: Cloud) -> Step:
-    """Maps cell0 and the one cell with URL templates. Daemons fill them from nova.conf, so no password is stored."""
-    brokers = oslo.broker_count(cloud)
-    numbers = [""] if brokers == 1 else [str(number) for number in range(1, brokers + 1)]
-    members = ",".join(f"{{username{n}}}:{{password{n}}}@{{hostname{n}}}:{{port{n}}}" for n in numbers)
-    server = "{scheme}://{username}:{password}@{hostname}:{port}"
-    cells = {
-        "cell0": (_CELL0, "none:///", f"{server}/nova_cell0?{{query}}"),
-        cloud.cell: ("UUID()", f"{{scheme}}://{members}/{{path}}", f"{server}/{{path}}?{{query}}"),
-    }
-    wanted = " OR ".join(
-        f"(name = '{name}' AND transport_url = '{transport}' AND database_connection = '{connection}')"
-        for name, (_, transport, connection) in cells.items()
-    )
-    statements = "".join(
-        f"UPDATE cell_mappings SET transport_url = '{transport}', database_connection = '{connection}'"
-        f" WHERE name = '{name}';"
-        "INSERT INTO cell_mappings (created_at, uuid, name, transport_url, database_connection, disabled)"
-        f" SELECT NOW(), {uuid if uuid == 'UUID()' else repr(uuid)}, '{name}', '{transport}', '{connection}', FALSE"
-        f" FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM cell_mappings WHERE name = '{name}');"
-        for name, (uuid, transport, connection) in cells.items()
-    )
-    return Step(
-        name="map cell0 and the cell",
-        host=database.hosts(cloud)[0].name,
-        when="before",
-        done=database.sql(
-            "the cell mappings", f"USE nova_api; SELECT count(*) FROM cell_mappings WHERE {wanted}", str(len(cells))
-        ),
-        run=database.write(f"USE nova_api; {statements}"),
-    )
-
-
-def _delete_removed_services(cloud: Cloud, vault: Vault) -> Step:
-    """The step that deletes the services of removed hosts, except compute hosts that still have guests."""
-    control = removed_hosts.stale(cloud, "s.id", "nova.services", "last_seen_up", Nova.name)
-    compute = removed_hosts.stale(cloud, "s.id", "nova.services", "last_seen_up", "nova-compute")
-    query = (
-        f"{control} AND s.`binary` <> 'nova-compute' UNION {compute} AND s.`binary` = 'nova-compute'"
-        " AND NOT EXISTS (SELECT 1 FROM nova.instances i WHERE i.host = s.host AND i.deleted = 0)"
-    )
-    return admin_steps.step(
-        cloud,
-        vault,
-        name="remove Nova services of undeclared hosts",
-        done=admin_steps.no_differences("stale Nova services to be deleted", [query]),
-        program="nova_remove_services.py",
-        nova=admin_steps.url(cloud, Nova.name),
-        query=query,
-    )
-
-
-def _removed_but_running(cloud: Cloud) -> Iterable[Obstacle]:
-    """Hosts that were removed or lost the role but still run Nova's daemons. The firewall would cut them off."""
-    down = cloud.timers.service_down
-    hosts = removed_hosts.running(cloud, "nova.services", "last_seen_up", down, "nova-compute", "nova-compute")
-    # Running or paused.
-    guests = "SELECT COUNT(*) FROM nova.instances i WHERE i.host = s.host AND i.deleted = 0 AND i.power_state IN (1, 3)"
-    yield from database.obstacles(
-        cloud,
-        "SELECT CONCAT(host, ' is not a compute host in the cloud file, but Nova still uses it: ', guests, ' guests')"
-        f" FROM (SELECT s.host, s.disabled, ({guests}) guests FROM {hosts} AND s.deleted = 0) there"
-        " WHERE guests > 0 OR NOT disabled",
-        "its guests would lose their networks and disks. Put the host back into the file, and run nines "
-        "remove HOST first. To remove only a role, see docs/operations.md",
-    )
-    hosts = removed_hosts.running(cloud, "nova.services", "last_seen_up", down, "nova-scheduler", Nova.name)
-    yield from database.obstacles(
-        cloud,
-        f"SELECT CONCAT(s.host, ' is not a controller in the cloud file, but still runs as one') FROM {hosts}"
-        " AND s.deleted = 0",
-        f"power it off, and retry after {down} s. To use it in another role, reinstall it",
-    )
-
-
 def _zone_changes(cloud: Cloud) -> Iterable[Obstacle]:
     """Nova refuses to change the availability zone of a host that has guests."""
     zones = {host.rack: host.zone for host in cloud.hosts if host.rack}
     wanted = " ".join(f"WHEN '{rack}' THEN '{zone or _DEFAULT_ZONE}'" for rack, zone in sorted(zones.items()))
+    guests = "nova.instances i ON i.host = h.host AND i.deleted = 0"
+    if cloud.cells:
+        guests = (
+            "placement.resource_providers r ON BINARY SUBSTRING_INDEX(r.name, '.', 1) = h.host"
+            " JOIN placement.allocations p ON p.resource_provider_id = r.id"
+        )
     if wanted:
         yield from database.obstacles(
             cloud,
             f"SELECT CONCAT('the rack ', a.name, ' has guests in the zone ', COALESCE(m.value, '{_DEFAULT_ZONE}'))"
             " FROM nova_api.aggregates a LEFT JOIN nova_api.aggregate_metadata m ON m.aggregate_id = a.id"
             f" AND m.key = 'availability_zone' WHERE COALESCE(m.value, '{_DEFAULT_ZONE}') <> CASE a.name {wanted} END"
-            " AND EXISTS (SELECT 1 FROM nova_api.aggregate_hosts h JOIN nova.instances i ON i.host = h.host"
-            " AND i.deleted = 0 WHERE h.aggregate_id = a.id)",
+            f" AND EXISTS (SELECT 1 FROM nova_api.aggregate_hosts h JOIN {guests} WHERE h.aggregate_id = a.id)",
             "Nova cannot change a zone that has guests: restore the rack's `zone`, or empty its hosts first",
         )
 
@@ -377,7 +285,7 @@ def aggregates(cloud: Cloud, vault: Vault) -> Step:
             f"SELECT 1 FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM nova_api.aggregates WHERE name = '{rack}')",
             "SELECT 1 FROM nova_api.aggregates a LEFT JOIN nova_api.aggregate_metadata m ON m.aggregate_id = a.id"
             f" AND m.key = 'availability_zone' WHERE a.name = '{rack}' AND NOT (m.value <=> {zone})",
-            "SELECT 1 FROM nova.services s WHERE s.binary = 'nova-compute' AND s.deleted = 0"
+            f"SELECT 1 FROM {cell_mappings.registered(cloud)}"
             f" AND s.host IN ({names}) AND s.host NOT IN (SELECT h.host FROM nova_api.aggregate_hosts h"
             f" JOIN nova_api.aggregates a ON a.id = h.aggregate_id WHERE a.name = '{rack}')",
             "SELECT 1 FROM nova_api.aggregate_hosts h JOIN nova_api.aggregates a ON a.id = h.aggregate_id"

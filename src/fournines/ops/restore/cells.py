@@ -1,0 +1,56 @@
+"""The part of a restore that concerns the databases of the cloud's `cells`."""
+
+from __future__ import annotations
+
+import time
+
+from fournines.errors import NinesError
+from fournines.model import cells
+from fournines.model.cloud import Cloud
+from fournines.model.steps import Command
+from fournines.ops.maintain.site import Site
+from fournines.ops.restore import differences, guests
+from fournines.ops.restore.archive import Archive
+from fournines.services.backup.onhost.database_backup import STAMP
+from fournines.services.backup.service import TIMEOUT_S
+
+_SAVE = 'umask 077; mkdir -p "${1%/*}"; mariadb-dump --single-transaction --hex-blob --databases nova | gzip > "$1"'
+
+
+def hosts(cloud: Cloud) -> dict[str, list[str]]:
+    """Cell -> the members of its database."""
+    return {cell: [host.name for host in cells.controllers(cloud, cell)] for cell in cloud.cells}
+
+
+def require_declared(cloud: Cloud, archive: Archive) -> None:
+    if unknown := sorted(archive.cells.keys() - cloud.cells.keys()):
+        raise NinesError(
+            f"{archive.name} has cells that the cloud file lacks: {', '.join(unknown)}",
+            "declare them under `cells` with their ids and hosts, or use a later archive",
+            code="RESTORE-CELL-UNKNOWN",
+        )
+
+
+def with_data(site: Site) -> dict[str, str]:
+    """Cell -> a member, for the cells whose hosts are not newly installed."""
+    first = {cell: members[0] for cell, members in hosts(site.cloud).items()}
+    return {cell: host for cell, host in first.items() if differences.select(site, host, "SHOW DATABASES LIKE 'nova'")}
+
+
+def save_in_place(site: Site, folder: str) -> None:
+    """Dumps each cell's database on its own host, for when the controllers are new and cannot write an archive."""
+    for cell, host in with_data(site).items():
+        path = f"{folder}/{cell}-{time.strftime(STAMP, time.gmtime())}.sql.gz"
+        site.run(host, Command(awaits="", argv=("bash", "-eo", "pipefail", "-c", _SAVE, "-", path), timeout=TIMEOUT_S))
+        site.note("restore", f"the replaced database of {cell} is in {host}:{path}", host)
+
+
+def correct_guests(site: Site, controller: str, host: str, found: list[guests.Domain]) -> list[guests.Correction]:
+    """Corrects the guests of the cell on `host`, and their allocations and ports on `controller`."""
+    rows = {guest: (on, state) for guest, on, state in differences.select(site, host, guests.ROWS)}
+    nodes = {row[0]: row[1] for row in differences.select(site, host, guests.NODES)}
+    corrections = guests.corrections(rows, found)
+    both = [guests.statements_in_cell(each, rows[each.guest][0], nodes) for each in corrections]
+    differences.select(site, controller, "".join(shared for shared, _ in both))
+    differences.select(site, host, "".join(own for _, own in both))
+    return corrections
