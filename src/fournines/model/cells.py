@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Host
+from fournines.model.derived import per_cloud
 
 _DATABASE_PORTS = 3400
 
@@ -25,11 +26,13 @@ def cell_of(placement: str) -> str | None:
     return placement.partition(".")[2] or None
 
 
+@per_cloud
 def controllers(cloud: Cloud, cell: str | None) -> tuple[Host, ...]:
     """The hosts of that cell's conductors."""
     return tuple(host for host in cloud.having("cell") if host.cell == cell) if cell else cloud.having("control")
 
 
+@per_cloud
 def compute_hosts(cloud: Cloud) -> dict[str | None, list[Host]]:
     """Cell -> its compute hosts, for the cells that have some."""
     found: dict[str | None, list[Host]] = {}

@@ -8,6 +8,7 @@ from typing import Annotated, Literal, Self
 from pydantic import AfterValidator, Field, NonNegativeInt, PositiveInt, field_validator, model_validator
 
 from fournines.model.cloud import Cloud, Host
+from fournines.model.derived import per_cloud
 from fournines.model.spec.base import Model
 from fournines.services import Options
 
@@ -158,6 +159,7 @@ def options_on(cloud: Cloud, host: Host) -> NovaComputeOptions:
     return NovaComputeOptions.model_validate(cloud.services[SERVICE].options_on(host))
 
 
+@per_cloud
 def options_by_host(cloud: Cloud) -> dict[str, NovaComputeOptions]:
     """The options of every compute host; empty if there is none."""
     placement = cloud.services.get(SERVICE)

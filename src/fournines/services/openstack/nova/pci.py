@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterable, Sequence
 
 from fournines.model.cloud import Cloud
+from fournines.model.derived import per_cloud
 from fournines.model.offers import Complaint
 from fournines.model.steps import Command, Obstacle
 from fournines.programs import on_host
@@ -15,13 +16,18 @@ from fournines.services.openstack.nova.options import PciDevice, key_path, optio
 
 def sections(cloud: Cloud, own: Sequence[PciDevice] = ()) -> Sections:
     """The aliases of the whole cloud, which nova-api needs and every compute host for a resize, and `own` devices."""
-    devices = (device for options in options_by_host(cloud).values() for device in options.pci_devices)
-    aliases = sorted({json.dumps({"name": each.alias, **_ids(each), "device_type": each.type}) for each in devices})
+    aliases = _aliases(cloud)
     if not aliases:
         return {}
     specs = [{**_ids(each), **({"address": each.address} if each.address else {})} for each in own]
     # Nova takes no list here, only a repeated option.
     return {"pci": {"alias": "\nalias = ".join(aliases), **({"device_spec": json.dumps(specs)} if specs else {})}}
+
+
+@per_cloud
+def _aliases(cloud: Cloud) -> Sequence[str]:
+    devices = (device for options in options_by_host(cloud).values() for device in options.pci_devices)
+    return sorted({json.dumps({"name": each.alias, **_ids(each), "device_type": each.type}) for each in devices})
 
 
 def _ids(device: PciDevice) -> dict[str, str]:

@@ -274,7 +274,8 @@ def aggregates(cloud: Cloud, vault: Vault) -> Step:
     for host in cloud.hosts:
         if host.rack:
             zone = None if host.zone == _DEFAULT_ZONE else host.zone
-            compute = [other.name for other in cloud.having("compute") if other.rack == host.rack]
+            compute = cast("list[str]", racks.get(host.rack, {}).get("hosts", []))
+            compute += [host.name] if "compute" in host.roles else []
             racks[host.rack] = {"zone": zone, "hosts": compute}
     queries = ["SELECT 0 WHERE FALSE"]
     for rack, wanted in racks.items():

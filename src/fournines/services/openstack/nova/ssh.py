@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from functools import cache
 
 from fournines.model.cloud import Cloud, Host
+from fournines.model.derived import per_cloud
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command
@@ -40,23 +41,16 @@ class NovaSsh(Service):
     log_units = (_UNIT,)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        peers, master = cloud.services[self.name].hosts, vault.key("nova ssh")
+        master = vault.key("nova ssh")
+        known, authorized = _peer_files(cloud, master)
         yield Directory(path=_CLIENT, owner="nova", group="nova", mode=0o700)
         yield File(path=f"{_CLIENT}/config", content=_CLIENT_CONFIG)
         yield _private_key(f"{_CLIENT}/id_ed25519", master, f"client {host.name}")
-        known = (
-            f"[{peer.management}]:{PORT},[{peer.name}]:{PORT} {_key_pair(master, f'host {peer.name}')[1]}\n"
-            for peer in peers
-        )
-        yield File(path=f"{_CLIENT}/known_hosts", content="".join(known))
+        yield File(path=f"{_CLIENT}/known_hosts", content=known)
         yield Directory(path="/etc/fournines")
         yield Directory(path=_SERVER)
         yield _private_key(f"{_SERVER}/host_key", master, f"host {host.name}")
-        authorized = (
-            f'restrict,from="{peer.management}" {_key_pair(master, f"client {peer.name}")[1]} {peer.name}\n'
-            for peer in peers
-        )
-        yield File(path=f"{_SERVER}/authorized_keys", content="".join(authorized))
+        yield File(path=f"{_SERVER}/authorized_keys", content=authorized)
         yield File(path=f"{_SERVER}/sshd_config", content=_server_config(host))
         yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("nova_ssh_command.py"))
@@ -67,6 +61,21 @@ class NovaSsh(Service):
     def health(self, cloud: Cloud, host: Host) -> Check:
         as_nova = ("setpriv", "--reuid=nova", "--regid=nova", "--clear-groups")
         return Command(awaits="Nova's sshd to accept its key", argv=(*as_nova, "ssh", host.management, "true"))
+
+
+@per_cloud
+def _peer_files(cloud: Cloud, master: bytes) -> tuple[str, str]:
+    """known_hosts and authorized_keys."""
+    peers = cloud.services[NovaSsh.name].hosts
+    known = (
+        f"[{peer.management}]:{PORT},[{peer.name}]:{PORT} {_key_pair(master, f'host {peer.name}')[1]}\n"
+        for peer in peers
+    )
+    authorized = (
+        f'restrict,from="{peer.management}" {_key_pair(master, f"client {peer.name}")[1]} {peer.name}\n'
+        for peer in peers
+    )
+    return "".join(known), "".join(authorized)
 
 
 @cache
