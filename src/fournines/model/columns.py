@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Literal
 
-Column = Literal["token", "read", "write", "create", "attach", "volume-io", "fip", "dhcp", "image", "s3", "ui"]
+Column = Literal["token", "read", "write", "create", "attach", "volume-io", "fip", "dhcp", "image", "s3", "ui", "dns"]
 """A kind of client request: a column of the table."""
 COLUMN_DESCRIPTIONS: Mapping[Column, str] = MappingProxyType(
     {
@@ -21,6 +21,7 @@ COLUMN_DESCRIPTIONS: Mapping[Column, str] = MappingProxyType(
         "image": "Glance image listings",
         "s3": "S3 object reads and writes",
         "ui": "Horizon dashboard requests",
+        "dns": "queries to Designate's name servers",
     }
 )
 Letter = Literal["A", "B", "C", "D", "E", "F", "G", "H", "N", "O", "Q", "S", "X", "-"]

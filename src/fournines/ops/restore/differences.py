@@ -26,6 +26,7 @@ _CREATED = {
     "floating IPs": f"{_NEUTRON} 'floatingips'",
     "users": "keystone.user WHERE TRUE",
     "secrets": "barbican.secrets WHERE deleted = 0",
+    "DNS zones": "designate.zones WHERE deleted = '0'",
     "stacks": "heat.stack WHERE deleted_at IS NULL",
 }
 _UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
