@@ -16,6 +16,12 @@ from openstack.connection import Connection
 from pair_support import pair_file, tie_breaker_file
 from running_lab import NUMBER, REPOSITORY, RunningLab, with_services, write_edited
 
+EXAMPLES = (
+    (("test_ovn", "test_dns"), "ovn", "10.85."),
+    (("test_cells", "test_metering"), "cells", "10.84."),
+)
+"""(prefixes of test files, the example cloud that they run on, its subnets)."""
+
 
 @pytest.fixture(scope="session")
 def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pytest.FixtureRequest) -> Path:
@@ -23,6 +29,8 @@ def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pyt
 
     It has network and compute hosts only if a selected test is marked `guests`, and Heat only if one is marked `heat`.
     """
+    if standing := os.environ.get("NINES_TEST_CLOUD"):
+        return Path(standing)
     marks = {mark.name for item in request.session.items for mark in item.iter_markers()}
     text, path = (REPOSITORY / "clouds/lab.yaml").read_text(), tmp_path_factory.mktemp("cloud") / "test.yaml"
     if any(item.path.name.startswith("test_site_") for item in request.session.items):
@@ -33,6 +41,10 @@ def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pyt
     for prefix, write in (("test_pair", pair_file), ("test_tie_breaker", tie_breaker_file)):
         if any(item.path.name.startswith(prefix) for item in request.session.items):
             return write(path.parent)
+    for prefixes, example, subnets in EXAMPLES:
+        if any(item.path.name.startswith(prefixes) for item in request.session.items):
+            text = (REPOSITORY / f"clouds/{example}.yaml").read_text()
+            return write_edited(text, path, (f"name: {example}\n", "name: test\n"), (subnets, f"10.{NUMBER}."))
     if "guests" not in marks:
         text, number = re.subn(r"  [ng]\[1-2\]:\n(?:    .*\n)+\n", "", text)
         assert number == 2
@@ -47,7 +59,8 @@ def built_lab(file: Path, lab_state: None, request: pytest.FixtureRequest) -> Ge
     if not keep:
         lab.nines("down")
     try:
-        lab.nines("up", timeout=1500)
+        if not (keep and "NINES_TEST_CLOUD" in os.environ):
+            lab.nines("up", timeout=1500)
         yield lab
     finally:
         if not keep:

@@ -14,6 +14,8 @@ failover times of a request's dependencies combine by **max**, not by sum:
     an active/backup service disk_failover      fenced, disk mounted, daemons started; for all API probes
     any API server           none               HAProxy redispatches the request when the connection fails
     an active router         router_failover    three missed VRRP advertisements, plus the skew time
+    an OVN gateway           gateway_failover   three missed BFD packets; not for distributed floating IPs
+    an OVN database's leader ovn_failover       for Neutron and Octavia: an election, and their inactivity probe
     a host with guests       guest_failover     declared down, fenced, guests rescheduled and booted
     guests' QEMU processes   guest_restarted    detected by libvirt, restarted in place
     guests' virtual switch   switch_back        restarted with its flows; the guests do not move
@@ -52,6 +54,8 @@ Part = Literal[
     "copies",
     "osd",
     "router",
+    "gateway",
+    "ovsdb",
     "guests",
     "qemu",
     "switch",
@@ -68,6 +72,7 @@ takeover         the active host of an active/backup database, broker or API
 osds, osd        an OSD host; a single OSD
 copies           an OSD host, in a cluster where every host has a replica of every block
 router           a host with active routers
+gateway, ovsdb   the same under OVN; the leader of an OVN database
 guests           a host with guests that other hosts can take over
 qemu, switch     only the guests' processes; the virtual switch of a host with guests
 dhcp             the only DHCP agent of networks that can be rescheduled
@@ -83,6 +88,8 @@ def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float
     `request_s` is the probe's baseline latency.
     """
     waits = [_of_column(timers, lost, column, commits=probe.commits) for column in probe.columns]
+    if "ovsdb" in lost and not probe.guest_path and (probe.service in ("neutron", "octavia") or probe.lasting):
+        waits.append(timers.ovn_failover())
     return max(waits) + request_s if any(waits) else 0.0
 
 
@@ -94,6 +101,7 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
         return timers.osd_failover() + timers.connect if "osd" in lost else 0.0
     if column in ("fip", "dhcp"):
         waits = [timers.router_failover()] if column == "fip" and "router" in lost else []
+        waits += [timers.gateway_failover()] if column == "fip" and "gateway" in lost else []
         waits += [timers.network_reassigned()] if column == "dhcp" and "dhcp" in lost else []
         waits += [timers.guest_failover()] if "guests" in lost else []
         waits += [timers.guest_restarted()] if "qemu" in lost else []

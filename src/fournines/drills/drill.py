@@ -30,7 +30,7 @@ from fournines.clients.prober import samples as sampled
 from fournines.clients.prober.run import Plan
 from fournines.clients.prober.samples import Sample
 from fournines.clients.prober.selection import api_of, probes_of, supported_by_guest
-from fournines.clients.probes import GUEST, Api, Connections, HostProbe, Probe
+from fournines.clients.probes import Api, Connections, HostProbe, Probe
 from fournines.clients.verify.run import BOUND, Verified, verify
 from fournines.deploy.inspect import check_health, inspect
 from fournines.deploy.lock import cloud_lock
@@ -434,7 +434,7 @@ class Run:
             if self.cloud.having("compute"):
                 notes.append("no guest was probed: nines demo starts one")
             return api
-        endpoints = {**api.endpoints, GUEST: f"http://{guest.address}"}
+        endpoints = {**api.endpoints, **guest.endpoints}
         return replace(api, endpoints=endpoints, guest=guest.server, guest_fixed=guest.fixed)
 
     def _emit(self, kind: Any, stage: str, text: str = "", seconds: float | None = None) -> None:

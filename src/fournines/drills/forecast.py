@@ -8,13 +8,14 @@ from statistics import median
 from typing import Any
 
 from fournines.clients.prober.samples import Sample
-from fournines.clients.probes import Probe
+from fournines.clients.probes import GUEST, Probe
 from fournines.drills.bounds import Part, bound
 from fournines.drills.faults import Fault
 from fournines.drills.impact import classes
 from fournines.model.budgets import budget
 from fournines.model.cloud import Cloud
 from fournines.model.columns import Letter
+from fournines.services.openstack.neutron.backend import distributes_floating_ips
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,11 +83,13 @@ def forecast(
 
 
 def affecting(lost: frozenset[Part], fault: Fault, probe: Probe, cloud: Cloud) -> frozenset[Part]:
-    """The parts of `lost` that can affect the probe. Only a hang on its own is filtered.
+    """The parts of `lost` that can affect the probe. Only an OVN gateway and a hang on its own are filtered.
 
     A hung API affects its own clients, and Keystone affects all of them through tokens. A hung queue consumer affects
     create and attach requests. Any other hung daemon serves its whole host, and so may affect every probe.
     """
+    if probe.guest_endpoint == GUEST and distributes_floating_ips(cloud):
+        lost -= {"gateway"}
     if lost != frozenset[Part]({"hung"}):
         return lost
 

@@ -27,7 +27,9 @@ from fournines.ops.facts import (
 )
 from fournines.services import catalogue
 from fournines.services.failover.disk import disks_of
+from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.openstack.neutron.dhcp import one_agent_per_network
+from fournines.services.ovn.common import DATABASE as OVN
 from fournines.services.pacemaker import managed
 
 
@@ -65,7 +67,9 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
     if any(disk.replicated and {*hosts} & {it.name for it in disk.hosts} for disk in disks_of(cloud)):
         parts.add("takeover")
     if set(hosts) & set(router_hosts(views, cloud)):
-        parts.add("router")
+        parts.add("gateway" if uses_ovn(cloud) else "router")
+    if any((facts(views, name, OVN) or {}).get(database) == name for name in hosts for database in ("nb", "sb")):
+        parts.add("ovsdb")
     if set(hosts) & set(members(cloud, DHCP)) and one_agent_per_network(cloud):
         parts.add("dhcp")
     running, _ = guests(views, cloud)
@@ -126,7 +130,11 @@ def _switch(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) ->
     cut = frozenset[Part]({"switch"} if any(running.get(name) for name in hosts) else ())
     if crosses_switch(cloud):
         cut |= _balancer(fault, hosts, views, cloud)
-    return cut | parts_on(hosts, views, cloud) & frozenset[Part]({"router", "dhcp"})
+    return cut | parts_on(hosts, views, cloud) & frozenset[Part]({"router", "gateway", "dhcp"})
+
+
+def _ovsdb(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
+    return parts_on(hosts, views, cloud) & frozenset[Part]({"ovsdb"})
 
 
 def _osd(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
@@ -140,5 +148,7 @@ _STOPPED = {
     "haproxy": _balancer,
     "rabbitmq": _broker,
     SWITCH: _switch,
+    "ovn-controller": _switch,
+    OVN: _ovsdb,
     OSD: _osd,
 }

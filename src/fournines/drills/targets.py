@@ -41,6 +41,7 @@ from fournines.ops.facts import (
 )
 from fournines.services import daemons
 from fournines.services.external import is_external
+from fournines.services.openstack.neutron.backend import counterpart
 from fournines.state import Vault
 
 NO_TARGET = "none"
@@ -104,7 +105,7 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
     for pools in (places, members):
         if subject in pools:
             return pools[subject][: _number(target, len(pools[subject]))]
-    leaders = [word for word, leader in LEADERS.items() if leader.service in cloud.services]
+    leaders = [word for word, leader in LEADERS.items() if counterpart(cloud, leader.service) in cloud.services]
     available = [*leaders, *(name for name, pool in places.items() if pool), *names]
     near = difflib.get_close_matches(subject, [*available, *members], n=1)
     hint = f"did you mean {near[0]}?" if near else ""

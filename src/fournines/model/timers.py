@@ -101,6 +101,13 @@ class Timers(BaseModel):
     start its daemons."""
     vrrp_advert: Annotated[int, Field(ge=1, le=255)]
     """Seconds between a router's VRRP advertisements (`ha_vrrp_advert_int`). A backup takes over after three misses."""
+    bfd_interval: Seconds = 0.5
+    """With OVN: seconds between BFD packets on the tunnels to gateways. Routers fail over after three misses."""
+    ovn_election: Annotated[int, Field(ge=1, le=600)] = 3
+    """Seconds without a heartbeat before an election in OVN's databases. Each member waits up to a second more."""
+    ovn_probe: WholeSeconds = 5
+    """Idle seconds before a controller's daemon probes its OVN database; after as many again, it reconnects. Chassis
+    and the databases themselves wait twice as long."""
     guest_check_interval: Seconds
     """Seconds between instance HA's health checks of a compute host."""
     guest_check_timeout: Seconds
@@ -188,6 +195,28 @@ class Timers(BaseModel):
         """Upper bound for a router to fail over after its host lost power (RFC 5798): three missed advertisements plus
         the skew time for priority 50, which Neutron gives to every router."""
         return (3 + (256 - 50) / 256) * self.vrrp_advert
+
+    def gateway_failover(self) -> float:
+        """Upper bound for an OVN router to fail over after its host lost power: three missed BFD packets, then new
+        flows and gratuitous ARP."""
+        return 3 * self.bfd_interval + self.address_takeover
+
+    @property
+    def ovn_slow_probe(self) -> int:
+        """The probe interval in seconds of chassis, which are many, and of the databases."""
+        return 2 * self.ovn_probe
+
+    def ovn_elected(self) -> float:
+        """Upper bound for an OVN database to have a new leader after one round of votes."""
+        return self.ovn_election + 1
+
+    def ovn_failover(self) -> float:
+        """Upper bound for Neutron to write to OVN again after the leader lost power. A reconnect waits one second."""
+        return max(self.ovn_elected(), 2 * self.ovn_probe) + 1
+
+    def northd_failover(self) -> float:
+        """Upper bound for the southbound database to pass the lock of a silent ovn-northd on."""
+        return max(self.ovn_failover(), 2 * self.ovn_slow_probe)
 
     def guest_failover(self) -> float:
         """Upper bound for an evacuated guest to respond after its host lost power. Assumes that a health check passed

@@ -10,6 +10,7 @@ from fournines.deploy.gather import one_line
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
 from fournines.services import catalogue
+from fournines.services.openstack.neutron.backend import counterpart
 
 Views = Mapping[str, HostView]
 """Host name -> result of its inspection."""
@@ -105,7 +106,8 @@ def mon_leaders(views: Views, cloud: Cloud) -> list[str]:
 
 def routers(views: Views, cloud: Cloud) -> tuple[Mapping[str, list[str]], list[str]]:
     """(router -> hosts on which it is active, hosts whose state is unknown)."""
-    reported = {name: facts(views, name, L3) for name in members(cloud, L3)}
+    service = counterpart(cloud, L3)
+    reported = {name: facts(views, name, service) for name in members(cloud, service)}
     known = sorted({router for fact in reported.values() for router in (fact or {}).get("ready", ())})
     claimed = {name: (fact or {}).get("active", ()) for name, fact in reported.items()}
     active = {router: [name for name, own in claimed.items() if router in own] for router in known}
@@ -115,7 +117,7 @@ def routers(views: Views, cloud: Cloud) -> tuple[Mapping[str, list[str]], list[s
 def router_hosts(views: Views, cloud: Cloud) -> list[str]:
     """The hosts with an active router, in cloud file order."""
     active, _ = routers(views, cloud)
-    return [name for name in members(cloud, L3) if any(name in hosts for hosts in active.values())]
+    return [name for name in members(cloud, counterpart(cloud, L3)) if any(name in hosts for hosts in active.values())]
 
 
 def guests(views: Views, cloud: Cloud) -> tuple[Mapping[str, list[str]], list[str]]:

@@ -18,7 +18,7 @@ def demo(
     """Start a demo guest (VM) and wait until it responds.
 
     The guest has a volume, a network behind a router, and a floating IP. Also creates an image, a security group, a
-    key pair and a bucket. Idempotent.
+    key pair and a bucket; with Octavia, a load balancer and two guests behind it. Idempotent.
     """
     from fournines.cli.clouds import load
     from fournines.cli.progress import watch
@@ -41,3 +41,5 @@ def demo(
         f"  curl {found.url}\n"
         f"  openstack --os-cloud {resolved.name} console log show nines-demo"
     )
+    if found.balancer:
+        typer.echo(f"  curl http://{found.balancer}/    # the load balancer")

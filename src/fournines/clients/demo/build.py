@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from fournines.clients.demo import ROLES, possible
+from fournines.clients.demo import ROLES, balancer, possible
 from fournines.clients.demo.ask import answer
 from fournines.clients.demo.find import Guest
 from fournines.clients.demo.guest import image as guest_image
@@ -85,10 +85,10 @@ class _Builder:
         bucket = make("a bucket", self._bucket) if "radosgw" in self.at.cloud.services else ""
         wait("the guest to be ACTIVE", lambda: self._active(server))
         status = wait(f"a response from http://{address}/", lambda: answer(address, server))
-        shown = sdk.compute.get_server(server)
-        return Demo(
-            address, fixed, server, str(shown.compute_host), bucket, status, time.monotonic() - self.retry.began
-        )
+        host, seconds = str(sdk.compute.get_server(server).compute_host), time.monotonic() - self.retry.began
+        ids = {"image": image, "flavor": flavor, "network": network_id, "subnet": subnet, "external": external}
+        front = balancer.Builder(at=self.at, retry=self.retry, **ids).build() if balancer.wanted(self.at.cloud) else ""
+        return Demo(address, fixed, server, host, bucket, status, seconds, balancer=front)
 
     def _image(self, file: Path) -> str:
         sdk, digest = self.at.sdk, file.parent.name

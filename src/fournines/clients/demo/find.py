@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import time
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from fournines.clients.demo import possible
+from fournines.clients.demo import balancer, possible
+from fournines.clients.probes import BALANCER, GUEST
 from fournines.clients.verify.client import clients, failures
 from fournines.model.cloud import Cloud
 from fournines.model.names import DEMO
@@ -28,6 +29,13 @@ class Guest:
     """The Nova server id."""
     host: str
     """The compute host."""
+    balancer: str = field(default="", kw_only=True)
+    """The floating IP of the demo's load balancer, if it has one."""
+
+    @property
+    def endpoints(self) -> dict[str, str]:
+        """For `Api.endpoints`."""
+        return {key: f"http://{each}" for key, each in ((GUEST, self.address), (BALANCER, self.balancer)) if each}
 
     @property
     def url(self) -> str:
@@ -40,7 +48,8 @@ def find(cloud: Cloud, vault: Vault) -> Guest | None:
         return None
     try:
         with closing(clients(cloud, vault, time.monotonic() + _BOUND)()) as at:
-            return _found(at.sdk)
+            guest = _found(at.sdk)
+            return replace(guest, balancer=balancer.address_of(at.sdk)) if guest and balancer.wanted(cloud) else guest
     except failures():
         return None
 

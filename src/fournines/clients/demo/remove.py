@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from fournines.clients.demo import balancer
 from fournines.clients.demo.retry import ANSWER_S, BOUND
 from fournines.clients.verify.client import Client, clients, failures
 from fournines.clients.verify.s3 import keys, remove_bucket, s3
@@ -17,7 +18,7 @@ from fournines.model.names import DEMO, EXTERNAL, PROBE_PREFIX, WATCH_PREFIX
 from fournines.state import State
 
 _STAGE = "demo"
-_NAMES = f"^({DEMO}$|({PROBE_PREFIX}|{WATCH_PREFIX})-)"
+_NAMES = f"^({DEMO}$|{balancer.NAME}(-[12])?$|({PROBE_PREFIX}|{WATCH_PREFIX})-)"
 """Matches guest and volume names and floating IP descriptions. It includes those of probes, since a killed prober
 leaves them on the demo's network and guest."""
 
@@ -27,7 +28,7 @@ def remove(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND)
     began = time.monotonic()
     observer(Event("start", _STAGE, "deleting its resources"))
     at = clients(cloud, state.vault(), began + bound, ANSWER_S)()
-    steps: tuple[Callable[[Client], None], ...] = (_guests, _volumes, _networks, _images, _bucket)
+    steps: tuple[Callable[[Client], None], ...] = (balancer.remove, _guests, _volumes, _networks, _images, _bucket)
     try:
         for step in steps:
             step(at)
@@ -96,7 +97,9 @@ def _networks(at: Client) -> None:
 
 def _used(network: Any, external: str) -> bool:
     """Whether another router, floating IP or guest uses the external network."""
-    return any(port.device_owner != "network:dhcp" for port in network.ports(network_id=external))
+    return any(
+        port.device_owner not in ("network:dhcp", "network:distributed") for port in network.ports(network_id=external)
+    )
 
 
 def _images(at: Client) -> None:

@@ -15,6 +15,7 @@ from fournines.clients.probes import GUEST, Api, Probe, ProbeError, Session, cat
 from fournines.errors import DrillError
 from fournines.model.cloud import Cloud
 from fournines.model.names import PROBE_PREFIX
+from fournines.services.openstack.neutron.backend import counterpart
 from fournines.state import Vault
 
 _BOUND_S = 60
@@ -29,7 +30,7 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
     Optional probes are included only if requested. Raises DrillError if any other name is requested.
     """
     order = list(cloud.services)
-    probes = [probe for probe in catalogue().values() if probe.service in cloud.services]
+    probes = [probe for probe in catalogue().values() if counterpart(cloud, probe.service) in cloud.services]
     choice = [probe.name for probe in probes if probe.on_request and (possible(cloud) or not probe.lasting)]
     if wrong := [name for name in requested if name not in choice]:
         available = ", ".join(choice) or "none"
@@ -41,7 +42,11 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
     probes = [probe for probe in probes if not probe.on_request or probe.name in requested]
     return sorted(
         probes,
-        key=lambda each: (order.index(each.service), each.writes or each.all_copies, each.name != "token"),
+        key=lambda each: (
+            order.index(counterpart(cloud, each.service)),
+            each.writes or each.all_copies,
+            each.name != "token",
+        ),
     )
 
 
@@ -81,7 +86,9 @@ def supported_by_guest(api: Api, probes: Sequence[Probe]) -> tuple[list[Probe], 
         for probe in probes
         if probe.guest_path in unknown
     ]
-    return [probe for probe in probes if probe.guest_path not in unknown], notes
+    absent = [probe for probe in probes if probe.guest_path and probe.guest_endpoint not in api.endpoints]
+    notes += [f"{probe.name} was skipped: the demo has no {probe.guest_endpoint}; nines demo" for probe in absent]
+    return [probe for probe in probes if probe.guest_path not in unknown and probe not in absent], notes
 
 
 async def _missing_paths(api: Api, paths: Collection[str]) -> set[str]:

@@ -30,13 +30,14 @@ from functools import cache
 from typing import Any, ClassVar
 
 from fournines.clients.probes._connections import Connections
-from fournines.clients.probes._http import GUEST, Answer, Api, ProbeError, Session, describe
+from fournines.clients.probes._http import BALANCER, GUEST, Answer, Api, ProbeError, Session, describe
 from fournines.clients.probes._rows import Rows
 from fournines.model.cloud import Cloud, Host
 from fournines.model.columns import Column
 from fournines.registry import instances
 
 __all__ = [
+    "BALANCER",
     "GUEST",
     "Answer",
     "Api",
@@ -81,6 +82,8 @@ class Probe(ABC):
     """It writes objects to the probes' bucket (`_objects`). The keys that it returns are acknowledged writes."""
     guest_path: ClassVar[str] = ""
     """The path that it requests from the demo guest (`Api.guest`). It runs only if there is a guest with that path."""
+    guest_endpoint: ClassVar[str] = GUEST
+    """The key in `Api.endpoints` at which it requests that path."""
     fetches: ClassVar[str | None] = None
     """The key of the object that it reads, which is stored before its first request."""
     lasting: ClassVar[bool] = False

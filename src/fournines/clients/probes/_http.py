@@ -22,6 +22,8 @@ from fournines.model.names import PROBE_PREFIX
 
 GUEST = "guest"
 """The key of the demo guest in `Api.endpoints`."""
+BALANCER = "balancer"
+"""The key of the demo's load balancer."""
 _JSON: Mapping[str, str] = {"Accept": "application/json"}
 _LIFE_S = 600.0
 """The assumed lifetime of a token without valid timestamps."""
@@ -217,7 +219,7 @@ class Session:
         Pass at most one of `body`, which is sent as JSON, and `data`, which is sent unchanged.
         """
         headers = {**headers, "X-Auth-Token": self.token.id} if token else headers
-        client = self._guests if service == GUEST else self._apis
+        client = self._guests if service in (GUEST, BALANCER) else self._apis
         url = self.api.endpoints[service] + path
         answer = await self._send(client, method, url, json=body, data=data, headers=headers)
         if token and answer.status == 401:

@@ -8,9 +8,11 @@ from __future__ import annotations
 from fournines.clients.verify import NAME, Client, Trip
 from fournines.clients.verify.client import want
 from fournines.services.openstack.neutron.agent import agents
+from fournines.services.ovn import metadata
 
 # TEST-NET-1 (RFC 5737), which cannot clash with a real network.
 _CIDR = "192.0.2.0/24"
+_OVN_AGENTS = {"ovn-controller": "ovn-controller", metadata.OvnMetadata.name: metadata.BINARY}
 
 
 class Neutron(Trip):
@@ -27,8 +29,10 @@ class Neutron(Trip):
         declared = {host.name for host in at.cloud.hosts}
         listed = [agent for agent in neutron.agents() if agent.host in declared]
         dead = [f"{agent.binary} on {agent.host}" for agent in listed if agent.is_admin_state_up and not agent.is_alive]
-        own = agents(at.cloud).items()
-        wanted = {(agent.binary, host.name) for name, agent in own for host in at.cloud.services[name].hosts}
+        own = {name: agent.binary for name, agent in agents(at.cloud).items()} | _OVN_AGENTS
+        wanted = {
+            (own[name], host.name) for name in own.keys() & at.cloud.services for host in at.cloud.services[name].hosts
+        }
         known = {(agent.binary, agent.host) for agent in listed}
         dead += [f"{binary} on {host} (not listed)" for binary, host in sorted(wanted - known)]
         want(not dead, f"not alive: {', '.join(dead)}")

@@ -46,8 +46,11 @@ def convert(draft: Draft, variables: Variables) -> None:
             put("galera", key, variables.get(f"database_{key}"))
     if not variables.flag("enable_rabbitmq", default=True):
         put("rabbitmq", "strategy", "external")
-    if (agent := variables.get("neutron_plugin_agent")) not in (None, "openvswitch"):
-        draft.dropped.append(f"neutron_plugin_agent: nines deploys ML2 with Open vSwitch, not {agent}")
+    if (agent := variables.get("neutron_plugin_agent")) == "ovn":
+        distributed = variables.flag("neutron_ovn_distributed_fip")
+        draft.section("services", "neutron").update(backend=agent, distributed_floating_ips=distributed)
+    elif agent not in (None, "openvswitch"):
+        draft.dropped.append(f"neutron_plugin_agent: nines deploys ML2 with Open vSwitch or OVN, not {agent}")
     if proxy := variables.get("container_http_proxy") or variables.get("docker_http_proxy"):
         draft.section("site")["proxy"] = FILL_IN if "@" in proxy else proxy
 

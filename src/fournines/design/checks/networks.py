@@ -9,10 +9,9 @@ from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed, verb
 from fournines.model.cloud import Cloud, Host
 from fournines.model.networks import EXTERNAL, ProviderNetwork
+from fournines.services.openstack.neutron.backend import counterpart, encapsulation
 from fournines.services.pacemaker.corosync import knet_networks
 
-_VXLAN = 50
-"""Bytes that Neutron subtracts for VXLAN over IPv4: 14 Ethernet, 20 IP, 8 UDP, 8 VXLAN."""
 _MIN_MTU = 1280
 """The minimum for IPv6 (RFC 8200)."""
 _ETHER_MTU = 1500
@@ -42,6 +41,7 @@ MTU = Code(
     "warning",
     "the guest MTU is below 1500",
     "Tenant networks use VXLAN over the tunnel network, with 50 bytes of overhead: an MTU of 1500 leaves guests 1450. "
+    "OVN's Geneve takes 58. "
     "DHCP advertises that value and most guests apply it. Containers, VPNs and images with a fixed MTU of 1500 send "
     "larger packets, which are dropped: connections open and then hang. Below 1280, IPv6 does not work at all "
     "(RFC 8200), which is an error. In a lab 1500 is normal, so there it is a note.",
@@ -190,10 +190,11 @@ def _unbonded(design: Design) -> Iterable[Finding]:
 
 
 def _mtu(design: Design) -> Iterable[Finding]:
-    if not design.hosts_of("neutron-openvswitch"):
+    if not design.hosts_of("openvswitch"):
         return
     underlay = design.cloud.network("tunnel")
-    guests = underlay.mtu - _VXLAN
+    tunnels = encapsulation(design.cloud)
+    guests = underlay.mtu - tunnels.overhead
     if guests >= _ETHER_MTU:
         return
     if guests < _MIN_MTU:
@@ -203,9 +204,11 @@ def _mtu(design: Design) -> Iterable[Finding]:
         effect = f"software that assumes {_ETHER_MTU} sends packets that are dropped, and its connections hang"
     yield MTU.found(
         f"network {underlay.name}",
-        f"an MTU of {underlay.mtu} leaves guests {guests} after {_VXLAN} bytes of VXLAN overhead: {effect}",
+        f"an MTU of {underlay.mtu} leaves guests {guests} after {tunnels.overhead} bytes of {tunnels.title} overhead: "
+        + effect,
         ("networks", underlay.name, "mtu"),
-        fix=f"Set networks.{underlay.name}.mtu to {_ETHER_MTU + _VXLAN} or more (such as 9000), on the switches too.",
+        fix=f"Set networks.{underlay.name}.mtu to {_ETHER_MTU + tunnels.overhead} or more (such as 9000), "
+        "on the switches too.",
         severity=severity,
     )
 
@@ -226,11 +229,12 @@ def _physical_mtu(design: Design) -> Iterable[Finding]:
 
 
 def _tunnel(design: Design) -> Iterable[Finding]:
-    hosts = design.hosts_of("neutron-openvswitch")
+    hosts = design.hosts_of("openvswitch")
     if hosts and design.cloud.network("tunnel").name == "management":
         yield TUNNEL_SHARED.found(
             "network management",
-            f"guests' VXLAN traffic between {len(hosts)} hosts shares a network with Corosync, Galera and the APIs",
+            f"guests' {encapsulation(design.cloud).title} traffic between {len(hosts)} hosts shares a network with "
+            "Corosync, Galera and the APIs",
             ("networks",),
         )
 
@@ -264,7 +268,7 @@ def _routed(design: Design) -> Iterable[Finding]:
 
 
 def _external(design: Design, network: ProviderNetwork) -> Iterable[Finding]:
-    if not network.external or not design.hosts_of("neutron-l3"):
+    if not network.external or not design.hosts_of(counterpart(design.cloud, "neutron-l3")):
         return
     cloud, subject = design.cloud, f"network {network.name}"
     of_hosts = network.name == EXTERNAL and EXTERNAL in cloud.networks

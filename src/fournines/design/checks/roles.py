@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed
 from fournines.services.ceph import cluster as ceph
+from fournines.services.openstack.neutron.backend import counterpart
 
 STORAGE = Code(
     "ROLE-STORAGE",
@@ -44,7 +45,7 @@ class Roles(Check):
                 ("hosts",),
                 severity=severity,
             )
-        if guests and not design.hosts_of("neutron-l3"):
+        if guests and not design.hosts_of(counterpart(design.cloud, "neutron-l3")):
             yield NETWORK.found(
                 "role network",
                 f"no host has the network role: guests on {names} have no routers, floating IPs or DHCP",

@@ -118,6 +118,11 @@ def _bounds(design: Design) -> Iterable[_Bound]:
     if router := costs.get("neutron-l3"):
         for letter in ("G", "S"):
             yield _Bound(letter, ("fip",), router, "VRRP fails over to another host")
+    if gateway := costs.get("ovn-gateway"):
+        for letter in ("G", "S"):
+            yield _Bound(letter, ("fip",), gateway, "BFD fails over to another gateway")
+    if leader := costs.get("ovn-db"):
+        yield _Bound("D", ("write", "create"), leader, "Neutron reconnects to OVN's new leader")
     if one_agent_per_network(design.cloud):
         yield _Bound("G", ("dhcp",), Timers.network_reassigned, "its networks are rescheduled to another DHCP agent")
 

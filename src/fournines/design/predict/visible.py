@@ -5,10 +5,11 @@ A service belongs here if users would call its absence an outage. Names follow t
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.model.cloud import Cloud, Needs
 from fournines.model.columns import Column
+from fournines.services.openstack.neutron.backend import counterpart, distributes_floating_ips
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +48,8 @@ VISIBLE: tuple[Visible, ...] = (
     Visible("attach-volume", "volume attachment", "attach", (*_API, Needs("nova-compute"), _BLOCKS), changes=True),
     Visible("volume-io", "volume I/O", "volume-io", (_BLOCKS,)),
     Visible("floating-ip", "floating IPs", "fip", (Needs("neutron-l3"),)),
+    Visible("snat", "outbound traffic by SNAT", "fip", (Needs("ovn-gateway"),)),
+    Visible("load-balancer", "load balancers", "fip", (Needs("ovn-gateway"), Needs("octavia", changes=True))),
     Visible("dhcp", "DHCP", "dhcp", (Needs("neutron-dhcp"),)),
     Visible("image-download", "image downloads", "image", (Needs("glance"), Needs("ceph-osd", "all-but-one"))),
     Visible("s3", "S3 storage", "s3", (Needs("radosgw"),)),
@@ -69,9 +72,17 @@ VISIBLE: tuple[Visible, ...] = (
 
 def offered(cloud: Cloud) -> tuple[Visible, ...]:
     """The user-visible services that this cloud offers."""
+    resolved = (replace(each, needs=tuple(_in(cloud, need) for need in each.needs)) for each in VISIBLE)
     return tuple(
-        visible for visible in VISIBLE if all(need.optional or need.target in cloud.services for need in visible.needs)
+        each for each in resolved if all(need.optional or need.target in cloud.services for need in each.needs)
     )
+
+
+def _in(cloud: Cloud, need: Needs) -> Needs:
+    """The need under this cloud's network backend."""
+    if need.target == "neutron-l3" and distributes_floating_ips(cloud):
+        return replace(need, target="ovn-controller")
+    return replace(need, target=counterpart(cloud, need.target))
 
 
 def self_hosted(cloud: Cloud) -> tuple[Visible, ...]:

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 from fournines.drills.audits import Audit, Evidence, Outcome
+from fournines.model.cloud import Cloud
 from fournines.ops.facts import L3, routers
+from fournines.services.openstack.neutron.backend import counterpart
 
 
 class OneActiveRouter(Audit):
     name = "one-active-router"
     service = L3
     recheck = True
+
+    def applies(self, cloud: Cloud) -> bool:
+        return counterpart(cloud, L3) in cloud.services
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         active, unreachable = routers(evidence.views, evidence.cloud)

@@ -27,6 +27,7 @@ from fournines.errors import DrillError, NinesError
 from fournines.model.budgets import CLASSES, ROLES, label, letter_of
 from fournines.model.cloud import Cloud, Role
 from fournines.model.columns import Letter
+from fournines.services.openstack.neutron.backend import counterpart
 
 TargetCheck = Callable[[Fault, str], None]
 """Raises NinesError with the reason if the fault cannot be injected now on the target, a host or a leader."""
@@ -152,7 +153,7 @@ def _kind(cloud: Cloud, fault: Fault) -> Kind:
         pool = tuple(name for name in pool if name in members)
     if len(pool) < count:
         raise NinesError(f"needs {count} hosts, but only {len(pool)} run the service", code="CAMPAIGN-NO-TARGET")
-    candidates = {word: _hosts(cloud, leader.service) for word, leader in LEADERS.items()}
+    candidates = {word: _hosts(cloud, counterpart(cloud, leader.service)) for word, leader in LEADERS.items()}
     words = tuple(word for word, hosts in candidates.items() if hosts and set(hosts) <= set(pool)) if count == 1 else ()
     return Kind(fault.name, words, pool, count)
 

@@ -15,13 +15,13 @@ from fournines.model.networks import FALLBACK, Network
 
 _TRAFFIC = {
     "management": "APIs, database, messages, SSH",
-    "tunnel": "VXLAN between guests",
+    "tunnel": "Tunnels between guests",
     "storage": "Ceph clients",
     "replication": "Ceph replication",
     "external": "routers and floating IPs",
     "public": "customers' API requests",
 }
-_USED_BY = {"tunnel": "neutron-openvswitch", "storage": "ceph-osd", "replication": "ceph-osd"}
+_USED_BY = {"tunnel": "openvswitch", "storage": "ceph-osd", "replication": "ceph-osd"}
 
 
 def racks(subject: Subject) -> Iterator[Block]:

@@ -11,6 +11,7 @@ from fournines.services.openstack.common import database
 from fournines.services.openstack.common.oslo import MEMCACHED
 from fournines.services.openstack.horizon import plugins
 from fournines.services.openstack.horizon.uploads import public_names
+from fournines.services.openstack.neutron import backend
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
@@ -134,13 +135,14 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
 
 def _features(cloud: Cloud) -> Mapping[str, object]:
     """What the dashboard offers. The panels for QoS, trunks and port forwarding follow Neutron's extensions."""
+    tunnels = backend.encapsulation(cloud).network_type
     return {
         "OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT": True,
         "OPENSTACK_CINDER_FEATURES": {"enable_backup": ceph.used(cloud)},
         "OPENSTACK_NEUTRON_NETWORK": {
-            "enable_router": "neutron-l3" in cloud.services,
-            "enable_ha_router": True,
-            "supported_provider_types": ["flat", "vlan", "vxlan"] if cloud.physical_networks else ["vxlan"],
+            "enable_router": backend.counterpart(cloud, "neutron-l3") in cloud.services,
+            "enable_ha_router": not backend.uses_ovn(cloud),
+            "supported_provider_types": ["flat", "vlan", tunnels] if cloud.physical_networks else [tunnels],
             "physical_networks": list(cloud.physical_networks),
             # No SR-IOV, and no bare metal.
             "supported_vnic_types": ["normal"],

@@ -17,6 +17,7 @@ from fournines.services.openstack.common import oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.neutron import fork_server, openvswitch
+from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.state import Vault
 
 NEUTRON = Needs("neutron", "any", soft=True, first=True)
@@ -28,6 +29,11 @@ OSLO = (
     *oslo.DAEMONS,
 )
 """The oslo.config namespaces of all agents."""
+CHILD_OPTIONS: oslo.Options = {
+    # How soon a dead dnsmasq or keepalived is noticed; a minute by default.
+    "check_child_processes_interval": 5,
+    "root_helper": "sudo neutron-rootwrap /etc/neutron/rootwrap.conf",
+}
 METADATA_RATE_LIMIT: Sections = {
     "metadata_rate_limiting": {
         "rate_limit_enabled": True,
@@ -56,6 +62,9 @@ class NeutronAgent(OpenStack):
     @abstractmethod
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
         """The content of `conf`."""
+
+    def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:
+        return not chooses_ovn(chosen)
 
     def namespaces(self, path: str) -> tuple[str, ...]:
         return OSLO if path == _CONF else self.oslo
@@ -103,12 +112,7 @@ def _shared(cloud: Cloud, host: Host, vault: Vault) -> Sections:
             # then dies during a call, the host's new ports stay down for that long.
             "rpc_response_max_timeout": 4 * cloud.timers.rpc_response,
         },
-        "agent": {
-            "report_interval": cloud.timers.agent_report,
-            # How soon a dead dnsmasq or keepalived is noticed; a minute by default.
-            "check_child_processes_interval": 5,
-            "root_helper": "sudo neutron-rootwrap /etc/neutron/rootwrap.conf",
-        },
+        "agent": {"report_interval": cloud.timers.agent_report, **CHILD_OPTIONS},
         "oslo_concurrency": {"lock_path": "/run/lock/neutron"},
         **oslo.messaging(cloud),
     }

@@ -7,7 +7,7 @@ privsep daemon takes 40 MB and 0.7 s of CPU for its imports alone, and a router'
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
@@ -15,6 +15,7 @@ from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Service
+from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.render import ini, unit
 from fournines.state import Vault
@@ -44,6 +45,9 @@ class NeutronParent(Service):
     strategies = (LOCAL,)
     packages = ("neutron-openvswitch-agent",)  # on each of these hosts anyway; it brings the preloaded modules
     log_units = (UNIT,)
+
+    def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:
+        return not chooses_ovn(chosen)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from startup_hook(cloud)

@@ -18,6 +18,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Remark, Said, Service
 from fournines.services.openstack.neutron import physical, provider_networks
+from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.openstack.neutron.l3 import L3Options, NeutronL3
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, TUNNEL_BRIDGE, tunnel_address
@@ -42,6 +43,9 @@ class L3Uplink(Service):
     packages = ("iputils-arping",)
     log_units = (_UNIT,)
 
+    def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:
+        return not chooses_ovn(chosen)
+
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
         """Not deployed on a single network host, where routers cannot fail over."""
         return found if len(found := super().placed(hosts)) > 1 else ()
@@ -53,38 +57,11 @@ class L3Uplink(Service):
         return Command(awaits="the uplink's state", argv=("python3", "-ISc", _GET, f"http://{host.management}:{PORT}/"))
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        only = next(iter([EXTERNAL] if EXTERNAL in cloud.networks else _unnumbered(cloud)), EXTERNAL)
-        levels: dict[str, dict[str, int]] = {}
-        for host, status in sorted(facts[self.name].items()):
-            if "level" in status:
-                for network, level in status.get("levels", {only: status["level"]}).items():
-                    levels.setdefault(network, {})[host] = level
-        for network, hosts in levels.items():
-            for host, level in hosts.items():
-                if level < HEALTHY:
-                    fault = "the gateway does not respond" if level else "link down"
-                    effect = "routers fail over to another host"
-                    if level == max(hosts.values()):
-                        effect = "no host has a better uplink, so floating IPs may be unreachable"
-                    yield Remark(
-                        f"uplink of {host} to the network {network}: {fault}; {effect}",
-                        trouble=True,
-                        code="L3-GATEWAY-UNREACHABLE" if level else "L3-UPLINK-DOWN",
-                    )
+        return uplink_remarks(cloud, facts[self.name])
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        external, unnumbered = cloud.networks.get(EXTERNAL), _unnumbered(cloud)
         spread = L3Options.model_validate(cloud.services[NeutronL3.name].options).spread
-        config = {
-            "address": str(host.management),
-            "port": PORT,
-            "others": [str(other.management) for other in cloud.services[self.name].hosts if other is not host],
-            **({"external": [EXTERNAL_BRIDGE, str(host.addresses[EXTERNAL])]} if external else {}),
-            "tunnel": [TUNNEL_BRIDGE, str(tunnel_address(cloud, host))],
-            "gateway": str(external.gateway) if external and external.gateway else None,
-            **({"unnumbered": unnumbered} if unnumbered else {}),
-            **({"spread": True} if spread else {}),
-        }
+        config = monitor_config(cloud, host, self.name) | ({"spread": True} if spread else {})
         yield Directory(path="/etc/fournines")
         yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("l3_uplink.py"))
@@ -92,6 +69,41 @@ class L3Uplink(Service):
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=path, content=_unit())
         yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
+
+
+def uplink_remarks(cloud: Cloud, by_host: Said) -> Iterable[Remark]:
+    only = next(iter([EXTERNAL] if EXTERNAL in cloud.networks else _unnumbered(cloud)), EXTERNAL)
+    levels: dict[str, dict[str, int]] = {}
+    for host, status in sorted(by_host.items()):
+        if "level" in status:
+            for network, level in status.get("levels", {only: status["level"]}).items():
+                levels.setdefault(network, {})[host] = level
+    for network, hosts in levels.items():
+        for host, level in hosts.items():
+            if level < HEALTHY:
+                fault = "the gateway does not respond" if level else "link down"
+                effect = "routers fail over to another host"
+                if level == max(hosts.values()):
+                    effect = "no host has a better uplink, so floating IPs may be unreachable"
+                yield Remark(
+                    f"uplink of {host} to the network {network}: {fault}; {effect}",
+                    trouble=True,
+                    code="L3-GATEWAY-UNREACHABLE" if level else "L3-UPLINK-DOWN",
+                )
+
+
+def monitor_config(cloud: Cloud, host: Host, service: str) -> dict[str, object]:
+    """For `onhost/uplinks.py`. The peers are the other members of `service`."""
+    external, unnumbered = cloud.networks.get(EXTERNAL), _unnumbered(cloud)
+    return {
+        "address": str(host.management),
+        "port": PORT,
+        "others": [str(other.management) for other in cloud.services[service].hosts if other is not host],
+        **({"external": [EXTERNAL_BRIDGE, str(host.addresses[EXTERNAL])]} if external else {}),
+        "tunnel": [TUNNEL_BRIDGE, str(tunnel_address(cloud, host))],
+        "gateway": str(external.gateway) if external and external.gateway else None,
+        **({"unnumbered": unnumbered} if unnumbered else {}),
+    }
 
 
 def _unnumbered(cloud: Cloud) -> dict[str, dict[str, object]]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.strategies import LOCAL
-from fournines.services.openstack.common.oslo import Sections
+from fournines.services.openstack.common.oslo import Options, Sections
 from fournines.services.openstack.neutron.agent import OSLO, NeutronAgent
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -21,14 +21,14 @@ class NeutronMetadata(NeutronAgent):
     log_units = (f"{binary}.service",)
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
-        nova = cloud.endpoints["nova-metadata"]
-        return {
-            "DEFAULT": {
-                "nova_metadata_host": cloud.vip,
-                "nova_metadata_port": nova.vip_port,
-                "nova_metadata_protocol": "https",
-                "auth_ca_cert": authority_file(cloud),
-                "metadata_proxy_shared_secret": vault.password("nova metadata"),
-                "metadata_workers": 1,
-            }
-        }
+        return {"DEFAULT": {**nova_options(cloud, vault), "metadata_workers": 1}}
+
+
+def nova_options(cloud: Cloud, vault: Vault) -> Options:
+    return {
+        "nova_metadata_host": cloud.vip,
+        "nova_metadata_port": cloud.endpoints["nova-metadata"].vip_port,
+        "nova_metadata_protocol": "https",
+        "auth_ca_cert": authority_file(cloud),
+        "metadata_proxy_shared_secret": vault.password("nova metadata"),
+    }

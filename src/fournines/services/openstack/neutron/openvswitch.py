@@ -20,8 +20,9 @@ from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Service
-from fournines.services.openstack.neutron import physical
+from fournines.services.openstack.neutron import backend, physical
 from fournines.services.openstack.neutron.onhost.openvswitch_beside import VXLAN_PORT
+from fournines.services.ovn.common import chassis_name
 from fournines.services.render import unit
 from fournines.state import Vault
 
@@ -65,6 +66,9 @@ class OpenVSwitch(Service):
                 if EXTERNAL in missing and EXTERNAL not in cloud.networks:
                     text += "; or declare an interface without an address under physical_networks"
                 yield Complaint(("hosts", host.name), text)
+
+    def listens(self, cloud: Cloud) -> Iterable[Port]:
+        return (Port(backend.encapsulation(cloud).port, "udp", "links"),)
 
     def fault_class(self, unit: str) -> Letter:
         return "S" if unit == UNIT else "A"
@@ -121,7 +125,8 @@ def _configuration(cloud: Cloud, host: Host) -> str:
         for name, device in sorted(_devices(cloud, host).items())
     }
     content = {"host": host.name, "bridges": bridges, **({"devices": devices} if devices else {})}
-    return json.dumps(content, indent=1) + "\n"
+    ovn = {"chassis": chassis_name(host), "port": backend.GENEVE.port} if backend.uses_ovn(cloud) else {}
+    return json.dumps(content | ovn, indent=1) + "\n"
 
 
 _COMMON_SETTINGS = (

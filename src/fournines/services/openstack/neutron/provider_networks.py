@@ -31,7 +31,7 @@ _SUBNETS = (
 )
 _ADMIN = "(SELECT HEX(id) FROM keystone.project WHERE name = 'admin' AND domain_id = 'default')"
 """Any project can write our description. In hexadecimal, because the two schemas may differ in collation."""
-_NOT_DHCP = "p.device_owner <> 'network:dhcp'"
+_NOT_DHCP = "p.device_owner NOT IN ('network:dhcp', 'network:distributed')"
 
 
 def maintained(cloud: Cloud, network: ProviderNetwork) -> bool:

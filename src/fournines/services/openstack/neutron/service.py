@@ -1,12 +1,13 @@
-"""Neutron's servers: API, RPC and periodic workers, with ML2, Open vSwitch and VXLAN. Agents are separate services."""
+"""Neutron's servers: API, RPC and periodic workers, with ML2. The agents and OVN are separate services."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from typing import Literal
 
 from pydantic import Field, IPvAnyAddress, NonNegativeInt, PositiveInt, field_validator
 
-from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Strategy
 from fournines.model.offers import Complaint
 from fournines.model.resources import Resource
 from fournines.model.steps import Command, Obstacle, Step
@@ -24,24 +25,35 @@ from fournines.services.openstack.common.base import (
 )
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
-from fournines.services.openstack.neutron import physical, provider_networks
+from fournines.services.openstack.neutron import backend, physical, provider_networks
 from fournines.services.openstack.neutron.agent import agents
 from fournines.services.openstack.neutron.pool import pool
+from fournines.services.ovn import common as ovn
+from fournines.services.ovn import ml2, sync
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
 
 _CONF = "/etc/neutron/neutron.conf"
 _ML2 = "/etc/neutron/plugins/ml2/ml2_conf.ini"
-_VXLAN_OVERHEAD = 50
-"""Bytes of encapsulation in each packet."""
+_MAINTENANCE = "neutron-ovn-maintenance-worker"
+_AGENT_OPTIONS = ("rpc_workers", "rpc_state_report_workers", "dhcp_agents_per_network", "max_l3_agents_per_router")
 _PERIODIC = "neutron-periodic-workers"
 _LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 _DOMAIN = rf"^({_LABEL}\.)*[a-z]([a-z0-9-]{{0,61}}[a-z0-9])?$"
 _ARGUMENTS = f"--config-file={_CONF} --config-file={_ML2}"
+_AGENT_ML2: Sections = {
+    # Each process reads all VNIs at start: a range four times as large costs 20 MB more per process.
+    "ml2_type_vxlan": {"vni_ranges": "1:16384"},
+    "securitygroup": {"firewall_driver": "openvswitch"},
+}
 
 
 class NeutronOptions(Options):
+    backend: Literal["openvswitch", "ovn"] = "openvswitch"
+    """Neutron's Open vSwitch, L3 and DHCP agents, or OVN. It cannot be changed once the cloud is built."""
+    distributed_floating_ips: bool = True
+    """With OVN: a floating IP is served by its guest's own host, so every compute host needs the external network."""
     processes: PositiveInt | None = None
     """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
     threads: PositiveInt = 8
@@ -58,8 +70,9 @@ class NeutronOptions(Options):
     dns_domain: str = Field(default="openstack.internal", pattern=_DOMAIN, max_length=190)
     """Guests on one network resolve each other as NAME and NAME.DOMAIN. `openstacklocal` turns that off."""
     resolvers: tuple[IPvAnyAddress, ...] = ()
-    """DNS servers for guests on subnets without their own. Default: those of the network hosts. Queries leave through
-    the project's router, so the servers must be reachable from the external network."""
+    """DNS servers for guests on subnets without their own. Default: those of the network hosts; with OVN, of the
+    controllers. Queries leave through the project's router, so the servers must be reachable from the external
+    network."""
 
     @field_validator("max_l3_agents_per_router")
     @classmethod
@@ -78,7 +91,7 @@ class Neutron(OpenStack):
     endpoints = (Endpoint("neutron", 9696, "", "network"),)
     oslo = (
         *("neutron", "neutron.agent", "neutron.base.agent", "neutron.db", "neutron.extensions", "neutron.ml2"),
-        *("nova.auth", "placement.auth", "oslo.privsep"),
+        *("neutron.ml2.ovn", "nova.auth", "placement.auth", "oslo.privsep"),
         *DAEMONS,
     )
     packages = ("neutron-api",)
@@ -90,18 +103,25 @@ class Neutron(OpenStack):
         conf=_CONF,
         migrate=f"neutron-db-manage {_ARGUMENTS} upgrade heads",
         # Running agents ignore an update whose revision is not above the one that they have cached.
-        after_restore="UPDATE neutron.standardattributes SET revision_number = revision_number + UNIX_TIMESTAMP()",
+        after_restore="UPDATE neutron.standardattributes SET revision_number = revision_number + UNIX_TIMESTAMP();"
+        + sync.after_restore("neutron"),
     )
     upgrade = Upgrade(
         packages=("neutron-",),
         check=f"neutron-status {_ARGUMENTS} upgrade check",
         expand=f"neutron-db-manage {_ARGUMENTS} upgrade --expand",
     )
-    log_units = ("neutron-api.service", "neutron-workers.service", f"{_PERIODIC}.service")
-    helpers = (f"{_PERIODIC}.service",)
+    log_units = ("neutron-api.service", "neutron-workers.service", f"{_PERIODIC}.service", f"{_MAINTENANCE}.service")
+    helpers = log_units[2:]
+
+    def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
+        return (*self.needs, *(ovn.NEEDS if options["backend"] == backend.OVN else ()))
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         yield from super().complaints(cloud)
+        for key in _AGENT_OPTIONS if backend.uses_ovn(cloud) else ():
+            if cloud.services[self.name].options[key] != NeutronOptions.model_fields[key].default:
+                yield Complaint(("services", self.name, key), f"services.neutron.{key}: OVN has no agents; remove it")
         for name, network in cloud.provider_networks.items():
             try:
                 pool(cloud, network)
@@ -136,7 +156,7 @@ class Neutron(OpenStack):
         yield Api(
             unit="neutron-api",
             endpoint="neutron",
-            application="/usr/bin/neutron-api",
+            application=ml2.APPLICATION if backend.uses_ovn(cloud) else "/usr/bin/neutron-api",
             processes=options.processes or sizes(cloud).workers,
             threads=options.threads,
             warm_up="GET /v2.0/networks",
@@ -145,6 +165,10 @@ class Neutron(OpenStack):
         )
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
+        if backend.uses_ovn(cloud):
+            for name in (_PERIODIC, _MAINTENANCE):
+                yield Worker(unit=name, command=f"/usr/bin/{name} {_ARGUMENTS}", listens=False)
+            return
         if _single_process(cloud):
             yield single_process_worker("neutron-workers", "neutron_workers.py", _ARGUMENTS)
             return
@@ -153,20 +177,25 @@ class Neutron(OpenStack):
         yield Worker(unit=_PERIODIC, command=f"/usr/bin/{_PERIODIC} {_ARGUMENTS}", listens=False)
 
     def units(self, cloud: Cloud) -> tuple[str, ...]:
-        return self.log_units[:-1] if _single_process(cloud) else self.log_units
+        return (self.log_units[0], *(f"{worker.unit}.service" for worker in self.workers(cloud)))
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield from ml2.resources() if backend.uses_ovn(cloud) else ()
         yield from super().resources(cloud, host, vault)
         yield from single_process_removal(cloud, "neutron_workers.py")
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
+        if backend.uses_ovn(cloud):
+            repair = f"neutron-ovn-db-sync-util {_ARGUMENTS} --ovn-neutron_sync_mode=repair"
+            yield sync.step(cloud, self.name, "standardattributes", repair)
         yield provider_networks.step(cloud, vault)
         yield _delete_removed_agents(cloud, vault)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         """An L3 agent hosts routers whatever the cloud file says, and the firewall would block its tunnels."""
-        down = cloud.timers.agent_down
+        yield from ml2.backend_obstacles(cloud)
+        down, tunnels = cloud.timers.agent_down, backend.encapsulation(cloud)
         agents = removed_hosts.running(
             cloud, "neutron.agents", "heartbeat_timestamp", down, "neutron-l3-agent", "neutron-l3"
         )
@@ -180,19 +209,20 @@ class Neutron(OpenStack):
             "only a role, see docs/operations.md",
         )
         yield from provider_networks.obstacles(cloud)
-        limit = cloud.network("tunnel").mtu - _VXLAN_OVERHEAD
+        limit = cloud.network("tunnel").mtu - tunnels.overhead
         yield from database.obstacles(
             cloud,
             "SELECT CONCAT(COUNT(*), ' networks have an MTU of up to ', MAX(n.mtu), ', but the tunnels would carry"
             f" only {limit}') FROM neutron.networks n JOIN neutron.networksegments s"
-            f" WHERE s.network_id = n.id AND s.network_type = 'vxlan' AND n.mtu > {limit} HAVING COUNT(*) > 0",
+            f" WHERE s.network_id = n.id AND s.network_type = '{tunnels.network_type}' AND n.mtu > {limit}"
+            " HAVING COUNT(*) > 0",
             f"restore the mtu of the tunnel network; or first run openstack network set --mtu {limit} NETWORK for "
             "each, and renew the DHCP leases of its guests",
         )
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         options = NeutronOptions.model_validate(cloud.services[self.name].options)
-        vlans = physical.has_tenant_vlans(cloud)
+        with_ovn, tunnels = backend.uses_ovn(cloud), backend.encapsulation(cloud).network_type
         rpc_workers, report_workers = _rpc_workers(cloud)
         return {
             _CONF: {
@@ -200,23 +230,23 @@ class Neutron(OpenStack):
                     "use_stderr": True,
                     "host": host.name,
                     "core_plugin": "ml2",
-                    "service_plugins": ["router", "segments", "qos", "trunk", "port_forwarding"],
-                    # The L3 agents run in legacy mode, and would never host a distributed router.
+                    "service_plugins": [
+                        "ovn-router" if with_ovn else "router",
+                        "segments",
+                        "qos",
+                        "trunk",
+                        "port_forwarding",
+                    ],
+                    # The L3 agents run in legacy mode, and would never host a distributed router. OVN has no modes.
                     "enable_dvr": False,
                     "dns_domain": f"{options.dns_domain}.",
                     "transport_url": oslo.transport_url(cloud, vault, self.name),
                     "auth_strategy": "keystone",
                     "rpc_workers": rpc_workers,
                     "rpc_state_report_workers": report_workers,
-                    "dhcp_agents_per_network": options.dhcp_agents_per_network,
-                    "l3_ha": True,
-                    # VRRP stays on the tunnels, which the uplink monitor assumes, and takes no VLAN from the projects.
-                    **({"l3_ha_network_type": "vxlan"} if vlans else {}),
-                    "max_l3_agents_per_router": options.max_l3_agents_per_router,
-                    # HA routers already have standbys. With this option, Neutron 26.0 unschedules a router from a dead
-                    # agent, fails to reschedule it and retries forever: a VRRP failover of 3 s becomes a minute's
-                    # outage.
-                    "allow_automatic_l3agent_failover": False,
+                    # Under OVN it is the size of this host's part of the hash ring.
+                    **({"api_workers": options.processes or sizes(cloud).workers} if with_ovn else {}),
+                    **({} if with_ovn else _agent_scheduling(cloud, options)),
                     "global_physnet_mtu": physical.largest_mtu(cloud),
                     "rpc_response_timeout": cloud.timers.rpc_response,
                     "agent_down_time": cloud.timers.agent_down,
@@ -234,24 +264,38 @@ class Neutron(OpenStack):
             },
             _ML2: {
                 "ml2": {
-                    "type_drivers": ["flat", "vlan", "vxlan"],
-                    "tenant_network_types": ["vlan", "vxlan"] if vlans else "vxlan",
-                    "mechanism_drivers": ["openvswitch", "l2population"],
+                    "type_drivers": ["flat", "vlan", tunnels],
+                    "tenant_network_types": ["vlan", tunnels] if physical.has_tenant_vlans(cloud) else tunnels,
+                    "mechanism_drivers": "ovn" if with_ovn else ["openvswitch", "l2population"],
                     "extension_drivers": ["port_security", "qos", "dns"],
                     "path_mtu": cloud.network("tunnel").mtu,
                     "physical_network_mtus": [f"{each.name}:{each.mtu}" for each in cloud.physical_networks.values()],
                 },
                 "ml2_type_flat": {"flat_networks": "*"},
                 "ml2_type_vlan": {"network_vlan_ranges": list(physical.vlan_ranges(cloud))},
-                # Each process reads all VNIs at start: a range four times as large costs 20 MB more per process.
-                "ml2_type_vxlan": {"vni_ranges": "1:16384"},
-                "securitygroup": {"firewall_driver": "openvswitch"},
+                **(ml2.sections(cloud, options.resolvers) if with_ovn else _AGENT_ML2),
             },
         }
 
 
+def _agent_scheduling(cloud: Cloud, options: NeutronOptions) -> oslo.Options:
+    return {
+        "dhcp_agents_per_network": options.dhcp_agents_per_network,
+        "l3_ha": True,
+        # VRRP stays on the tunnels, which the uplink monitor assumes, and takes no VLAN from the projects.
+        **({"l3_ha_network_type": "vxlan"} if physical.has_tenant_vlans(cloud) else {}),
+        "max_l3_agents_per_router": options.max_l3_agents_per_router,
+        # HA routers already have standbys. With this option, Neutron 26.0 unschedules a router from a dead
+        # agent, fails to reschedule it and retries forever: a VRRP failover of 3 s becomes a minute's
+        # outage.
+        "allow_automatic_l3agent_failover": False,
+    }
+
+
 def _rpc_workers(cloud: Cloud) -> tuple[int, int]:
     """Processes for RPC, and for state reports."""
+    if backend.uses_ovn(cloud):
+        return 0, 0
     options, default = NeutronOptions.model_validate(cloud.services[Neutron.name].options), sizes(cloud)
     reports = options.rpc_state_report_workers
     return options.rpc_workers or default.workers, default.state_report_workers if reports is None else reports

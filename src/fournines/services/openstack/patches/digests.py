@@ -15,7 +15,7 @@ from fournines.programs import on_host
 from fournines.services import Remark, Said
 
 _MODULES = "/usr/lib/python3/dist-packages"
-_REPORTERS = ("keystone", "neutron-openvswitch", "ceph-mgr")
+_REPORTERS = ("keystone", "neutron-openvswitch", "ovn-controller", "ceph-mgr")
 """On each host, the first of these services that runs there reports the digests of all patches."""
 
 
@@ -45,7 +45,7 @@ class Patch:
 PATCHES = (
     Patch(
         "keep_queues",
-        ("keystone", "neutron-openvswitch"),
+        ("keystone", "neutron-openvswitch", "ovn-metadata"),
         (
             Code(
                 "python3-oslo.messaging",
@@ -172,6 +172,21 @@ PATCHES = (
         "ceph_mgr_bcrypt",
         ("ceph-mgr",),
         (Code("ceph-mgr", "/usr/share/ceph/mgr/mgr_util.py", {"password_hash": "a9beafcd45db"}),),
+    ),
+    Patch(
+        "neutron_ovn_api",
+        ("ovn-db",),
+        (
+            Code(
+                "python3-neutron",
+                "neutron/common/ovn/constants.py",
+                {
+                    "HASH_RING_TOUCH_INTERVAL": "69f4f488a43e",
+                    "HASH_RING_NODES_TIMEOUT": "629bfad95c1d",
+                    "HASH_RING_CACHE_TIMEOUT": "e94aecd0ed35",
+                },
+            ),
+        ),
     ),
 )
 

@@ -9,7 +9,7 @@ import pytest
 
 from fournines.model import Cloud
 from fournines.services.openstack.neutron.l3_uplink import L3Uplink
-from fournines.services.openstack.neutron.onhost import l3_gateway, l3_uplink
+from fournines.services.openstack.neutron.onhost import l3_gateway, l3_uplink, uplinks
 from fournines.services.openstack.neutron.onhost.l3_uplink import Uplink
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import (
     DEAD,
@@ -84,14 +84,14 @@ class Host:
             "has_link": self.links.get,
             "keepalived": {"a": 17}.get,
             "resign": self.resign,
-            "_query": self.query,
+            "query": self.query,
             "_set_links": self.set_links,
             "_reconnect": self.isolated.remove,
             "CONFIGURATIONS": folder,
             "ISOLATED": folder / "isolated",
         }
         for name, double in doubles.items():
-            monkeypatch.setattr(l3_uplink, name, double)
+            monkeypatch.setattr(uplinks if hasattr(uplinks, name) else l3_uplink, name, double)
         monkeypatch.setattr(l3_uplink.time, "monotonic", lambda: self.now)
         config = {"external": ["br-external", "203.0.113.11"], "tunnel": ["br-underlay", "10.20.1.11"]}
         self.config = {**config, "gateway": None, "others": ["10.20.0.12"], "port": 9203}
@@ -117,7 +117,7 @@ class Host:
         end = self.now + seconds
         while self.now < end:
             self.uplink.poll()
-            self.now += l3_uplink.POLL_S
+            self.now += uplinks.POLL_S
 
 
 @pytest.fixture
@@ -220,7 +220,7 @@ def test_no_failover_if_all_hosts_lose_a_network(link: str, host: Host, monkeypa
     def query(address: str, port: int) -> dict[str, Any]:
         return {**late.status(), "ready": ["a"]}
 
-    monkeypatch.setattr(l3_uplink, "_query", query)
+    monkeypatch.setattr(uplinks, "query", query)
     for up in (False, True):
         host.links[link] = up
         for tick in range(100):
@@ -248,7 +248,7 @@ def test_the_gateway_probe_survives_a_failed_fork(monkeypatch: pytest.MonkeyPatc
 
     monkeypatch.setattr(l3_uplink.subprocess, "run", run)
     monkeypatch.setattr(l3_uplink.time, "sleep", calls.append)
-    monkeypatch.setattr(l3_uplink.threading.Thread, "start", l3_uplink.threading.Thread.run)
+    monkeypatch.setattr(uplinks.threading.Thread, "start", uplinks.threading.Thread.run)
     with pytest.raises(SystemExit):
         l3_gateway.Gateway("br-external", "203.0.113.1")
 

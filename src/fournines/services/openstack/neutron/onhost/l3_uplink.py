@@ -6,25 +6,20 @@ and applies the rules of `l3_uplink_rule.py`. It also spreads new routers, if as
 """
 
 import contextlib
-import http.client
-import http.server
 import json
 import re
 import subprocess
 import sys
-import threading
 import time
 from pathlib import Path
 from typing import Any
 
-from fournines.services.onhost.host_links import has_link, interfaces
-from fournines.services.openstack.neutron.onhost.l3_gateway import Gateway, UnnumberedGateway, remove_ports
+from fournines.services.openstack.neutron.onhost import uplinks
 from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, keepalived, resign
 from fournines.services.openstack.neutron.onhost.l3_spread_rule import Spreader
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import (
     DEAD,
     HEALTHY,
-    LINK_ONLY,
     Debounced,
     served_elsewhere,
     should_isolate,
@@ -34,51 +29,13 @@ from fournines.services.openstack.neutron.onhost.l3_uplink_rule import (
 CONFIG = Path("/etc/fournines/l3-uplink.json")
 ISOLATED = Path("/run/fournines-routers-closed")
 """Exists while routers of this host are isolated from the external network, and lists their IDs."""
-POLL_S = 0.5
-"""Seconds between polls of the links."""
-
-
-class Links:
-    """This host's interfaces on one network."""
-
-    def __init__(self, bridge: str, address: str) -> None:
-        self._where = bridge, address
-        self._interfaces: list[str] = []
-
-    def up(self) -> bool:
-        if not any(map(has_link, self._interfaces)):
-            # The bridge may have been recreated with other ports.
-            self._interfaces = interfaces(*self._where)
-        return any(map(has_link, self._interfaces))
-
-
-class Network:
-    """This host's uplink to one network."""
-
-    def __init__(self, links: Links, gateway: "Gateway | None") -> None:
-        self._links, self.gateway, self.state = links, gateway, Debounced(HEALTHY)
-
-    def poll(self, now: float) -> None:
-        silent = self.gateway and self.gateway.unreachable()
-        self.state.update(DEAD if not self._links.up() else LINK_ONLY if silent else HEALTHY, now)
-
-
-def _networks(config: "dict[str, Any]") -> "dict[str, Network]":
-    found: dict[str, Network] = {}
-    if "external" in config:
-        gateway = Gateway(config["external"][0], config["gateway"]) if config["gateway"] else None
-        found["external"] = Network(Links(*config["external"]), gateway)
-    for name, each in config.get("unnumbered", {}).items():
-        gateway = UnnumberedGateway(each["bridge"], each["gateway"], each["vlan"]) if each["gateway"] else None
-        found[name] = Network(Links(each["bridge"], ""), gateway)
-    return found
 
 
 class Uplink:
     """The state of this host's links, and the reactions to it."""
 
     def __init__(self, config: "dict[str, Any]") -> None:
-        self.networks, self._tunnels = _networks(config), Links(*config["tunnel"])
+        self.networks, self._tunnels = uplinks.networks(config), uplinks.Links(*config["tunnel"])
         self._others = [(address, config["port"]) for address in config["others"]]
         self._tunneled = Debounced(DEAD if ISOLATED.exists() else HEALTHY)
         self._spreader = Spreader(list(_routers())) if config.get("spread") else None
@@ -157,7 +114,7 @@ class Uplink:
 
     def _query_peers(self) -> "list[dict[str, Any]]":
         """The status of each peer that responds."""
-        return [status for other in self._others if (status := _query(*other))]
+        return [status for other in self._others if (status := uplinks.query(*other))]
 
 
 def _ip(router: str, *words: str) -> "list[dict[str, Any]]":
@@ -202,45 +159,10 @@ def _routers() -> "dict[str, str]":
     return found
 
 
-def _query(address: str, port: int) -> "dict[str, Any] | None":
-    """A peer's `Uplink.status`, or None if it does not respond."""
-    connection = http.client.HTTPConnection(address, port, timeout=1)
-    try:
-        connection.request("GET", "/")
-        return json.loads(connection.getresponse().read())
-    except (OSError, http.client.HTTPException, ValueError):
-        return None
-    finally:
-        connection.close()
-
-
-def _serve(uplink: Uplink, address: str, port: int) -> None:
-    class Handler(http.server.BaseHTTPRequestHandler):
-        timeout = 5
-
-        def do_GET(self) -> None:
-            body = json.dumps(uplink.status()).encode()
-            self.send_response(200)
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        def log_message(self, format: str, *args: object) -> None:
-            """Suppresses the access log."""
-
-    server = http.server.ThreadingHTTPServer((address, port), Handler)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-
-
 def main() -> None:
     config = json.loads(CONFIG.read_text())
     uplink = Uplink(config)
-    gateways = (each.gateway for each in uplink.networks.values())
-    remove_ports(keep=[each.port for each in gateways if isinstance(each, UnnumberedGateway)])
-    _serve(uplink, config["address"], config["port"])
-    while True:
-        uplink.poll()
-        time.sleep(POLL_S)
+    uplinks.run(config, uplink.networks, uplink.status, uplink.poll)
 
 
 if __name__ == "__main__":

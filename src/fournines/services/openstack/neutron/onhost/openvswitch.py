@@ -24,7 +24,7 @@ from typing import Any
 
 from fournines.services.onhost.host_links import OWN_PORTS, VXLAN_VETH
 from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, resign
-from fournines.services.openstack.neutron.onhost.openvswitch_beside import attach_beside, detach_beside
+from fournines.services.openstack.neutron.onhost.openvswitch_beside import VXLAN_PORT, attach_beside, detach_beside
 from fournines.services.openstack.neutron.onhost.openvswitch_commands import (
     add_bridge,
     await_interface_with,
@@ -58,7 +58,9 @@ def datapath(wanted: "dict[str, Any]") -> None:
     vsctl("init", wait=False)
     # TSO passes guests' TCP segments whole. Without it, nothing fills in their offloaded checksums.
     tso = f"other_config:userspace-tso-enable={str(not kernel).lower()}"
-    vsctl("set", "Open_vSwitch", ".", tso, f"external_ids:system-id={wanted['host']}", wait=False)
+    vsctl(
+        "set", "Open_vSwitch", ".", tso, f"external_ids:system-id={wanted.get('chassis', wanted['host'])}", wait=False
+    )
     # With netdev, internal ports vanish with ovs-vswitchd, along with what agents configured on them. veths survive.
     text = f"[DEFAULT]\novs_use_veth = {str(not kernel).lower()}\n\n[ovs]\ndatapath_type = {datapath_type(kernel)}\n"
     os.makedirs(os.path.dirname(DETECTED_CONF), exist_ok=True)
@@ -110,7 +112,9 @@ def ensure_bridge(name: str, address: str, prefix: int, kind: str) -> None:
     move_addresses(link, name, f"{address}/{prefix}")
 
 
-def ensure_tunnel_bridge(address: str, prefix: int, shared: bool, gateway: "str | None") -> None:
+def ensure_tunnel_bridge(
+    address: str, prefix: int, shared: bool, gateway: "str | None", udp_port: int = VXLAN_PORT
+) -> None:
     """For the userspace datapath. `shared`: the address serves other traffic too."""
     if shared and (port := interface_in(TUNNEL_BRIDGE)):
         # The cloud had a tunnel network.
@@ -123,7 +127,7 @@ def ensure_tunnel_bridge(address: str, prefix: int, shared: bool, gateway: "str 
     if not interface_in(TUNNEL_BRIDGE):
         interface = await_interface_with(address, besides=TUNNEL_BRIDGE)
         if shared or sum(each["family"] == "inet" for each in global_addresses(links()[interface])) > 1:
-            attach_beside(TUNNEL_BRIDGE, interface, address, prefix, gateway)
+            attach_beside(TUNNEL_BRIDGE, interface, address, prefix, gateway, udp_port)
             return
     ensure_bridge(TUNNEL_BRIDGE, address, prefix, "netdev")
 
@@ -136,7 +140,11 @@ def bridges(wanted: "dict[str, Any]") -> None:
             ensure_bridge(name, bridge["address"], bridge["prefix"], kind)
         elif kind == "netdev":
             ensure_tunnel_bridge(
-                bridge["address"], bridge["prefix"], bridge.get("shared", False), bridge.get("gateway")
+                bridge["address"],
+                bridge["prefix"],
+                bridge.get("shared", False),
+                bridge.get("gateway"),
+                wanted.get("port", VXLAN_PORT),
             )
     attach_devices(wanted["host"], devices, kind)
     if kind == "netdev":

@@ -1,7 +1,7 @@
-"""VXLAN for the userspace datapath, over an interface that must not depend on ovs-vswitchd.
+"""Tunnels for the userspace datapath, over an interface that must not depend on ovs-vswitchd.
 
 Userspace tunnels need their address on a bridge. So the bridge gets a copy of the interface's MAC and IP address, and
-stays down: the kernel never uses it. tc filters on the interface pass VXLAN packets, and a copy of ARP, through a veth
+stays down: the kernel never uses it. tc filters on the interface pass tunnel packets, and a copy of ARP, through a veth
 to the bridge; what the bridge sends leaves through the interface. No other traffic enters Open vSwitch.
 
     interface --- tc --- nines-vxlan-tc === nines-vxlan --- bridge
@@ -20,7 +20,9 @@ _VXLAN_FILTER, _ARP_FILTER = "4789", "4790"
 _ANY = ("match", "u32", "0", "0")
 
 
-def attach_beside(bridge: str, interface: str, address: str, prefix: int, gateway: "str | None") -> None:
+def attach_beside(
+    bridge: str, interface: str, address: str, prefix: int, gateway: "str | None", port: int = VXLAN_PORT
+) -> None:
     link = links()[interface]
     if VXLAN_VETH not in links():
         run("ip", "link", "add", VXLAN_VETH, "type", "veth", "peer", "name", _PEER)
@@ -38,7 +40,7 @@ def attach_beside(bridge: str, interface: str, address: str, prefix: int, gatewa
     run("ip", "route", "del", "local", address, "dev", bridge, "table", "local", check=False)
     _filter(_PEER, _VXLAN_FILTER, "all", _ANY, "redirect", interface)
     _filter(interface, _ARP_FILTER, "arp", _ANY, "mirror", _PEER)
-    vxlan = f"match ip dst {address}/32 match ip protocol 17 0xff match ip dport {VXLAN_PORT} 0xffff"
+    vxlan = f"match ip dst {address}/32 match ip protocol 17 0xff match ip dport {port} 0xffff"
     # Only a first fragment has a port.
     _filter(
         interface, _VXLAN_FILTER, "ip", (*vxlan.split(), "match", "u16", "0", "0x1fff", "at", "6"), "redirect", _PEER

@@ -1,0 +1,127 @@
+"""Octavia with the OVN provider: layer-4 load balancers that are flows in the hosts' switches.
+
+The API writes to OVN's northbound database itself, and reports status through the driver agent on its own host. There
+are no amphorae, and so no worker, health manager or broker.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+
+from pydantic import PositiveInt
+
+from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.offers import Complaint
+from fournines.model.resources import Resource
+from fournines.model.steps import Step
+from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.services import Options, Upgrade
+from fournines.services.openstack.common import database, oslo
+from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, Worker
+from fournines.services.openstack.common.database import RETENTION_DAYS, Database
+from fournines.services.openstack.common.oslo import LIBRARIES, Sections
+from fournines.services.openstack.neutron.backend import uses_ovn
+from fournines.services.ovn import common as ovn
+from fournines.services.ovn import sync
+from fournines.services.sizing import sizes
+from fournines.state import Vault
+
+_CONF = "/etc/octavia/octavia.conf"
+_AGENT = "octavia-driver-agent"
+_PURGE = (
+    "from octavia.common import service; service.prepare_service();"
+    " from octavia.controller.housekeeping.house_keeping import DatabaseCleanup;"
+    " DatabaseCleanup().cleanup_load_balancers()"
+)
+"""The only task of octavia-housekeeping that does not concern amphorae."""
+
+
+class OctaviaOptions(Options):
+    processes: PositiveInt | None = None
+    """API processes. Default: 1 or 2, by the controllers' cores and memory; 1 in a lab."""
+    threads: PositiveInt = 8
+    """Threads of each API process."""
+    project_load_balancers: PositiveInt = 20
+    """Default quota of a project."""
+
+
+class Octavia(OpenStack):
+    name = user = "octavia"
+    by_default = False
+    strategies = (ACTIVE_ACTIVE,)
+    # Optional only so that `complaints` can say what to do.
+    needs = (*NEEDS, Needs("neutron", changes=True), *(replace(each, optional=True) for each in ovn.NEEDS))
+    endpoints = (Endpoint("octavia", 9876, "", "load-balancer"),)
+    oslo = ("octavia", "octavia.api.drivers.ovn", "oslo.db", "oslo.messaging", *LIBRARIES)
+    packages = ("octavia-api", _AGENT, "python3-ovn-octavia-provider")
+    options = OctaviaOptions
+    database = Database(
+        service="octavia",
+        schemas=("octavia",),
+        package="octavia-common",
+        conf=_CONF,
+        migrate="octavia-db-manage upgrade head",
+        purge=f'python3 -c "{_PURGE}"',
+        after_restore=sync.after_restore("octavia"),
+    )
+    upgrade = Upgrade(packages=("octavia-", "python3-ovn-octavia-provider"), check="octavia-status upgrade check")
+    log_units = ("octavia-api.service", f"{_AGENT}.service", "octavia-purge.service")
+    jobs = ("octavia-purge.service",)
+
+    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+        yield from super().complaints(cloud)
+        if not uses_ovn(cloud):
+            yield Complaint(
+                ("services", self.name),
+                "services.octavia: its only provider is OVN; set services.neutron.backend to ovn, or remove it",
+            )
+
+    def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
+        # Octavia registers keystoneauth's options in both sections, but lists each of them only in one.
+        return (("neutron", "service_auth"), ("service_auth", "neutron"))
+
+    def apis(self, cloud: Cloud) -> Iterable[Api]:
+        options = self._options(cloud)
+        yield Api(
+            unit="octavia-api",
+            endpoint=self.name,
+            application="/usr/bin/octavia-wsgi",
+            processes=options.processes or min(2, sizes(cloud).workers),
+            threads=options.threads,
+            warm_up="GET /v2/lbaas/providers",
+        )
+
+    def workers(self, cloud: Cloud) -> Iterable[Worker]:
+        yield Worker(unit=_AGENT, command=f"/usr/bin/{_AGENT} --config-file={_CONF}", notifies=False, listens=False)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield ovn.client_user(self.user)
+        yield from super().resources(cloud, host, vault)
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        yield from super().steps(cloud, vault)
+        yield sync.step(cloud, self.name, "load_balancer", f"octavia-ovn-db-sync-util --config-file={_CONF}")
+
+    def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
+        client = oslo.client(cloud, vault, self.name)
+        return {
+            _CONF: {
+                "DEFAULT": {"use_stderr": True, "host": host.name},
+                "api_settings": {"enabled_provider_drivers": "ovn:OVN", "default_provider_driver": "ovn"},
+                "driver_agent": {"enabled_provider_agents": "ovn", "provider_agent_shutdown_timeout": 5},
+                "controller_worker": {"event_notifications": False},
+                "house_keeping": {"load_balancer_expiry_age": RETENTION_DAYS * 86_400},
+                "quotas": {"default_load_balancer_quota": self._options(cloud).project_load_balancers},
+                "ovn": ovn.api_options(cloud),
+                "database": database.oslo_options(cloud, vault, self.name),
+                "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
+                "service_auth": {**client, "valid_interfaces": "internal"},
+                # The provider ignores `valid_interfaces` here.
+                "neutron": {**client, "endpoint_override": cloud.url("neutron")},
+                "oslo_middleware": {"enable_proxy_headers_parsing": True},
+            }
+        }
+
+    def _options(self, cloud: Cloud) -> OctaviaOptions:
+        return OctaviaOptions.model_validate(cloud.services[self.name].options)
