@@ -57,3 +57,5 @@ services:
     backend: ovn
     resolvers: [10.85.3.1]  # a placeholder: a lab has no resolver
   octavia: {}
+  designate: {}
+  bind: {network: external}  # Designate's name servers, on the controllers

@@ -25,7 +25,10 @@ from pathlib import Path
 from typing import Any
 
 LIBRARIES = Path("/usr/lib/python3/dist-packages")
-PROJECTS = ("barbican", "cinder", "glance", "heat", "keystone", "masakari", "neutron", "nova", "placement")
+PROJECTS = (
+    *("aodh", "barbican", "cinder", "designate", "glance", "heat", "keystone", "masakari", "neutron", "nova"),
+    *("octavia", "placement"),
+)
 SETTINGS = (
     *("django/conf/global_settings.py", "horizon/defaults.py", "openstack_auth/defaults.py"),
     *("openstack_dashboard/defaults.py", "openstack_dashboard/settings.py"),

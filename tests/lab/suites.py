@@ -103,6 +103,10 @@ SUITES = {
         "DRBD's failover and split-brain in two QEMU guests",
         ("drbd",),
     ),
+    "ovn": (
+        "OVN, load balancers and DNS",
+        ("dns", "ovn"),
+    ),
     "upgrade": (
         "a lab built by the release, upgraded by apply",
         ("upgrade",),

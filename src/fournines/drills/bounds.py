@@ -12,6 +12,7 @@ failover times of a request's dependencies combine by **max**, not by sum:
                                                 (`forecast.affecting` selects the probes)
     any database member      evs_suspect + evs_install, for writes: commits wait for the dead member's certification
     an active/backup service disk_failover      fenced, disk mounted, daemons started; for all API probes
+    a cell's controller      database_hung      for Nova, whose lists ask every cell; bus_failover for create and attach
     any API server           none               HAProxy redispatches the request when the connection fails
     an active router         router_failover    three missed VRRP advertisements, plus the skew time
     an OVN gateway           gateway_failover   three missed BFD packets; not for distributed floating IPs
@@ -63,6 +64,7 @@ Part = Literal[
     "balancer",
     "broker",
     "hung",
+    "cell",
 ]
 """A function of the cloud that a fault takes down.
 
@@ -76,6 +78,7 @@ gateway, ovsdb   the same under OVN; the leader of an OVN database
 guests           a host with guests that other hosts can take over
 qemu, switch     only the guests' processes; the virtual switch of a host with guests
 dhcp             the only DHCP agent of networks that can be rescheduled
+cell             a controller of a further Nova cell, or one of its daemons
 broker           a RabbitMQ broker
 hung             qualifier: the component keeps its connections open but stops responding
 """
@@ -90,11 +93,17 @@ def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float
     waits = [_of_column(timers, lost, column, commits=probe.commits) for column in probe.columns]
     if "ovsdb" in lost and not probe.guest_path and (probe.service in ("neutron", "octavia") or probe.lasting):
         waits.append(timers.ovn_failover())
+    if "cell" in lost:
+        calls = bool({"create", "attach"} & {*probe.columns})
+        database = max(timers.database_failover(), timers.database_hung()) + timers.connect
+        waits += [database * (calls or probe.service == "nova"), timers.bus_failover() * calls]
     return max(waits) + request_s if any(waits) else 0.0
 
 
 def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commits: bool) -> float:
     """`bound` for one column, without the request latency. `commits`: the request needs a database commit."""
+    if column == "dns":
+        return 0.0
     if column == "volume-io":
         if "osds" in lost:
             return timers.block_failover()
@@ -145,7 +154,7 @@ def _of_guests(timers: Timers, lost: Collection[Part], column: Column) -> float:
 
 def floor(timers: Timers, lost: Collection[Part], probe: Probe) -> float:
     """Seconds before which the probe cannot succeed again. 0 when it need not fail at all."""
-    if "fip" in probe.columns:
+    if probe.column == "dns" or "fip" in probe.columns:
         return 0.0
     if probe.column == "volume-io":
         early = timers.osd_heartbeat_grace - timers.osd_heartbeat_interval

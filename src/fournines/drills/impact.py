@@ -7,6 +7,7 @@ from collections.abc import Collection
 from fournines.design.predict.public_path import crosses_switch
 from fournines.drills.bounds import Part
 from fournines.drills.faults import Fault
+from fournines.model import cells
 from fournines.model.budgets import ROLES
 from fournines.model.cloud import Cloud
 from fournines.model.columns import Letter
@@ -55,6 +56,8 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
         parts.add("writer")
     if set(hosts) & {*members(cloud, GALERA)} and not cloud.services[GALERA].strategy.disk:
         parts.add("member")
+    if any(host.name in hosts for host in cloud.having("cell")):
+        parts.add("cell")
     moving = {
         unit
         for name in cloud.services
@@ -95,6 +98,8 @@ def lost_parts(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud)
         return frozenset[Part]({"writer"})
     if fault.ends_guests:
         return frozenset[Part]({"qemu"})
+    if cells.cell_of(fault.stops):
+        return frozenset[Part]({"cell"})
     if fault.stops:
         return _STOPPED.get(fault.stops, _nothing)(fault, hosts, views, cloud)
     return frozenset()

@@ -9,8 +9,9 @@ A target is one of
     storage                   the first host in the cloud file with that role, even if the role elects a leader
     rabbitmq, nova-conductor  the first host of that service or daemon
     r1, a                     the first host in that rack; the first that has only that power feed
+    cell2, mariadb.cell2      the first controller of that cell; the same, for a fault of that daemon
 
-The last three take a count: `storage:2`, `rabbitmq:minority`, `control:majority`, `r1:all`. `galera:primary` is a
+The last four take a count: `storage:2`, `rabbitmq:minority`, `control:majority`, `r1:all`. `galera:primary` is a
 service's active member, and `keystone:c2` its member on that host. A pair of faults joins its targets: `vip+s1`.
 """
 
@@ -25,6 +26,7 @@ from typing import get_args
 from fournines.drills.faults import AND, Means
 from fournines.errors import DrillError
 from fournines.hosts import Fleet
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Role
 from fournines.ops.facts import (
     AGENT,
@@ -91,7 +93,7 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
     subject, _, count = target.partition(":")
     members = _members(cloud)
     if count == "primary" and subject in members:
-        word = daemons()[subject][0].primary
+        word = daemons(*cloud.cells)[subject][0].primary
         if word not in LEADERS:
             raise DrillError(
                 f"invalid target {target}: {subject} has no primary",
@@ -142,20 +144,20 @@ def _leader(word: str, views: Views, cloud: Cloud) -> str:
 
 
 def _places(cloud: Cloud) -> Mapping[str, tuple[str, ...]]:
-    """Role, rack or feed -> its hosts."""
+    """Role, rack or feed -> its hosts; cell -> its controllers."""
     found = {role: tuple(host.name for host in cloud.having(role)) for role in get_args(Role)}
     for host in cloud.hosts:
         for place in (host.rack, *(host.feeds if len(host.feeds) == 1 else ())):
             if place and place not in get_args(Role):
                 found[place] = (*found.get(place, ()), host.name)
-    return found
+    return {cell: tuple(host.name for host in cells.controllers(cloud, cell)) for cell in cloud.cells} | found
 
 
 def _members(cloud: Cloud) -> Mapping[str, tuple[str, ...]]:
     """Service or daemon -> its hosts."""
     return {
         name: tuple(host.name for host in cloud.services[service.name].hosts)
-        for name, (service, _) in daemons().items()
+        for name, (service, _) in daemons(*cloud.cells).items()
         if service.name in cloud.services
     }
 

@@ -249,6 +249,11 @@ class Timers(BaseModel):
         promoted and mounted and the journal is replayed."""
         return self.fenced_failover() + self.disk_takeover
 
+    def producer_failover(self) -> float:
+        """Until DNS changes are published again: an etcd election, which renews all leases, the active producer's lease
+        of 21 s, a standby's next attempt 3 s later, and an assumed 15 s for its start."""
+        return 2 * self.etcd_election + 21 + 3 + 15
+
     def bus_failover(self) -> float:
         """Upper bound for queues to get new leaders after a broker goes silent. Erlang declares a peer down after 0.75
         to 1.25 tick times; the election is negligible beside that."""

@@ -15,6 +15,7 @@ from fournines.clients.probes import GUEST, Api, Probe, ProbeError, Session, cat
 from fournines.errors import DrillError
 from fournines.model.cloud import Cloud
 from fournines.model.names import PROBE_PREFIX
+from fournines.services.bind import service as bind
 from fournines.services.openstack.neutron.backend import counterpart
 from fournines.state import Vault
 
@@ -69,6 +70,7 @@ def admin_of(cloud: Cloud, vault: Vault) -> Api:
         password=vault.password("admin"),
         project="admin",
         region=cloud.region,
+        name_servers=tuple(bind.addresses(cloud).values()),
     )
 
 

@@ -9,7 +9,7 @@ import errno
 import json
 import math
 import ssl
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import TracebackType
@@ -57,6 +57,8 @@ class Api:
     """The id of the demo guest, if there is one."""
     guest_fixed: str = ""
     """The demo guest's fixed IP."""
+    name_servers: Sequence[str] = ()
+    """The addresses of Designate's name servers."""
     names: str = PROBE_PREFIX
     """The name prefix of the guests, floating IPs and volumes that probes create."""
 

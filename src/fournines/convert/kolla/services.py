@@ -32,7 +32,11 @@ def convert(draft: Draft, variables: Variables) -> None:
             draft.section("services", service)[key] = value
 
     for name, service in catalogue().items():
-        if not service.by_default and variables.flag(f"enable_{name}"):
+        if service.by_default or not variables.flag(f"enable_{name}"):
+            continue
+        if name == "octavia" and variables.get("neutron_plugin_agent") != "ovn":
+            draft.dropped.append("enable_octavia: nines deploys only its OVN provider, not amphorae")
+        else:
             draft.section("services", name)
     put("keystone", "token_expiration_seconds", variables.get("fernet_token_expiry"))
     put("neutron", "resolvers", re.findall(r"[^,\s]+", variables.get("neutron_dnsmasq_dns_servers") or ""))

@@ -53,6 +53,8 @@ VISIBLE: tuple[Visible, ...] = (
     Visible("dhcp", "DHCP", "dhcp", (Needs("neutron-dhcp"),)),
     Visible("image-download", "image downloads", "image", (Needs("glance"), Needs("ceph-osd", "all-but-one"))),
     Visible("s3", "S3 storage", "s3", (Needs("radosgw"),)),
+    Visible("dns", "DNS queries", "dns", (Needs("bind"),)),
+    Visible("dns-change", "DNS changes", "create", (Needs("designate"),), changes=True),
     Visible("dashboard", "the dashboard", "ui", (Needs("horizon"),)),
     Visible(
         "guest",
@@ -72,7 +74,11 @@ VISIBLE: tuple[Visible, ...] = (
 
 def offered(cloud: Cloud) -> tuple[Visible, ...]:
     """The user-visible services that this cloud offers."""
-    resolved = (replace(each, needs=tuple(_in(cloud, need) for need in each.needs)) for each in VISIBLE)
+    cells = (
+        Visible(f"guests-{cell}", f"guest operations in {cell}", "create", (*_API, Needs(f"nova-cell.{cell}")), True)
+        for cell in cloud.cells
+    )
+    resolved = (replace(each, needs=tuple(_in(cloud, need) for need in each.needs)) for each in (*VISIBLE, *cells))
     return tuple(
         each for each in resolved if all(need.optional or need.target in cloud.services for need in each.needs)
     )

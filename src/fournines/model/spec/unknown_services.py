@@ -9,8 +9,8 @@ from fournines.model.spec.problems import Mark, Problem, show
 
 OTHER_PROJECTS = frozenset(
     {
-        *("adjutant", "aodh", "blazar", "ceilometer", "cloudkitty", "cyborg", "designate", "freezer", "ironic"),
-        *("kuryr", "magnum", "manila", "mistral", "monasca", "murano", "octavia", "sahara", "senlin", "skyline"),
+        *("adjutant", "aodh", "blazar", "ceilometer", "cloudkitty", "cyborg", "freezer", "ironic"),
+        *("kuryr", "magnum", "manila", "mistral", "monasca", "murano", "sahara", "senlin", "skyline"),
         *("solum", "storlets", "swift", "tacker", "trove", "venus", "vitrage", "watcher", "zaqar", "zun"),
     }
 )
@@ -23,6 +23,7 @@ _PROVIDED_BY = {
     "keepalived": "pacemaker",
     "mariadb": "galera",
     "mysql": "galera",
+    "ovn": "neutron",
     "rgw": "radosgw",
     "swift": "radosgw",
 }

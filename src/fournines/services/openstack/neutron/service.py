@@ -25,6 +25,7 @@ from fournines.services.openstack.common.base import (
 )
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
+from fournines.services.openstack.designate import neutron as dns
 from fournines.services.openstack.neutron import backend, physical, provider_networks
 from fournines.services.openstack.neutron.agent import agents
 from fournines.services.openstack.neutron.pool import pool
@@ -87,7 +88,7 @@ class Neutron(OpenStack):
     `closed` (agent with `admin_state_up=false` -> its description)."""
 
     name = user = "neutron"
-    needs = (*NEEDS, BUS, Needs("nova", "any", soft=True))
+    needs = (*NEEDS, BUS, Needs("nova", "any", soft=True), dns.NEEDED)
     endpoints = (Endpoint("neutron", 9696, "", "network"),)
     oslo = (
         *("neutron", "neutron.agent", "neutron.base.agent", "neutron.db", "neutron.extensions", "neutron.ml2"),
@@ -116,6 +117,9 @@ class Neutron(OpenStack):
 
     def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
         return (*self.needs, *(ovn.NEEDS if options["backend"] == backend.OVN else ()))
+
+    def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
+        return dns.oslo_groups(cloud)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         yield from super().complaints(cloud)
@@ -224,7 +228,7 @@ class Neutron(OpenStack):
         options = NeutronOptions.model_validate(cloud.services[self.name].options)
         with_ovn, tunnels = backend.uses_ovn(cloud), backend.encapsulation(cloud).network_type
         rpc_workers, report_workers = _rpc_workers(cloud)
-        return {
+        files: dict[str, Sections] = {
             _CONF: {
                 "DEFAULT": {
                     "use_stderr": True,
@@ -276,6 +280,7 @@ class Neutron(OpenStack):
                 **(ml2.sections(cloud, options.resolvers) if with_ovn else _AGENT_ML2),
             },
         }
+        return files | {_CONF: dns.with_records(cloud, vault, files[_CONF])}
 
 
 def _agent_scheduling(cloud: Cloud, options: NeutronOptions) -> oslo.Options:

@@ -230,4 +230,4 @@ def _loaded(cloud: Cloud, host: Host) -> list[Patch]:
 
 
 def _runs(cloud: Cloud, host: Host, service: str) -> bool:
-    return service in cloud.services and any(each.name == host.name for each in cloud.services[service].hosts)
+    return service in cloud.services and cloud.host(host.name) in cloud.services[service].hosts
