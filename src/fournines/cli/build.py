@@ -78,26 +78,35 @@ def build(
     *,
     always_verify: bool,
     without: Collection[str] = (),
+    only: Collection[str] | None = None,
 ) -> Built:
-    """`without`: hosts to skip. The caller holds the lock. Raises HostError, WaitError, NinesError."""
+    """`without`: hosts to skip. `only`: the hosts to change; by default all.
+
+    The caller holds the lock. Raises HostError, WaitError, NinesError.
+    """
     from fournines.clients.verify.run import require_verified, verify
     from fournines.deploy import clouds_yaml, shared_state, skip_hosts
     from fournines.deploy import stages as deploy
     from fournines.deploy.apply import apply
     from fournines.deploy.inspect import inspect
+    from fournines.deploy.limit import limited
     from fournines.deploy.preflight import bmc_checks
     from fournines.ops.maintain import in_maintenance, lines
 
     skip_hosts.require_skippable(cloud, without)
+    unchanged = {*without, *(host.name for host in cloud.hosts if only and host.name not in only)}
     vault = state.vault()
     if warning := clouds_yaml.address_change_warning(cloud, state):
         observer(Event("note", "apply", warning))
     try:
         stages = deploy.stages(replace(cloud, away=frozenset(without)), vault)
-        prepare_hosts(cloud, deploy.packages_by_host(stages), state, observer, without)
+        prepare_hosts(cloud, deploy.packages_by_host(stages), state, observer, unchanged)
         stages = skip_hosts.stages_without(stages, without)
+        if only:
+            observer(Event("note", "apply", f"limited to {len(only)} of {len(cloud.hosts)} hosts"))
+            stages = limited(cloud, stages, fleet, only)
         publish = partial(shared_state.publish, cloud, state, fleet, without)
-        outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, without), publish)
+        outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, unchanged), publish)
     except HostError as error:
         if {*error.hosts} <= {host.name for host in cloud.hosts if skip_hosts.skippable(host)}:
             flags = "".join(f" --without {name}" for name in (*without, *error.hosts))

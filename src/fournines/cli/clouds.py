@@ -89,11 +89,15 @@ def _db_name(host: model.Host, disk: model.Disk) -> str | None:
 
 
 def connect(
-    given: str | None, wipe: Collection[str] | None = None, *, gather: bool = False
+    given: str | None,
+    wipe: Collection[str] | None = None,
+    *,
+    gather: bool = False,
+    limit: Collection[str] | None = None,
 ) -> tuple[Cloud, State, Fleet]:
     """The cloud, its state and its hosts. Raises SpecError.
 
-    Hardware facts come from the last record, or with `gather` from the hosts.
+    Hardware facts come from the last record, or with `gather` from the hosts. `limit`: the values of `--limit`.
     """
     from fournines.deploy import hardware
     from fournines.hosts.fleet import fleet
@@ -101,7 +105,17 @@ def connect(
     cloud = allow_wipe(load(given), wipe)
     state = State(cloud.name)
     hosts = fleet(cloud, state)
-    return hardware.gather(cloud, hosts, state) if gather else hardware.recall(cloud, state), state, hosts
+    only = selected(cloud, limit)
+    return hardware.gather(cloud, hosts, state, only) if gather else hardware.recall(cloud, state), state, hosts
+
+
+def selected(cloud: Cloud, limit: Collection[str] | None) -> frozenset[str] | None:
+    """The hosts that `--limit` selects; None without that option. Raises NinesError."""
+    if not limit:
+        return None
+    from fournines.deploy.limit import select
+
+    return select(cloud, limit)
 
 
 def host(fleet: Fleet, name: str) -> Host:

@@ -45,6 +45,17 @@ WipeOption = Annotated[
     ),
 ]
 
+LimitOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--limit",
+        metavar="HOSTS",
+        autocompletion=completion.hosts,
+        help="Only these hosts, separated by commas: names, patterns such as 'cmp1*', or role=, rack=, zone= or cell= "
+        "with a name. Repeatable.",
+    ),
+]
+
 SetOption = Annotated[
     list[str] | None,
     typer.Option(

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable
 
-from fournines.deploy import firewall, package_source
-from fournines.deploy.onhost.reach import REACHED
+from fournines.deploy import connectivity, firewall, package_source
 from fournines.model.cloud import Cloud, Host
-from fournines.model.networks import Subnet
 from fournines.model.resources import Directory, File, Identity, Package, Resource, Sysctl
 from fournines.model.steps import Command, HostPart, Obstacle, Stage, Step
 from fournines.programs import on_host
@@ -74,7 +71,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
             *(_trust_step(host.name, authority_file(cloud), certificate) for host in cloud.hosts),
             *(firewall.loaded(cloud, host) for host in cloud.hosts),
             *(_clock_step(cloud, host) for host in own_clock),
-            *(_connectivity_steps(cloud) if cloud.profile.operator_hosts else ()),
+            *(connectivity.steps(cloud) if cloud.profile.operator_hosts else ()),
         ),
         obstacles=tuple(
             Obstacle(host=host.name, found=_clock(cloud, "obstacle"), remedy=_NTP, advisory=True) for host in own_clock
@@ -94,7 +91,7 @@ def _operator_host_resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
         addresses=tuple(addresses.items()),
         bridged=external,
         devices=tuple((device, each.mtu, each.name) for each in physical if (device := each.devices.get(host.name))),
-        routes=tuple(_routes(cloud, host)),
+        routes=tuple(connectivity.routes(cloud, host)),
     )
     if not host.container:
         # By default a host stays down after a kernel panic, and nothing fences storage hosts.
@@ -111,24 +108,6 @@ def _operator_host_resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
         f"Unattended-Upgrade::Package-Blacklist {{\n{blocked}}};\n"
         '// For the security updates in `nines status`.\nAPT::Periodic::Update-Package-Lists "1";\n',
     )
-
-
-def _peers(cloud: Cloud, host: Host, network: str) -> dict[Subnet, list[Host]]:
-    """The other hosts on the network, by subnet."""
-    found: dict[Subnet, list[Host]] = {}
-    for other in cloud.hosts:
-        if other != host and network in other.addresses and other.name not in cloud.away:
-            found.setdefault(cloud.networks[network].subnet_of(other.addresses[network]), []).append(other)
-    return found
-
-
-def _routes(cloud: Cloud, host: Host) -> Iterable[tuple[str, str, str, str]]:
-    """The routes that the host needs to the other racks, as `Identity` takes them."""
-    for name, address in host.addresses.items():
-        own = cloud.networks[name].subnet_of(address)
-        for subnet, peers in _peers(cloud, host, name).items() if cloud.networks[name].racks else ():
-            if subnet != own:
-                yield str(address), str(peers[0].addresses[name]), str(subnet.cidr), str(own.gateway)
 
 
 def hosts_file(cloud: Cloud) -> str:
@@ -180,37 +159,3 @@ def _clock_step(cloud: Cloud, host: Host) -> Step:
         remedy=_NTP,
         advisory=True,
     )
-
-
-def _connectivity_steps(cloud: Cloud) -> Iterable[Step]:
-    """Test connectivity early: a miswired network would otherwise surface late, as an unrelated service failure."""
-    opened: dict[str, int | None] = {}
-    for host in cloud.hosts:
-        ports = (each.port for each in firewall.listeners(cloud, host))
-        cluster = (port.number for port in ports if (port.protocol, port.reach) == ("tcp", "cluster"))
-        opened[host.name] = min(cluster, default=None)
-    for host in cloud.hosts:
-        wanted: dict[str, object] = {}
-        for name, address in host.addresses.items():
-            network = cloud.networks[name]
-            own = network.subnet_of(address)
-            # Hosts need not reach each other on the external network.
-            for subnet, others in _peers(cloud, host, name).items() if name != "external" else ():
-                peers = {
-                    other.name: (str(other.addresses[name]), opened[other.name] if name == "management" else None)
-                    for other in others
-                }
-                if subnet == own:
-                    wanted[name] = {"mtu": network.mtu, "peers": peers}
-                else:
-                    routed = {"router": str(own.gateway), "back": f"{own.cidr} via {subnet.gateway}"}
-                    wanted[f"{name} {subnet.cidr}"] = {"mtu": network.mtu, "peers": peers, "routed": routed}
-        yield Step(
-            name="reach the other hosts",
-            host=host.name,
-            done=Command(awaits="the connectivity test to have passed", argv=("test", "-e", REACHED)),
-            run=Command(
-                awaits="", argv=("python3", "-ISc", on_host("reach.py")), stdin=json.dumps(wanted), timeout=300
-            ),
-            bound=5,
-        )

@@ -17,6 +17,7 @@ from ipaddress import IPv4Network, collapse_addresses
 from fournines.errors import NinesError
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
+from fournines.model.derived import per_cloud
 from fournines.model.ports import Port, Reach
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Step
@@ -56,18 +57,24 @@ class Listener:
 
 def listeners(cloud: Cloud, host: Host) -> tuple[Listener, ...]:
     """Everything that listens on a host, sorted by service."""
+    return _listeners(cloud, host.name)
+
+
+@per_cloud
+def _listeners(cloud: Cloud, host_name: str) -> tuple[Listener, ...]:
+    host = cloud.host(host_name)
     found = [Listener("sshd", port) for port in _ssh(cloud, host)]
     found += [Listener("provider.open", port) for port in cloud.open_ports]
-    proxied = host in _hosts(cloud, "haproxy-local")
+    proxied, balances = host in _hosts(cloud, "haproxy-local"), host in _hosts(cloud, "haproxy")
     for name, placement in sorted(cloud.services.items()):
-        if placement.strategy.supervisor == "elsewhere":
+        here = host in placement.hosts
+        if placement.strategy.supervisor == "elsewhere" or not (here or proxied or balances):
             continue
         service = catalogue()[name]
-        here = host in placement.hosts
         ports = list(service.listens(cloud)) if here else []
         for endpoint in placement.endpoints:
             ports += [Port(endpoint.port)] if here else []
-            if host in _hosts(cloud, "haproxy"):
+            if balances:
                 reach = "public" if endpoint.public else "internal"
                 ports += [Port(port, reach=reach) for port in endpoint.vip_ports]
         if service.proxy and placement.strategy.disk:
@@ -134,6 +141,7 @@ def _public_vips(cloud: Cloud, host: Host, ports: Sequence[Port]) -> list[str]:
     return rules
 
 
+@per_cloud
 def _internal_sources(cloud: Cloud) -> str:
     """The match for clients of the public endpoints' ports on the internal VIP."""
     if not public_vip.is_separate(cloud):
@@ -159,7 +167,10 @@ def _subnets(cidrs: Iterable[IPv4Network]) -> str:
 
 def refuse_port_conflicts(cloud: Cloud) -> None:
     """Raise NinesError if two services listen on the same address and port of a host."""
+    alike: dict[tuple[Listener, ...], Host] = {}
     for host in cloud.hosts:
+        alike.setdefault(listeners(cloud, host), host)
+    for host in alike.values():
         taken: dict[tuple[str, int], list[Listener]] = {}
         for each in listeners(cloud, host):
             for number in range(each.port.number, (each.port.last or each.port.number) + 1):
@@ -200,7 +211,7 @@ def loaded(cloud: Cloud, host: Host) -> Step:
         host=host.name,
         done=Command(
             awaits="the firewall rules to be loaded",
-            argv=("sh", "-c", f"nft list table {_TABLE} | grep -qF {_digest(_rules(cloud, host))}"),
+            argv=("sh", "-c", f"nft list table {_TABLE} | grep -qF {_rendered(cloud, host.name)[0]}"),
         ),
         run=Command(awaits="", argv=("systemctl", "reload-or-restart", UNIT), timeout=30),
         bound=5,
@@ -209,21 +220,37 @@ def loaded(cloud: Cloud, host: Host) -> Step:
 
 def ruleset(cloud: Cloud, host: Host) -> str:
     """The file for `nft -f`, which loads it atomically."""
-    rules = _rules(cloud, host)
-    body = "\n".join(f"    {line}".rstrip() for line in rules)
-    return (
+    return _rendered(cloud, host.name)[1]
+
+
+@per_cloud
+def _rendered(cloud: Cloud, host: str) -> tuple[str, str]:
+    """The rules' digest, and their file."""
+    rules = _rules(cloud, cloud.host(host))
+    digest = hashlib.sha256("\n".join(rules).encode()).hexdigest()[:16]
+    body = "\n    ".join(rules)
+    return digest, (
         "# Written by fournines: input rules for this host.\n"
         f"table {_TABLE}\ndelete table {_TABLE}\n"
-        f'table {_TABLE} {{\n    comment "{_digest(rules)}"\n{body}\n}}\n'
+        f'table {_TABLE} {{\n    comment "{digest}"\n    {body}\n}}\n'
     )
 
 
-def _digest(rules: Iterable[str]) -> str:
-    return hashlib.sha256("\n".join(rules).encode()).hexdigest()[:16]
+@per_cloud
+def _management(cloud: Cloud) -> str:
+    return _subnets(_cidrs(cloud, "management"))
+
+
+@per_cloud
+def _sets_of_all_hosts(cloud: Cloud) -> tuple[str, ...]:
+    return (
+        *_addresses("cluster", (host.management for host in cloud.hosts)),
+        *_addresses("links", (str(address) for host in cloud.hosts for address in host.addresses.values())),
+    )
 
 
 def _rules(cloud: Cloud, host: Host) -> list[str]:
-    own, network = host.management, _subnets(_cidrs(cloud, "management"))
+    own, network = host.management, _management(cloud)
     if moving := [disk.address for disk in disks_of(cloud) if host in disk.hosts]:
         own = f"{{ {', '.join([own, *moving])} }}"
     voters = [*cloud.having("control"), *(each.tie_breaker for each in cloud.services.values() if each.tie_breaker)]
@@ -232,8 +259,7 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
     control = (*cloud.having("control"), *(cells.controllers(cloud, host.cell) if "cell" in host.roles else ()))
     return [
         *_addresses("control", dict.fromkeys(other.management for other in control)),
-        *_addresses("cluster", (other.management for other in cloud.hosts)),
-        *_addresses("links", (str(address) for other in cloud.hosts for address in other.addresses.values())),
+        *_sets_of_all_hosts(cloud),
         "chain input {",
         "    type filter hook input priority filter; policy drop;",
         "    iif lo accept",

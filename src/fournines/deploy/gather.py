@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -143,16 +144,17 @@ def steps_of(stages: Iterable[Stage]) -> tuple[tuple[str, Step], ...]:
 
 def look(stages: tuple[Stage, ...], fleet: Fleet) -> dict[str, HostState]:
     """Gather from all hosts concurrently, with one agent run each. Raises HostError."""
-    wanted = desired_state(stages)
-    return run_parallel({name: lambda w=one: _gather_host(w, stages, fleet) for name, one in wanted.items()})
+    wanted, asked = desired_state(stages), _questions(stages)
+    return run_parallel({name: lambda w=one: _gather_host(w, asked[w.host], fleet) for name, one in wanted.items()})
 
 
 def gather_reachable(stages: tuple[Stage, ...], fleet: Fleet) -> tuple[dict[str, HostState], list[HostError]]:
     """The state of the hosts that respond, and the errors of the others."""
+    asked = _questions(stages)
 
     def attempt(wanted: DesiredState) -> HostState | HostError:
         try:
-            return _gather_host(wanted, stages, fleet)
+            return _gather_host(wanted, asked[wanted.host], fleet)
         except HostError as error:
             return error
 
@@ -161,17 +163,30 @@ def gather_reachable(stages: tuple[Stage, ...], fleet: Fleet) -> tuple[dict[str,
     return states, [each for each in found.values() if isinstance(each, HostError)]
 
 
-def _gather_host(wanted: DesiredState, stages: tuple[Stage, ...], fleet: Fleet) -> HostState:
-    checks: dict[str, Check] = {}
+@dataclass(frozen=True, slots=True)
+class _Questions:
+    """What to evaluate on one host."""
+
+    checks: dict[str, Check] = field(default_factory=dict[str, Check])
+    obstacles: list[tuple[str, Obstacle]] = field(default_factory=list[tuple[str, Obstacle]])
+
+
+def _questions(stages: tuple[Stage, ...]) -> Mapping[str, _Questions]:
+    found: defaultdict[str, _Questions] = defaultdict(_Questions)
     for stage in stages:
         for part in stage.parts:
-            if part.host == wanted.host and (health := part.health_check):
-                checks[f"health {stage.name}"] = health
+            if health := part.health_check:
+                found[part.host].checks[f"health {stage.name}"] = health
+        for obstacle in stage.obstacles:
+            found[obstacle.host].obstacles.append((stage.name, obstacle))
     for index, (_, step) in enumerate(steps_of(stages)):
-        if step.host == wanted.host:
-            checks[f"step {index}"] = step.done
-    obstacles = [(stage.name, each) for stage in stages for each in stage.obstacles if each.host == wanted.host]
-    checks |= {f"obstacle {index}": each.found for index, (_, each) in enumerate(obstacles)}
+        found[step.host].checks[f"step {index}"] = step.done
+    return found
+
+
+def _gather_host(wanted: DesiredState, asked: _Questions, fleet: Fleet) -> HostState:
+    obstacles = asked.obstacles
+    checks = asked.checks | {f"obstacle {index}": each.found for index, (_, each) in enumerate(obstacles)}
     sent = time.time()
     response = call(
         get_host(fleet, wanted.host),

@@ -7,6 +7,7 @@ in the cloud file take precedence.
 from __future__ import annotations
 
 import json
+from collections.abc import Collection
 from dataclasses import asdict, dataclass, replace
 
 from fournines.deploy.transport import run_parallel
@@ -28,10 +29,14 @@ class Hardware:
     container: bool
 
 
-def gather(cloud: Cloud, fleet: Fleet, state: State) -> Cloud:
-    """The cloud with its hosts' current hardware. An unreachable host keeps its record; preflight reports it."""
+def gather(cloud: Cloud, fleet: Fleet, state: State, only: Collection[str] | None = None) -> Cloud:
+    """The cloud with its hosts' current hardware. An unreachable host keeps its record; preflight reports it.
+
+    `only`: the hosts to ask, besides the controllers, whose sizes affect other hosts.
+    """
+    asked = [host for host in cloud.hosts if only is None or host.name in only or host.roles & {"control", "cell"}]
     known = _recorded(state)
-    current = run_parallel({host.name: lambda name=host.name: _query(fleet, name) for host in cloud.hosts if host.ssh})
+    current = run_parallel({host.name: lambda name=host.name: _query(fleet, name) for host in asked if host.ssh})
     found = {name: _ignore_memory_jitter(now, known.get(name)) for name, now in current.items() if now}
     if known | found != known:
         text = json.dumps({name: asdict(each) for name, each in (known | found).items()}, indent=1)

@@ -36,6 +36,8 @@ DOWN_S = 60.0
 ADVISORY_S = 15.0
 """Seconds to wait for a step whose failure is only a warning."""
 _DIAGNOSE_S = 120.0
+GATE_MEMBERS = 64
+"""A larger stage is checked whole only before its first restart; then the last batch, and this many members in turn."""
 
 
 @dataclass(slots=True)
@@ -142,15 +144,26 @@ class Rollout:
         # Both groups keep the rolling order.
         first = [part for part in stale if part.host in failing]
         then = [part for part in stale if part.host not in failing]
-        for batch in (*self.batches(first), *self.batches(then)):
+        previous: Sequence[HostPart] = ()
+        for number, batch in enumerate((*self.batches(first), *self.batches(then))):
             now = {part.host for part in batch}
             needed = now.isdisjoint(failing)
             failing -= now
-            self._each([part for part in self._stage.parts if part.host not in now | failing], self._await_health)
+            others = [part for part in self._gate(number, previous) if part.health and part.host not in now]
+            self._each([part for part in others if part.host not in failing], self._await_health)
             if needed and not all(allowed for _, allowed in self._each(batch, self._may_restart)):
                 # The next member could not be restarted either, and dependent stages are waiting.
                 return
             self._each(batch, self._restart_one)
+            previous = batch
+
+    def _gate(self, number: int, previous: Sequence[HostPart]) -> Iterable[HostPart]:
+        """The members that must be healthy before that batch restarts."""
+        parts = self._stage.parts
+        if number == 0 or len(parts) <= GATE_MEMBERS:
+            return parts
+        in_turn = (parts[(number * GATE_MEMBERS + step) % len(parts)] for step in range(GATE_MEMBERS))
+        return {part.host: part for part in (*previous, *in_turn)}.values()
 
     def batches(self, stale: Sequence[HostPart]) -> Iterable[Sequence[HostPart]]:
         """Groups that restart together: one member, or up to a tenth of the stage for members that are `alone`."""

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 
 from fournines.deploy import base, firewall, package_source
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
+from fournines.model.derived import per_cloud
 from fournines.model.resources import File, Leftovers, Package, Resource, Unit
 from fournines.model.steps import DEFAULT_STEP_BOUND, HostPart, Stage, Step
 from fournines.services import Service, catalogue, overrides
@@ -17,6 +18,7 @@ from fournines.services.tls import authority_file
 from fournines.state import Vault
 
 LAST = "leftovers"
+_SUBJECTS = {"package": "name", "user": "name", "unit": "name", "identity": "name", "sysctl": "key"}
 
 
 def stages(cloud: Cloud, vault: Vault) -> tuple[Stage, ...]:
@@ -143,11 +145,16 @@ def _with_bound(cloud: Cloud, step: Step) -> Step:
     return replace(step, bound=max(step.bound, cloud.timers.member_start))
 
 
+@per_cloud
+def _installed(cloud: Cloud, service: Service) -> tuple[Resource, ...]:
+    return (
+        *(package_source.package(cloud, name) for name in (*service.packages, *service.extra_packages(cloud))),
+        *(Unit(name=name, masked=True, enabled=None, running=None) for name in service.masked),
+    )
+
+
 def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
-    resources: list[Resource] = [
-        package_source.package(cloud, name) for name in (*service.packages, *service.extra_packages(cloud))
-    ]
-    resources += [Unit(name=name, masked=True, enabled=None, running=None) for name in service.masked]
+    resources = list(_installed(cloud, service))
     declared = overrides.applied(cloud, service, host, service.resources(cloud, host, vault))
     resources += managed.applied(cloud, service, host, declared)
     return HostPart(
@@ -163,15 +170,15 @@ def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
 
 
 def _refuse_conflicts(deployed: Iterable[Stage]) -> None:
-    seen: dict[tuple[str, str, str], tuple[str, Mapping[str, object]]] = {}
+    seen: dict[tuple[str, str, str], tuple[str, Resource]] = {}
     for stage in deployed:
         for part in stage.parts:
             for resource in part.resources:
                 kind, subject = identity(resource)
-                data = resource.as_data()
-                owner, other = seen.setdefault((part.host, kind, subject), (stage.name, data))
-                if other == data:
+                owner, first = seen.setdefault((part.host, kind, subject), (stage.name, resource))
+                if first is resource or first == resource:
                     continue
+                data, other = resource.as_data(), first.as_data()
                 owners = stage.name if owner == stage.name else f"{owner} and {stage.name}"
                 fields = sorted(key for key in {*data, *other} if data.get(key) != other.get(key))
                 raise NinesError(
@@ -183,9 +190,7 @@ def _refuse_conflicts(deployed: Iterable[Stage]) -> None:
 
 def identity(resource: Resource) -> tuple[str, str]:
     """(kind of subject, subject), for finding conflicts. All file system resources share the kind `path`."""
-    data = resource.as_data()
     if resource.kind == "leftovers":
         return resource.kind, ""
-    if resource.kind in ("package", "user", "unit", "identity"):
-        return resource.kind, data["name"]
-    return ("sysctl", data["key"]) if resource.kind == "sysctl" else ("path", data["path"])
+    key = _SUBJECTS.get(resource.kind, "path")
+    return "path" if key == "path" else resource.kind, getattr(resource, key)

@@ -43,6 +43,9 @@ Progress = Callable[[str, float], None]
 
 T = TypeVar("T")
 
+_sessions = threading.BoundedSemaphore(AT_ONCE)
+"""For the whole process, because stages run concurrently, each on many hosts."""
+
 
 def call(
     host: Host,
@@ -59,8 +62,20 @@ def call(
     errors; for `parsed`, see `redacted`.
 
     Raises HostError if the host is unreachable, or the agent refuses, crashes, sends invalid output or takes longer
-    than `timeout` seconds.
+    than `timeout` seconds. Waiting for one of the `AT_ONCE` sessions does not count.
     """
+    with _sessions:
+        return _call(host, request, timeout, progress, prompt, parsed)
+
+
+def _call(
+    host: Host,
+    request: Mapping[str, Any],
+    timeout: float,
+    progress: Progress | None,
+    prompt: bool,
+    parsed: Collection[str],
+) -> Data:
     try:
         process = subprocess.Popen(
             host.argv(("nice", "-n", str(_NICE_PROMPT if prompt else _NICE_DEFAULT), *_COMMAND)),

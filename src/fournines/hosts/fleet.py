@@ -16,6 +16,9 @@ from fournines.hosts.ssh import BmcSshHost, SshHost
 from fournines.model.cloud import Cloud, Host
 from fournines.state import State, masking
 
+MAX_MASTERS = 256
+"""Hosts with a persistent SSH connection, each of which is a process here. The others connect for each command."""
+
 
 def fleet(cloud: Cloud, state: State) -> Fleet:
     """Host name -> host, in the spec's order. Connects to nothing.
@@ -25,7 +28,10 @@ def fleet(cloud: Cloud, state: State) -> Fleet:
     masking.protect(state.secret_files(cloud.secret_files()))
     if cloud.provider == "lab":
         return {host.name: Nspawn(Machine.of(state, host.name)) for host in cloud.hosts}
-    return {host.name: _ssh(host, state) for host in cloud.hosts}
+    # Controllers get the most commands, and compute hosts the fewest.
+    busiest = sorted(cloud.hosts, key=lambda host: (host.roles.isdisjoint(("control", "cell")), host.compute_only))
+    multiplexed = {host.name for host in busiest[:MAX_MASTERS]}
+    return {host.name: _ssh(host, state, host.name in multiplexed) for host in cloud.hosts}
 
 
 def prepare_hosts(
@@ -36,15 +42,15 @@ def prepare_hosts(
         lab.extend(cloud, packages, state, observer, skip)
 
 
-def _ssh(host: Host, state: State) -> SshHost:
+def _ssh(host: Host, state: State, multiplexed: bool) -> SshHost:
     if host.ssh is None:
         raise HostError(host.name, "no SSH settings in the cloud file", "set ssh.address", code="FILE-MISSING-KEY")
     folder = state.folder / "ssh"
     bmc = bmc_client(host, state)
     addresses = {network: str(address) for network, address in host.addresses.items()}
     if bmc is None:
-        return SshHost(host.name, host.ssh, folder, addresses=addresses)
-    return BmcSshHost(host.name, host.ssh, folder, bmc, addresses=addresses)
+        return SshHost(host.name, host.ssh, folder, addresses=addresses, multiplexed=multiplexed)
+    return BmcSshHost(host.name, host.ssh, folder, bmc, addresses=addresses, multiplexed=multiplexed)
 
 
 def bmc_client(host: Host, state: State) -> Redfish | Ipmi | None:

@@ -56,6 +56,8 @@ class SshHost:
     """Private folder in the cloud's state, for known_hosts and control sockets."""
     addresses: Mapping[str, str] = field(default_factory=dict[str, str], kw_only=True)
     """Network name -> the host's address."""
+    multiplexed: bool = field(default=True, kw_only=True)
+    """Whether a master process keeps the connection open between commands."""
 
     @property
     def ssh_ports(self) -> str:
@@ -66,7 +68,7 @@ class SshHost:
     def _socket(self) -> Path | None:
         target = f"{self.access.user}@{self.access.address}:{self.access.port}:{self.access.key}"
         path = self.folder / hashlib.sha256(target.encode()).hexdigest()[:12]
-        return path if len(str(path)) <= _SOCKET_LENGTH else None
+        return path if self.multiplexed and len(str(path)) <= _SOCKET_LENGTH else None
 
     def _options(self) -> list[str]:
         options = {

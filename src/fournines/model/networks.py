@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 
 EXTERNAL = "external"
@@ -23,7 +24,7 @@ class Subnet:
     gateway: IPv4Address | None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Network:
     name: str
     cidr: IPv4Network
@@ -46,7 +47,18 @@ class Network:
 
     def subnet_of(self, address: IPv4Address) -> Subnet:
         """The subnet that contains the address; the main one if none does."""
-        return next((each for each in self.subnets if address in each.cidr), self.subnets[0])
+        for mask, subnets in self._by_mask.items():
+            if found := subnets.get(int(address) & mask):
+                return found
+        return self.subnets[0]
+
+    @cached_property
+    def _by_mask(self) -> Mapping[int, Mapping[int, Subnet]]:
+        """Netmask -> network address -> subnet."""
+        found: dict[int, dict[int, Subnet]] = {}
+        for each in self.subnets:
+            found.setdefault(int(each.cidr.netmask), {}).setdefault(int(each.cidr.network_address), each)
+        return found
 
 
 @dataclass(frozen=True, slots=True)

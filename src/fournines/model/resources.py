@@ -9,7 +9,7 @@ Modes are integers (0o644). Text content is UTF-8. A value marked secret is mask
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass, fields
 from typing import Any, ClassVar
 
 
@@ -21,7 +21,7 @@ class Resource:
 
     def as_data(self) -> dict[str, Any]:
         """JSON-ready mapping with `kind` and every field."""
-        return {"kind": self.kind, **asdict(self)}
+        return {"kind": self.kind, **{each.name: getattr(self, each.name) for each in fields(self)}}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,6 +9,7 @@ import datetime as dt
 import ipaddress
 import secrets
 from collections.abc import Iterable
+from functools import lru_cache
 from pathlib import Path
 
 from cryptography import x509
@@ -99,8 +100,15 @@ def authority(folder: Path) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKe
     if not path.exists():
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         write_private(path, _self_signed(_new_key(key_path)))
-    key = _read_key(key_path)
-    trusted = x509.load_pem_x509_certificates(path.read_bytes())
+    return _issuer(path.read_bytes(), key_path.read_bytes())
+
+
+@lru_cache(maxsize=4)
+def _issuer(certificates_pem: bytes, key_pem: bytes) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
+    key = serialization.load_pem_private_key(key_pem, password=None)
+    if not isinstance(key, ec.EllipticCurvePrivateKey):
+        raise TypeError("ca.key is not an elliptic-curve key")
+    trusted = x509.load_pem_x509_certificates(certificates_pem)
     return next((each for each in trusted if each.public_key() == key.public_key()), trusted[0]), key
 
 
@@ -113,13 +121,6 @@ def rotate(folder: Path, phase: Phase) -> None:
         next_key.replace(folder / "ca.key")
     elif phase == "retire":
         write_private(path, authority(folder)[0].public_bytes(serialization.Encoding.PEM))
-
-
-def _read_key(path: Path) -> ec.EllipticCurvePrivateKey:
-    key = serialization.load_pem_private_key(path.read_bytes(), password=None)
-    if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise TypeError(f"{path} is not an elliptic-curve key")
-    return key
 
 
 def _new_key(path: Path) -> ec.EllipticCurvePrivateKey:

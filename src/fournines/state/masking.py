@@ -14,6 +14,8 @@ import contextlib
 import json
 import re
 import shlex
+import threading
+import time
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from pathlib import Path
@@ -105,6 +107,11 @@ def _forms(secret: str) -> Iterator[str]:
 
 
 _sources: dict[Path, None] = {}
+_building = threading.RLock()
+_Version = tuple[str, bool, int, int]
+"""A file's path, whether it is in a vault, its modification time and its size."""
+_SETTLED_NS = 2_000_000_000
+"""After this long, another change cannot get the same timestamp."""
 
 
 def protect(paths: Iterable[Path]) -> None:
@@ -125,20 +132,41 @@ def mask(text: str, *, short: bool = True) -> str:
 
 def masker() -> Masker:
     """A masker for the current content of the protected files."""
-    versions: list[tuple[Path, bool, int, int]] = []
-    for source in list(_sources):
-        vault = source.is_dir()
-        for path in (source / "secrets.json", *sorted(source.glob("*.key"))) if vault else (source,):
-            with contextlib.suppress(OSError):
-                state = path.stat()
-                versions.append((path, vault, state.st_mtime_ns, state.st_size))
-    return _masker(tuple(versions))
+    with _building:
+        return _masker(tuple(_versions(source) for source in list(_sources)))
+
+
+def _versions(source: Path) -> tuple[frozenset[_Version], ...]:
+    if not source.is_dir():
+        return (_stat([source], vault=False),)
+    # A large cloud has thousands of keys. Each is written by a rename, which changes the folder's time.
+    changed = 0
+    with contextlib.suppress(OSError):
+        changed = source.stat().st_mtime_ns
+    settled = time.time_ns() - changed > _SETTLED_NS
+    keys = _keys(source, changed) if settled else _keys.__wrapped__(source, changed)
+    return _stat([source / "secrets.json"], vault=True), keys
+
+
+@lru_cache(maxsize=4)
+def _keys(vault: Path, _changed: int) -> frozenset[_Version]:
+    return _stat(vault.glob("*.key"), vault=True)
+
+
+def _stat(paths: Iterable[Path], *, vault: bool) -> frozenset[_Version]:
+    found: list[_Version] = []
+    for path in paths:
+        with contextlib.suppress(OSError):
+            state = path.stat()
+            found.append((str(path), vault, state.st_mtime_ns, state.st_size))
+    return frozenset(found)
 
 
 @lru_cache(maxsize=1)
-def _masker(versions: tuple[tuple[Path, bool, int, int], ...]) -> Masker:
+def _masker(versions: tuple[tuple[frozenset[_Version], ...], ...]) -> Masker:
     secrets: list[str] = []
-    for path, vault, _, _ in versions:
+    for name, vault, _, _ in sorted(file for source in versions for files in source for file in files):
+        path = Path(name)
         # This run cannot have sent an unreadable file to a host either.
         with contextlib.suppress(OSError, ValueError):
             text = path.read_text(encoding="utf-8")

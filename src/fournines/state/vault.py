@@ -36,7 +36,9 @@ class Vault:
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
+        self._rotation_file, self._secrets_file = folder / "rotation.json", folder / "secrets.json"
         self._secrets: dict[str, str] | None = None
+        self._numbers: dict[str, dict[str, int]] = {}
         self._lock = threading.RLock()
 
     def password(self, name: str) -> str:
@@ -46,7 +48,7 @@ class Vault:
     def has(self, name: str) -> bool:
         """Whether the secret exists. Does not create it."""
         with self._lock:
-            path = self._folder / "secrets.json"
+            path = self._secrets_file
             return path.exists() and name in json.loads(path.read_text())
 
     def key(self, name: str, size: int = 32) -> bytes:
@@ -56,6 +58,8 @@ class Vault:
     def number(self, kind: str, name: str, first: int | None = None) -> int:
         """A stable number, from 0, that no other name of this kind has ever had. A new name gets `first` if free."""
         with self._lock:
+            if name in self._numbers.get(kind, ()):
+                return self._numbers[kind][name]
             path = self._folder / "numbers.json"
             assigned: dict[str, dict[str, int]] = json.loads(path.read_text()) if path.exists() else {}
             numbers = assigned.setdefault(kind, {})
@@ -65,10 +69,11 @@ class Vault:
                 numbers[name] = first
                 self._ensure_folder()
                 write_private(path, json.dumps(assigned, indent=1).encode())
+            self._numbers = assigned
             return numbers[name]
 
     def rotation(self) -> Rotation:
-        path = self._folder / "rotation.json"
+        path = self._rotation_file
         return Rotation.parse(path.read_text()) if path.exists() else Rotation()
 
     def generations(self, kind: Kind) -> Generations:
@@ -80,7 +85,7 @@ class Vault:
         from fournines.state import authority, snapshot
 
         with self._lock:
-            write_private(self._folder / "rotation.json", rotation.as_text())
+            write_private(self._rotation_file, rotation.as_text())
             if "ca" in rotation.kinds and rotation.phase:
                 snapshot.pin_identity(self._folder)
                 authority.rotate(self._folder, rotation.phase)
@@ -136,7 +141,7 @@ class Vault:
             return self._get_or_create(name, make)
 
     def _get_or_create(self, name: str, make: Callable[[], str]) -> str:
-        path = self._folder / "secrets.json"
+        path = self._secrets_file
         # Read again before writing: the folder may have been updated from another operator's vault.
         if self._secrets is None or name not in self._secrets:
             self._secrets = dict(json.loads(path.read_text())) if path.exists() else {}

@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudArgument, CloudOption, JsonOption, WipeOption, either
+from fournines.cli.options import CloudArgument, CloudOption, JsonOption, LimitOption, WipeOption, either
 
 
 def apply(
@@ -23,17 +23,19 @@ def apply(
         ),
     ] = None,
     as_json: JsonOption = False,
+    limit: LimitOption = None,
 ) -> None:
     """Change the hosts to match the cloud file.
 
     Verifies each API if anything changed. Idempotent.
     """
     from fournines.cli.build import build
-    from fournines.cli.clouds import connect
+    from fournines.cli.clouds import connect, selected
     from fournines.cli.progress import watch
     from fournines.deploy.lock import cloud_lock
 
-    resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True)
+    resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True, limit=limit)
+    only = selected(resolved, limit)
     with cloud_lock(resolved, state, fleet, "apply"), watch(f"apply {resolved.name}") as observer:
-        built = build(resolved, state, fleet, observer, always_verify=False, without=without or ())
+        built = build(resolved, state, fleet, observer, always_verify=False, without=without or (), only=only)
     typer.echo(json.dumps(built.as_json()) if as_json else built.text())

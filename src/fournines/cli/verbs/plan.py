@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from fournines.cli.options import CloudArgument, CloudOption, JsonOption, WipeOption, either
+from fournines.cli.options import CloudArgument, CloudOption, JsonOption, LimitOption, WipeOption, either
 
 DIFFERS = 8
 
@@ -20,18 +20,25 @@ def plan(
     ] = False,
     wipe: WipeOption = None,
     as_json: JsonOption = False,
+    limit: LimitOption = None,
 ) -> None:
     """Show what `apply` would change (a dry run)."""
-    from fournines.cli.clouds import connect
+    from fournines.cli.clouds import connect, selected
     from fournines.deploy import clouds_yaml, stages
+    from fournines.deploy.limit import limited
     from fournines.deploy.lock import cloud_lock
     from fournines.deploy.plan import plan as plan_of
     from fournines.deploy.preflight import bmc_checks
 
-    resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True)
+    resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True, limit=limit)
+    only = selected(resolved, limit)
     # Take the lock: the first plan generates the cloud's secrets, and a concurrent apply would look half done.
     with cloud_lock(resolved, state, fleet, "plan"):
-        found = plan_of(stages.stages(resolved, state.vault()), fleet, bmc_checks(fleet))
+        wanted = stages.stages(resolved, state.vault())
+        if only:
+            typer.echo(f"limited to {len(only)} of {len(resolved.hosts)} hosts", err=True)
+            wanted = limited(resolved, wanted, fleet, only)
+        found = plan_of(wanted, fleet, bmc_checks(fleet, {*fleet} - only if only else ()))
     for warning in found.warnings:
         typer.echo(f"warning: {warning}", err=True)
     if address_warning := clouds_yaml.address_change_warning(resolved, state):

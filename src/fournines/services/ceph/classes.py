@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, replace
 
 from fournines.model.cloud import Cloud, Host
+from fournines.model.derived import per_cloud
 from fournines.model.names import ENCRYPTED_TYPE
 from fournines.model.offers import Complaint
 from fournines.services.ceph import pools as ceph_pools
@@ -62,6 +63,7 @@ def _pgs(cloud: Cloud, pool: Pool, device_class: str | None) -> Mapping[str, obj
     return asdict(sized(own, _domains(cloud, device_class), options(cloud).size)[pool.name])
 
 
+@per_cloud
 def _domains(cloud: Cloud, device_class: str | None) -> list[Domain]:
     """Disks count as equal unless the cloud file states the size of each."""
     hosts, by_rack = hosts_of(cloud, device_class), options(cloud).failure_domain == "rack"

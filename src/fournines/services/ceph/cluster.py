@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from fournines.model.cloud import Cloud, Disk, Host, Needs
+from fournines.model.derived import per_cloud
 from fournines.model.resources import Absent, Directory, File, Link, Resource
 from fournines.model.steps import Command, Step
 from fournines.programs import on_host
@@ -94,6 +95,7 @@ def network(cloud: Cloud) -> str:
     return cloud.network("storage").name
 
 
+@per_cloud
 def mon_host(cloud: Cloud) -> str:
     if is_external(cloud):
         return ",".join(options(cloud).monitors)
@@ -131,6 +133,10 @@ def secret_uuid(vault: Vault, user: str) -> str:
 
 def osds(cloud: Cloud, vault: Vault) -> tuple[Osd, ...]:
     """Every OSD of the cloud. Ids are permanent and tied to the disk's name: a renamed disk is a new OSD."""
+    return tuple(osd for host in cloud.services["ceph-osd"].hosts for osd in osds_on(host, vault))
+
+
+def osds_on(host: Host, vault: Vault) -> tuple[Osd, ...]:
     return tuple(
         Osd(
             vault.number("osd", f"{host.name}/{disk.name}"),
@@ -138,7 +144,6 @@ def osds(cloud: Cloud, vault: Vault) -> tuple[Osd, ...]:
             disk,
             str(uuid.uuid5(uuid.UUID(fsid(vault)), f"{host.name}/{disk.name}")),
         )
-        for host in cloud.services["ceph-osd"].hosts
         for disk in host.disks
     )
 
@@ -295,6 +300,7 @@ def _location(cloud: Cloud, host: Host) -> Mapping[str, IniValue]:
     }
 
 
+@per_cloud
 def _subnets(cloud: Cloud, purpose: str) -> list[str]:
     return [str(subnet.cidr) for subnet in cloud.network(purpose).subnets]
 

@@ -9,6 +9,7 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator, Field, PositiveInt, model_validator
 
 from fournines.model.cloud import Cloud
+from fournines.model.derived import per_cloud
 from fournines.model.spec.base import Model
 from fournines.model.spec.disks import DeviceClass
 from fournines.model.spec.fields import Path, unique
@@ -88,6 +89,7 @@ class CephOptions(Options):
         return self.size // 2 + 1
 
 
+@per_cloud
 def options(cloud: Cloud) -> CephOptions:
     """The options under `services.ceph`; the defaults if the cloud has no such service."""
     placement = cloud.services.get("ceph")

@@ -12,6 +12,7 @@ from typing import Literal
 
 from fournines.model.cloud import Cloud, Host, Needs, Spread
 from fournines.model.columns import Letter
+from fournines.model.derived import per_cloud
 from fournines.model.disks import shared_db_devices
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, Disk, File, Resource, Sysctl, Unit
@@ -150,7 +151,13 @@ class CephOsd(Service):
 
 
 def _osds_on(cloud: Cloud, host: Host, vault: Vault) -> list[Osd]:
-    return [osd for osd in ceph.osds(cloud, vault) if osd.host == host]
+    return _osds_by_host(cloud, vault).get(host.name, [])
+
+
+@per_cloud
+def _osds_by_host(cloud: Cloud, vault: Vault) -> dict[str, list[Osd]]:
+    """All at once, so that new ids follow the order of the cloud file."""
+    return {host.name: list(ceph.osds_on(host, vault)) for host in cloud.services["ceph-osd"].hosts}
 
 
 def _folder(osd: Osd) -> str:
