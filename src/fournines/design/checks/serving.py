@@ -9,6 +9,7 @@ from fournines.design.checks._formatting import listed
 from fournines.services.galera.connections import ConnectionCount, connection_count
 from fournines.services.galera.service import settings
 from fournines.services.haproxy.service import server_maxconn
+from fournines.services.rabbitmq import streams
 from fournines.services.sizing import sizes
 
 API = Code(
@@ -45,14 +46,16 @@ QUEUES = Code(
     "more quorum queues than RabbitMQ advises",
     "Every agent and RPC worker has its own quorum queues for fanouts and replies, and each queue is a Raft cluster "
     "across all brokers. RabbitMQ advises a review above 5,000 of them: when a broker fails, a third of them elect a "
-    "new leader at once. The count is an estimate. Streams would need fewer queues, but a replaced broker gets no "
-    "replica of them (docs/internals/upstream-patches.md).",
-    "Split the hosts over several clouds. Or count the queues (rabbitmqctl list_queues), measure the loss of a broker "
-    "with a drill, and accept the finding.",
+    "new leader at once. The count is an estimate. Most belong to Neutron's agents, which use the controllers' "
+    "brokers in every cell (docs/scale.md).",
+    "Set services.rabbitmq.stream_fanout to true, and build a large cloud with OVN and cells. Or count the queues "
+    "(rabbitmqctl list_queues), measure the loss of a broker with a drill, and accept the finding.",
 )
 MAX_QUEUES = 5000
 AGENT_QUEUES, WORKER_QUEUES = 25, 40
 """Estimated queues per compute or network host, and per controller for each of `Sizes.workers`."""
+_QUEUES = {False: (AGENT_QUEUES - 3, 3), True: (12, 2)}
+"""With streams or not -> the queues of an Open vSwitch agent, and of nova-compute or a network host's other agents."""
 
 
 class ServingCheck(Check):
@@ -65,16 +68,34 @@ class ServingCheck(Check):
         yield from _queues(design)
 
 
+def quorum_queues(design: Design) -> int:
+    """An estimate for the controllers' brokers."""
+    cloud = design.cloud
+    switch, other = _QUEUES["rabbitmq" in cloud.services and streams.used(cloud)]
+    others = {host.name for host in design.hosts_of("nova-compute") if not host.cell}
+    others |= {host.name for host in design.hosts_of("neutron-l3")}
+    workers = len(cloud.having("control")) * sizes(cloud).workers
+    return len(design.hosts_of("neutron-openvswitch")) * switch + len(others) * other + workers * WORKER_QUEUES
+
+
 def _queues(design: Design) -> Iterable[Finding]:
-    agents, controllers = len(design.hosts_of("neutron-openvswitch")), len(design.cloud.having("control"))
-    queues = agents * AGENT_QUEUES + controllers * sizes(design.cloud).workers * WORKER_QUEUES
-    if queues > MAX_QUEUES and design.hosts_of("rabbitmq"):
-        yield QUEUES.found(
-            "rabbitmq",
-            f"{agents} compute and network hosts and {controllers} controllers need about {queues} quorum queues; "
-            f"RabbitMQ advises a review above {MAX_QUEUES}",
-            ("hosts",),
-        )
+    cloud, queues = design.cloud, quorum_queues(design)
+    if queues <= MAX_QUEUES or not design.hosts_of("rabbitmq"):
+        return
+    agents = sum(bool(host.roles & {"compute", "network"}) for host in cloud.hosts)
+    if not streams.used(cloud):
+        fix = "Set services.rabbitmq.stream_fanout to true, which replaces the fanout queues of all hosts."
+    elif design.hosts_of("neutron-openvswitch"):
+        fix = "Build the cloud with services.neutron.backend: ovn, whose hosts need no queues, or split it."
+    else:
+        fix = "Put compute hosts into cells, which have their own brokers."
+    yield QUEUES.found(
+        "rabbitmq",
+        f"{agents} compute and network hosts and {len(cloud.having('control'))} controllers need about {queues} "
+        f"quorum queues; RabbitMQ advises a review above {MAX_QUEUES}",
+        ("hosts",),
+        fix=fix,
+    )
 
 
 def _apis(design: Design) -> Iterable[Finding]:

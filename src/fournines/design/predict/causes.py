@@ -38,6 +38,7 @@ def _structure(analysis: Analysis) -> Iterable[Cause]:
     parts, spof = analysis.structure.parts, frozenset(analysis.structure.spofs)
     alone = {name: analysis.probabilities[name] for name in analysis.structure.spofs}
     jointly = {name: share for name, share in analysis.importance.criticality.items() if name not in spof and share > 0}
+    jointly = {name: share for name, share in jointly.items() if not parts[name].chance}
     single = min(analysis.unavailability_of_spofs, analysis.unavailability) if jointly else analysis.unavailability
     for weights, unavailability in ((alone, single), (jointly, analysis.unavailability - single)):
         shares: dict[tuple[str, str], dict[str, float]] = {}

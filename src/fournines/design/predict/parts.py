@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Literal
 
 from fournines.design.predict.rates import Rate
 
-Kind = Literal["host", "daemon", "disk", "rack", "feed", "switch", "group", "site", "operator"]
+Kind = Literal["host", "daemon", "disk", "rack", "feed", "switch", "group", "site", "operator", "condition"]
 
-_RATES: Mapping[str, tuple[str, ...]] = {"host": ("hardware", "system")}
+_RATES: Mapping[str, tuple[str, ...]] = {"host": ("hardware", "system"), "condition": ()}
 """Kind of part -> its rates, for kinds that do not use the rate of the same name."""
 
 
@@ -34,6 +34,8 @@ class Part:
     """For a group of hosts: their names. A host with several roles may be in several groups."""
     rate: str = ""
     """For a group of hosts: the one rate, `hardware` or `system`, whose common cause it is."""
+    chance: Callable[[Mapping[str, Rate]], float] | None = None
+    """For a condition, which is no failure and has no frequency: its probability under these rates."""
 
     @property
     def rate_key(self) -> Hashable:
@@ -42,6 +44,8 @@ class Part:
 
     def unavailability(self, rates: Mapping[str, Rate]) -> float:
         """The fraction of time in which the part is down."""
+        if self.chance:
+            return self.chance(rates)
         shares = [self._share(rate) * rate.unavailability for rate in self.rates(rates)]
         return -math.expm1(sum(math.log1p(-share) if share < 1 else -math.inf for share in shares))
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from fournines.design.predict.placement_groups import LARGE
 from fournines.design.predict.visible import offered, self_hosted
 from fournines.model.cloud import Cloud
+from fournines.services.ceph.options import options as ceph_options
 
 
 def remarks(cloud: Cloud) -> list[str]:
@@ -24,6 +26,13 @@ def remarks(cloud: Cloud) -> list[str]:
         found.append(
             f"Customers reach the APIs through the {public[0]} network. Its gateway and the routers beyond it are not "
             "counted."
+        )
+    ceph, stored = ceph_options(cloud), len(cloud.having("storage"))
+    if stored >= LARGE and ceph.size - ceph.min_size == 1:
+        found.append(
+            f"Two of the {stored} storage hosts block the placement groups that they share, and such overlaps grow "
+            "with the cluster. Let Ceph tolerate two failures (services.ceph: size 5, min_size 3), or use fewer, "
+            "larger hosts (docs/scale.md)."
         )
     if others := [each.name for each in offered(cloud) if each not in self_hosted(cloud)]:
         found.append(f"No prediction for externally operated services: {', '.join(others)}.")

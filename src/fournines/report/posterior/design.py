@@ -100,7 +100,7 @@ def _takeover(loss: Loss, prediction: Prediction) -> Takeover:
 
 
 def _cut(found: CutSet, parts: Mapping[str, Part], cloud: Cloud, kinds: _Kinds) -> Cut:
-    own = [parts[name] for name in found.events]
+    own = [parts[name] for name in found.events if not parts[name].chance]
     down = frozenset(host.name for host in cloud.hosts if _is_down(host, own, parts))
     daemons = frozenset(
         (part.loc[-1], each.host)
@@ -110,7 +110,7 @@ def _cut(found: CutSet, parts: Mapping[str, Part], cloud: Cloud, kinds: _Kinds) 
         if each.kind == "daemon" and each.loc == part.loc
     )
     return Cut(
-        found.events,
+        tuple(part.name for part in own),
         found.probability,
         tuple(_shares([kinds.of(part)]) for part in own),
         down,
