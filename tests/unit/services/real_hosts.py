@@ -17,9 +17,9 @@ EXAMPLE = Path(__file__).parents[3] / "clouds/metal-example.yaml"
 
 
 def optional_services(folder: Path) -> dict[str, dict]:
-    """The services that a cloud file must name, with their required options."""
+    """The services that a cloud file must name, with their required options. Octavia would need OVN."""
     (folder / "recipients").write_text("age14gtfp3p0v3vhdaqg6td8vlu5x6dntjc0sg2wn4t6cmsqgfcdsefq20xqvm\n")
-    optional = {name: {} for name, service in catalogue().items() if not service.by_default}
+    optional = {name: {} for name, service in catalogue().items() if not service.by_default and name != "octavia"}
     return optional | {"backup": {"recipients_file": str(folder / "recipients")}}
 
 

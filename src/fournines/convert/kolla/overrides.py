@@ -15,7 +15,10 @@ from fournines.errors import SpecError
 from fournines.model.spec.placeholders import FILL_IN
 from fournines.services import catalogue
 
-_PROJECTS = ("barbican", "cinder", "glance", "heat", "keystone", "masakari", "neutron", "nova", "placement")
+_PROJECTS = (
+    *("barbican", "cinder", "designate", "glance", "heat", "keystone", "masakari", "neutron", "nova", "octavia"),
+    "placement",
+)
 _FILES: dict[str, tuple[str, ...]] = {
     **{f"{project}{daemon}.conf": (project,) for project in _PROJECTS for daemon in ("", "-api")},
     **{f"cinder-{daemon}.conf": ("cinder",) for daemon in ("backup", "scheduler", "volume")},
@@ -30,6 +33,7 @@ _FILES: dict[str, tuple[str, ...]] = {
     "dhcp_agent.ini": ("neutron-dhcp",),
     "l3_agent.ini": ("neutron-l3",),
     "metadata_agent.ini": ("neutron-metadata",),
+    "neutron_ovn_metadata_agent.ini": ("ovn-metadata",),
     "openvswitch_agent.ini": ("neutron-openvswitch",),
 }
 """File name -> the services that it configures."""
@@ -85,7 +89,7 @@ def _convert(draft: Draft, variables: Variables, names: Mapping[str, str], folde
 
 def _runs(draft: Draft, name: str, roles: list[str] | None = None) -> bool:
     service = catalogue()[name]
-    listed = service.by_default or name in draft.section("services")
+    listed = service.wanted(draft.section("services"))
     return listed and (roles is None or any(role in roles for role in service.roles))
 
 

@@ -5,6 +5,7 @@
 A member that is still joining already answers clients, and reports no cluster ID.
 """
 
+import hashlib
 import json
 import os
 import subprocess
@@ -28,6 +29,23 @@ def has_cluster(config: Row, name: str, address: str) -> "bool | None":
         return None
 
 
+def start_log_at_clock(file: Path) -> None:
+    """Gives a new cluster a higher log index than any predecessor's; see the header record in ovsdb(5).
+
+    Running clients reject a server whose index is below one that they have seen, so after the loss of all members each
+    of them would need a restart.
+    """
+    header = json.loads(file.read_bytes().partition(b"\n")[2]) | {"prev_index": time.time_ns() // 1_000_000}
+    record = json.dumps(header).encode() + b"\n"
+    with file.open("wb") as stream:
+        stream.write(
+            f"OVSDB CLUSTER {len(record)} {hashlib.sha1(record, usedforsecurity=False).hexdigest()}\n".encode()
+        )
+        stream.write(record)
+        stream.flush()
+        os.fsync(stream)
+
+
 def initialize(name: str, file: Path) -> None:
     while True:
         config = json.loads(Path(CONFIG).read_text())
@@ -47,6 +65,8 @@ def initialize(name: str, file: Path) -> None:
         arguments = ["join-cluster", str(new), DATABASES[name], own, *peers]
     print("no data here: ovsdb-tool", *arguments, flush=True)
     subprocess.run(["ovsdb-tool", *arguments], check=True)
+    if action == "create":
+        start_log_at_clock(new)
     new.replace(file)
     folder = os.open(file.parent, os.O_RDONLY)
     os.fsync(folder)
