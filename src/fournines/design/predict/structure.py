@@ -28,6 +28,7 @@ from fournines.design.faulttree.tree import FaultTree, Gate
 from fournines.design.faulttree.tree import Kind as GateKind
 from fournines.design.predict.groups import common_causes
 from fournines.design.predict.parts import Part
+from fournines.design.predict.placement_groups import condition_of
 from fournines.design.predict.public_path import with_public_path
 from fournines.design.predict.visible import Visible
 from fournines.errors import NinesError
@@ -217,7 +218,8 @@ class Structures:
         spread = self.services[placement.name].spread(self.cloud)
         if need.alive == "all-but-one":
             domains = self._domains(placement, spread)
-            return self._atleast(f"{need.target}: more than {spread.spare} {spread.domain}s", spread.spare + 1, domains)
+            name = f"{need.target}: more than {spread.spare} {spread.domain}s"
+            return self._inhibited(self._atleast(name, spread.spare + 1, domains), placement, spread)
         fail = {"any": len(hosts), "majority": spread.spare + 1, "all": 1}[need.alive]
         tie_breaker = placement.tie_breaker if need.alive == "majority" else None
         name = f"{need.target}: {fail} of {len(hosts) + (tie_breaker is not None)}"
@@ -244,6 +246,18 @@ class Structures:
 
     def _place(self, host: Host) -> str:
         return self._sites[host.name]
+
+    def _inhibited(self, gate: str, placement: Placement, spread: Spread) -> str:
+        """In a large Ceph only shared parts block clients for certain; see `placement_groups.py`."""
+        if (condition := condition_of(placement, spread)) is None:
+            return gate
+        shared = [
+            self._gate(f"below {placement.name} in {name}", "or", [*map(self._site, hosts)])
+            for name, hosts in groupby(sorted(placement.hosts, key=spread.domain_of), key=spread.domain_of)
+        ]
+        certain = self._atleast(f"{gate}, by shared parts", spread.spare + 1, shared)
+        overlap = self._gate(f"{gate}, with common data", "and", [gate, self._part(condition)])
+        return self._gate(f"{placement.name}: blocked", "or", [certain, overlap])
 
     def _domains(self, placement: Placement, spread: Spread) -> list[str]:
         found: list[str] = []

@@ -12,7 +12,7 @@ from fournines.design.checks.ceph import NEARFULL, room
 from fournines.design.checks.serving import (
     AGENT_QUEUES,
     MAX_QUEUES,
-    WORKER_QUEUES,
+    quorum_queues,
 )
 from fournines.design.document.blocks import Block, Heading, Paragraph, Span, Table, Text, lines, prose
 from fournines.design.document.subject import Subject
@@ -26,7 +26,6 @@ from fournines.services.ceph import cluster as ceph
 from fournines.services.galera.connections import connection_count
 from fournines.services.galera.service import settings
 from fournines.services.haproxy.service import server_maxconn
-from fournines.services.sizing import sizes
 
 
 class Capacity(NamedTuple):
@@ -160,8 +159,7 @@ def _requests(design: Design) -> list[Capacity]:
 
 def _cell(design: Design) -> Iterator[str]:
     cloud = design.cloud
-    agents, controllers = len(design.hosts_of("neutron-openvswitch")), len(cloud.having("control"))
-    queues = agents * AGENT_QUEUES + controllers * sizes(cloud).workers * WORKER_QUEUES
+    queues = quorum_queues(design)
     if cloud.cells:
         hosts = compute_hosts(cloud)
         each_cell = ", ".join(f"{cell or cloud.cell} {len(hosts.get(cell, ()))}" for cell in (None, *cloud.cells))
@@ -171,6 +169,8 @@ def _cell(design: Design) -> Iterator[str]:
     yield f"The cloud needs an estimated {queues:,} quorum queues, and RabbitMQ advises a review above {MAX_QUEUES:,}:"
     if queues > MAX_QUEUES:
         yield "plan the split now."
+    elif cloud.cells or not design.hosts_of("neutron-openvswitch"):
+        yield "the size of a cell is the tighter limit."
     else:
         yield f"there is room for about {count((MAX_QUEUES - queues) // AGENT_QUEUES, 'more compute host')}."
     if design.hosts_of("galera"):
