@@ -55,14 +55,9 @@ class Listener:
         return special.get(self.port.reach, "the management address")
 
 
+@per_cloud
 def listeners(cloud: Cloud, host: Host) -> tuple[Listener, ...]:
     """Everything that listens on a host, sorted by service."""
-    return _listeners(cloud, host.name)
-
-
-@per_cloud
-def _listeners(cloud: Cloud, host_name: str) -> tuple[Listener, ...]:
-    host = cloud.host(host_name)
     found = [Listener("sshd", port) for port in _ssh(cloud, host)]
     found += [Listener("provider.open", port) for port in cloud.open_ports]
     proxied, balances = host in _hosts(cloud, "haproxy-local"), host in _hosts(cloud, "haproxy")
@@ -211,7 +206,7 @@ def loaded(cloud: Cloud, host: Host) -> Step:
         host=host.name,
         done=Command(
             awaits="the firewall rules to be loaded",
-            argv=("sh", "-c", f"nft list table {_TABLE} | grep -qF {_rendered(cloud, host.name)[0]}"),
+            argv=("sh", "-c", f"nft list table {_TABLE} | grep -qF {_rendered(cloud, host)[0]}"),
         ),
         run=Command(awaits="", argv=("systemctl", "reload-or-restart", UNIT), timeout=30),
         bound=5,
@@ -220,13 +215,13 @@ def loaded(cloud: Cloud, host: Host) -> Step:
 
 def ruleset(cloud: Cloud, host: Host) -> str:
     """The file for `nft -f`, which loads it atomically."""
-    return _rendered(cloud, host.name)[1]
+    return _rendered(cloud, host)[1]
 
 
 @per_cloud
-def _rendered(cloud: Cloud, host: str) -> tuple[str, str]:
+def _rendered(cloud: Cloud, host: Host) -> tuple[str, str]:
     """The rules' digest, and their file."""
-    rules = _rules(cloud, cloud.host(host))
+    rules = _rules(cloud, host)
     digest = hashlib.sha256("\n".join(rules).encode()).hexdigest()[:16]
     body = "\n    ".join(rules)
     return digest, (

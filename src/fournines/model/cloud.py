@@ -194,6 +194,9 @@ class Host:
     cell: str | None = None
     """One of `Cloud.cells`; None in the first cell, and outside any."""
 
+    def __hash__(self) -> int:
+        return hash(self.name)
+
     @property
     def management(self) -> str:
         """Address on the management network, as text."""
@@ -209,11 +212,11 @@ class _Hosts(tuple[Host, ...]):
     """Hosts with a membership test in constant time."""
 
     @cached_property
-    def _by_name(self) -> Mapping[str, Host]:
-        return {host.name: host for host in self}
+    def _members(self) -> frozenset[Host]:
+        return frozenset(self)
 
     def __contains__(self, host: object) -> bool:
-        return isinstance(host, Host) and host in (self._by_name.get(host.name),)
+        return host in self._members
 
 
 @dataclass(frozen=True, slots=True)
