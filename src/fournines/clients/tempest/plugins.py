@@ -12,7 +12,7 @@ class Plugin:
     """The first part of its test IDs."""
     area: str
     smoke: tuple[str, ...] = ()
-    """Scenarios that `smoke` selects besides those with the tag."""
+    """Further scenarios that get the tag `smoke`."""
 
 
 PLUGINS = (
@@ -30,6 +30,13 @@ PLUGINS = (
         ),
     ),
 )
+
+
+def with_smoke_tag(tagged: str) -> str:
+    """A line of the test list, with that tag if `Plugin.smoke` names the test."""
+    plugin = plugin_of(tagged)
+    named = plugin and ".scenario." in tagged and any(f".{name}[" in tagged for name in plugin.smoke)
+    return f"{tagged[:-1]},smoke]" if named else tagged
 
 
 def plugin_of(test_id: str) -> Plugin | None:

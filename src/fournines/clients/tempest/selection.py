@@ -10,7 +10,7 @@ from functools import cache
 from pathlib import Path
 from typing import ClassVar
 
-from fournines.clients.tempest.plugins import PLUGINS, plugin_of
+from fournines.clients.tempest.plugins import plugin_of, with_smoke_tag
 from fournines.errors import NinesError
 
 AREAS = ("identity", "image", "compute", "network", "volume", "object storage", "scenario")
@@ -80,8 +80,7 @@ def area(test_id: str) -> str:
 
 def matcher(wanted: str) -> Callable[[str], object]:
     """The predicate on test IDs for `smoke`, `api` or a regular expression. Raises SelectionError."""
-    more = (rf"^{each.package}\.tests\.scenario\..*\.{name}\b" for each in PLUGINS for name in each.smoke)
-    named = {"smoke": "|".join((r"\[.*\bsmoke\b", *more)), "api": r"^tempest\.api\.(?!.*\[.*\bslow\b)"}
+    named = {"smoke": r"\[.*\bsmoke\b", "api": r"^tempest\.api\.(?!.*\[.*\bslow\b)"}
     remedy = "give smoke, api, or a regular expression such as 'tempest\\.api\\.image'"
     if not wanted:
         raise SelectionError("the value of --tempest is empty", remedy, code="TEMPEST-SELECTION-INVALID")
@@ -97,7 +96,7 @@ def select(wanted: str, listing: Path, services: Collection[str] = ()) -> Select
     methods: dict[str, list[str]] = {}
     excluded: dict[str, str] = {}
     absent: set[str] = set()
-    for tagged in filter(matcher(wanted), listing.read_text(encoding="utf-8").split()):
+    for tagged in filter(matcher(wanted), map(with_smoke_tag, listing.read_text(encoding="utf-8").split())):
         test_id = tagged.partition("[")[0]
         if (plugin := plugin_of(test_id)) and plugin.service not in services:
             absent.add(plugin.service)

@@ -12,7 +12,7 @@ import json
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs
 from fournines.model.ports import Port
 from fournines.model.resources import File, Resource, Unit, User
 from fournines.model.steps import Step
@@ -32,7 +32,7 @@ from fournines.services.tls import authority_file
 from fournines.state import Vault
 
 LEASE_S = 21
-"""The TTL of the active producer's lease."""
+"""The TTL of the active producer's lease. `Timers.producer_failover` counts on it."""
 _CONF = "/etc/designate/designate.conf"
 _LOCKS = "/etc/designate/coordination.conf"
 """A file of its own, which the producer does not read."""
@@ -53,6 +53,7 @@ class Designate(OpenStack):
         Needs("etcd", "majority", changes=True),
         Needs("bind", changes=True),
     )
+    failover = Failover("producer_failover")
     endpoints = (Endpoint(NAME, 9001, "", "dns"),)
     ports = (Port(MDNS_PORT), Port(MDNS_PORT, "udp"))
     oslo = ("designate.conf", *DAEMONS)

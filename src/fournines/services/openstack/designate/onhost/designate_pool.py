@@ -15,6 +15,8 @@ def _leave_zones(pool: object) -> None:
 
 
 if __name__ == "__main__":
+    # oslo.messaging numbers queues by process group, whose leader must be visible.
+    os.setpgrp()
     os.environ["OS_OSLO_MESSAGING_RABBIT__PROCESSNAME"] = "designate-manage"
     import_module("designate.cmd")
     import_module("designate.utils").read_config("designate", ["designate-manage"])

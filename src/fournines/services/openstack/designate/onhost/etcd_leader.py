@@ -72,7 +72,8 @@ def lead(call: Call, key: str, ttl: int, command: "Sequence[str]") -> None:
     if lease is None:
         return
     print(f"active: this host holds {key}", flush=True)
-    child = subprocess.Popen(command)
+    # oslo.messaging reuses its queue names only in a new process group.
+    child = subprocess.Popen(command, process_group=0)
     try:
         hold(call, lease, ttl, began, lambda: child.poll() is None)
         if child.poll() is not None:
