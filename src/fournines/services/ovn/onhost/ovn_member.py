@@ -12,6 +12,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from uuid import UUID
 
 from fournines.services.ovn.onhost.ovn_cluster import CONFIG, DATABASES, STORE
 from fournines.services.ovn.onhost.ovn_rule import first_start
@@ -23,7 +24,8 @@ _NOT_JOINED = 2
 
 def has_cluster(config: Row, name: str, address: str) -> "bool | None":
     try:
-        return bool(uuids(Server((address, config["ports"][name]), config).state(DATABASES[name])["cid"]))
+        state = Server((address, config["ports"][name]), config).state(DATABASES[name])
+        return any(UUID(each).int for each in uuids(state["cid"]))
     except OSError as error:
         print(f"no data here, and cannot tell whether {address} has any: {error}", flush=True)
         return None

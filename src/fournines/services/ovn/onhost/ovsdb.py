@@ -44,7 +44,7 @@ class Server:
         return self.transact(database, {"op": "select", "table": table, "where": where, "columns": columns})[0]["rows"]
 
     def state(self, database: str) -> Row:
-        """`cid` (an empty set until it has joined a cluster), `connected` (to a quorum) and `leader`."""
+        """`cid` (zero until it has joined a cluster), `connected` (to a quorum) and `leader`."""
         rows = self.select("_Server", "Database", "cid", "connected", "leader", name=database)
         if not rows:
             raise OSError(f"{database} is not open yet")
