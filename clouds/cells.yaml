@@ -14,6 +14,7 @@ racks:
 networks:
   management: {cidr: 10.84.0.0/24, vip: 10.84.0.10}
   tunnel: {cidr: 10.84.1.0/24}
+  storage: {cidr: 10.84.2.0/24}
   external: {cidr: 10.84.3.0/24}
 
 cells:
@@ -23,7 +24,7 @@ hosts:
   c1:
     roles: [control, storage]
     rack: r1
-    networks: {management: 10.84.0.11}
+    networks: {management: 10.84.0.11, storage: 10.84.2.11}
     disks: {a: {}}
 
   c[2-3]:
@@ -32,6 +33,7 @@ hosts:
     networks:
       management: 10.84.0.[12-13]
       tunnel: 10.84.1.[12-13]
+      storage: 10.84.2.[12-13]
       external: 10.84.3.[12-13]
     disks: {a: {}}
 
@@ -41,6 +43,7 @@ hosts:
     networks:
       management: 10.84.0.[41-42]
       tunnel: 10.84.1.[41-42]
+      storage: 10.84.2.[41-42]
 
   k[1-3]:
     roles: [cell]
@@ -56,6 +59,7 @@ hosts:
     networks:
       management: 10.84.0.[43-44]
       tunnel: 10.84.1.[43-44]
+      storage: 10.84.2.[43-44]
 
 services:
   galera:  # also for cell2

@@ -21,7 +21,7 @@ from fournines.ops.maintain import in_maintenance
 from fournines.ops.restore import cells as restore
 from fournines.ops.restore.archive import opened
 from fournines.ops.update.order import Room, batch, order
-from fournines.services import catalogue
+from fournines.services import catalogue, overrides
 from fournines.services.openstack.nova import cell_mappings
 from fournines.state import age
 
@@ -29,7 +29,8 @@ CELLS = Path(__file__).parents[3] / "clouds/cells.yaml"
 NOVA, COMPUTE, PROXY = "/etc/nova/nova.conf", "/etc/nova/fournines-compute.conf", "/etc/haproxy/local.cfg"
 THIRD = (
     "cells.cell3={id: 3}",
-    "hosts.m1={roles: [cell, compute], cell: cell3, networks: {management: 10.84.0.61, tunnel: 10.84.1.61}}",
+    "hosts.m1={roles: [cell, compute], cell: cell3}",
+    "hosts.m1.networks={management: 10.84.0.61, tunnel: 10.84.1.61, storage: 10.84.2.61}",
 )
 
 
@@ -101,6 +102,19 @@ def test_a_new_cell_changes_no_other_cell_and_restarts_the_controllers_nova(two,
     (changed,) = (each.path for each in after if each not in before)
     readers = {each.name for each in after if changed in getattr(each, "reads", ())}
     assert readers >= {"nova-api.service", "nova-scheduler.service", "nova-conductor.service"}
+
+
+def test_a_cell_inherits_novas_overrides_and_takes_its_own(vault):
+    cloud = edited(
+        "services.nova={config: {DEFAULT: {debug: true}, database: {max_overflow: 77}}}",
+        "services.nova-cell={config: {database: {max_pool_size: 66}}}",
+        "hosts.k1.services={nova-cell: {config: {conductor: {workers: 55}}}}",
+        file=CELLS,
+    )
+    service, here = catalogue()["nova-cell.cell2"], cloud.host("k1")
+    resources = overrides.applied(cloud, service, here, service.resources(cloud, here, vault))
+    (text,) = (each.content for each in resources if getattr(each, "path", "") == NOVA)
+    assert [line in text for line in ("debug = true", "= 77", "= 66", "= 55")] == [True, False, True, True]
 
 
 def test_certificates_of_a_cell_are_renewed(two, vault):

@@ -7,8 +7,10 @@ import re
 import sqlite3
 from collections.abc import Iterator
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
+from edited_cloud import edited
 
 from fournines.model import Cloud
 from fournines.model.steps import Command
@@ -20,6 +22,10 @@ TABLES = """
 nova.services (host, `binary`, last_seen_up, disabled, deleted)
 nova.instances (host, power_state, deleted)
 nova_api.aggregates (id, name)
+nova_api.cell_mappings (id, name, database_connection)
+nova_api.host_mappings (cell_id, host)
+neutron.ml2_geneve_allocations (geneve_vni, allocated)
+neutron.ml2_vxlan_allocations (vxlan_vni, allocated)
 nova_api.aggregate_hosts (aggregate_id, host)
 nova_api.aggregate_metadata (aggregate_id, key, value)
 neutron.agents (id, host, `binary`, heartbeat_timestamp, admin_state_up)
@@ -127,3 +133,16 @@ def test_volumes_of_another_strategy(cloud: Cloud, vault: Vault, database: sqlit
         assert found(good, vault, database, "cinder") == []
         (message,) = found(refused, vault, database, "cinder")
         assert {"1", "strategy"} <= words(message)
+
+
+def test_a_cell_keeps_its_id_and_its_hosts(cloud: Cloud, vault: Vault, database: sqlite3.Connection):
+    two = edited(file=Path(__file__).parents[3] / "clouds/cells.yaml")
+    # Without racks there is no query of zones, whose syntax SQLite lacks.
+    two = two.with_hosts(replace(host, rack=None) for host in two.hosts)
+    url = "{scheme}://{username}:{password}@{hostname}:3402/{path}?{query}"
+    database.execute("INSERT INTO nova_api.cell_mappings VALUES (1, 'cell2', ?)", (url,))
+    database.execute("INSERT INTO nova_api.host_mappings VALUES (1, 'g3')")
+    assert found(two, vault, database, "nova") == []
+    for changed in (cloud, replace(two, cells={"cell2": 3}), two.with_hosts([replace(two.host("g3"), cell=None)])):
+        (obstacle,) = found(changed, vault, database, "nova")
+        assert "cell2" in words(obstacle)
