@@ -159,7 +159,7 @@ class Designate(OpenStack):
                 "storage:sqlalchemy": {"connection": database.url(cloud, vault, NAME)},
                 "database": database.oslo_options(cloud, vault, NAME),
                 "keystone_authtoken": oslo.auth_token(cloud, vault, NAME),
-                "oslo_policy": {"enforce_new_defaults": True, "enforce_scope": True},
+                "oslo_policy": {"enforce_new_defaults": True},
                 "oslo_concurrency": {"lock_path": "/run/lock/designate"},
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
                 **oslo.messaging(cloud),
