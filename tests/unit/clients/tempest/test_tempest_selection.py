@@ -62,6 +62,6 @@ def test_each_exclusion_has_a_valid_reason(exclusion):
 
 def test_the_lock_file_has_hashes_and_no_index_url():
     text = install.LOCK.read_text()
-    assert f"\n{install.LOCK.with_suffix('.in').read_text().strip()} " in text
+    assert all(f"\n{pin} " in text for pin in install.LOCK.with_suffix(".in").read_text().split())
     assert "://" not in text
     assert len(re.findall(r"^\S+==.*\n    --hash=sha256:", text, re.M)) == len(re.findall(r"^\w", text, re.M)) > 20
