@@ -64,3 +64,4 @@ hosts:
 services:
   galera:  # also for cell2
     buffer_pool_megabytes: 48
+  rabbitmq: {stream_fanout: true}

@@ -11,7 +11,7 @@ from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Command, Step
 from fournines.services import catalogue
 from fournines.services.failover.disk import disk_of
-from fournines.services.rabbitmq import node
+from fournines.services.rabbitmq import node, streams
 from fournines.state import Vault
 
 PROBE = "nines"
@@ -77,6 +77,7 @@ def definitions(cloud: Cloud, vault: Vault, cell: str | None = None) -> str:
                 ],
                 "vhosts": [{"name": vhost, "default_queue_type": "quorum"} for vhost in vhosts.values()],
                 "permissions": [{"user": user, "vhost": vhost, **everything} for user, vhost in users.items()],
+                **streams.definitions(cloud, vhosts.values()),
             },
             indent=1,
         )

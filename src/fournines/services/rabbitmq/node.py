@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from fournines.model.cloud import Cloud, Host
 from fournines.services.failover import group
 from fournines.services.failover.disk import FailoverDisk, disk_of
+from fournines.services.rabbitmq import streams
 from fournines.services.rabbitmq.options import RabbitmqOptions
 from fournines.services.render import QUORUM_PRIORITY, unit
 
@@ -29,6 +30,7 @@ def advanced(cloud: Cloud) -> str:
     ten heartbeats a second although these are evaluated only every 5 s. With slower ticks, the idle brokers of a lab
     (225 queues) use 0.6 times the CPU."""
     terms = [f"{{kernel, [{{net_ticktime, {round(cloud.timers.rabbit_ticktime)}}}]}}"]
+    terms += streams.advanced(cloud)
     if cloud.profile.slow_rabbitmq_ticks:
         terms += ["{rabbit, [{quorum_tick_interval, 20000}]}", "{aten, [{heartbeat_interval, 500}]}"]
     return f"[{', '.join(terms)}].\n"

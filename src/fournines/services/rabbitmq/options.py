@@ -30,6 +30,9 @@ class RabbitmqOptions(DiskOptions):
     """For the strategy active-backup: a free address of the management network, which moves with the broker."""
     schedulers: PositiveInt | None = None
     """Erlang schedulers: about one per core that the broker may use. Default: half the cores, up to 16; 1 in a lab."""
+    stream_fanout: bool | None = None
+    """Deliver fanouts through one stream for each topic, instead of a quorum queue for each consumer. For large
+    clouds; applies to all cells. To turn it off again, set it to false."""
     addresses: Annotated[tuple[Server, ...], AfterValidator(fields.unique)] = ()
     """For the strategy external: the addresses or names of the cluster's brokers."""
     port: fields.Port | None = None

@@ -25,7 +25,7 @@ from fournines.services.failover import options as disk_options
 from fournines.services.failover.disk import disk_of
 from fournines.services.failover.service import DiskService
 from fournines.services.galera import service as galera
-from fournines.services.rabbitmq import accounts, external, node
+from fournines.services.rabbitmq import accounts, external, node, streams
 from fournines.services.rabbitmq.options import RabbitmqOptions
 from fournines.services.render import template
 from fournines.services.sizing import sizes
@@ -140,7 +140,8 @@ class Rabbitmq(DiskService):
         )
         yield File(path=_CHECK_PROGRAM, content=on_host("rabbitmq_check.py"))
         yield File(path=node.BROKER, content=on_host("rabbitmq_broker.py"))
-        yield File(path=_UNIT, content=node.broker_unit(host, placement.hosts, disk))
+        yield File(path=_UNIT, content=node.broker_unit(host, placement.hosts, disk) + streams.wanted_by_broker(cloud))
+        yield from streams.resources(cloud, host)
         yield Directory(path="/etc/systemd/system/epmd.socket.d")
         yield File(path=_EPMD, content=node.epmd(host))
         yield Unit(name="epmd.socket", reads=(_EPMD,))
@@ -150,6 +151,9 @@ class Rabbitmq(DiskService):
             reads=(_CONF, _ADVANCED, _ENV, _PLUGINS, _COOKIE, node.DISTRIBUTION, _UNIT, authority_file(cloud)),
             reload_reads=(node.DEFINITIONS,),
         )
+
+    def listens(self, cloud: Cloud) -> Iterable[Port]:
+        return (*super().listens(cloud), *streams.ports(cloud))
 
     def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
         return external.clients(cloud) if is_external(cloud, self.name) else ()
@@ -197,6 +201,7 @@ class Rabbitmq(DiskService):
         if not self.cell:
             yield from switch_obstacles(cloud, self.name, own=node.DEFINITIONS, external=external.CONF)
             yield from group.obstacles(cloud, vault, self.name, _CONF, "rabbit@localhost$")
+        yield from streams.obstacles(cloud, cloud.services[self.name].hosts)
         if is_external(cloud, self.name):
             yield from external.obstacles(cloud)
         if not cloud.profile.operator_hosts:

@@ -109,7 +109,7 @@ def _details(cloud: Cloud, placement: Placement) -> Iterator[str]:
 def _alternatives(cloud: Cloud, placement: Placement) -> Iterator[Text]:
     service = catalogue()[placement.name]
     for strategy in (*service.strategies, *service.designs):
-        if strategy.name == placement.strategy.name:
+        if strategy.name == placement.strategy.name or (cloud.cells and service.per_cell):
             continue
         key = pattern(service, strategy)
         if key == "external" and strategy in service.designs:

@@ -9,7 +9,7 @@ from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.programs import on_host
 from fournines.services.failover.disk import disk_of
-from fournines.services.rabbitmq import accounts
+from fournines.services.rabbitmq import accounts, streams
 from fournines.services.rabbitmq import external as external_broker
 from fournines.services.rabbitmq import service as rabbitmq
 from fournines.services.render import IniValue
@@ -100,9 +100,7 @@ def messaging(cloud: Cloud) -> Sections:
             "rabbit_transient_quorum_queue": True,
             # Stable queue names: a restarted daemon reuses its queues.
             "use_queue_manager": True,
-            # A replaced broker gets no replica of a stream, and its clients then miss all fanouts: see
-            # docs/internals/upstream-patches.md.
-            "rabbit_stream_fanout": False,
+            "rabbit_stream_fanout": streams.used(cloud),
             "heartbeat_timeout_threshold": 10,
             "heartbeat_rate": 3,
             "kombu_reconnect_delay": 0.5,

@@ -52,7 +52,7 @@ QUEUES = """
         || VHost <- Call(rabbit_vhost, list_names, []),
            Queue = #{{name := {{resource, _, queue, Name}}, type := Type}} <-
                lists:map(fun maps:from_list/1, Call(rabbit_amqqueue, info_all, [VHost, Wanted])),
-           lists:member(Type, [quorum, rabbit_quorum_queue])
+           lists:member(Type, [quorum, rabbit_quorum_queue, stream])
     ],
     Alarms = [iolist_to_binary(io_lib:format("~0p", [Alarm])) || Alarm <- Call(rabbit_alarm, get_alarms, [])],
     Each = Call(erpc, multicall, [Call(rabbit_nodes, list_running, []), rabbit_node_monitor, partitions, []]),
