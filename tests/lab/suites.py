@@ -107,6 +107,18 @@ SUITES = {
         "OVN, load balancers and DNS",
         ("dns", "ovn"),
     ),
+    "cells": (
+        "two Nova cells and their operations; metering",
+        ("cells", "metering", "cells_operations"),
+    ),
+    "cells-drills": (
+        "ten drills of two cells",
+        ("cells_drills",),
+    ),
+    "cells-added": (
+        "a cell is added to a running cloud",
+        ("cells_added",),
+    ),
     "upgrade": (
         "a lab built by the release, upgraded by apply",
         ("upgrade",),

@@ -62,7 +62,7 @@ def initialize(name: str, file: Path) -> None:
     new.unlink(missing_ok=True)
     if action == "create":
         schema = f"/usr/share/ovn/ovn-{name}.ovsschema"
-        arguments = [f"--election-timer={config['election_ms']}", "create-cluster", str(new), schema, own]
+        arguments = ["create-cluster", str(new), schema, own]
     else:
         arguments = ["join-cluster", str(new), DATABASES[name], own, *peers]
     print("no data here: ovsdb-tool", *arguments, flush=True)

@@ -16,7 +16,7 @@ from fournines.services.openstack.neutron.onhost.uplinks import query
 from fournines.services.ovn.onhost.ovsdb import Row, Server, mapping, uuids
 
 _SOUTH = "OVN_Southbound"
-_LOCAL_OUTPUT = 45
+_LOCAL_OUTPUT = 43
 """OVN 25.03's OpenFlow table for ports that reside on this chassis. A flow's cookie is the start of its port's UUID."""
 
 
