@@ -13,7 +13,7 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.offers import Complaint
-from fournines.model.resources import Resource
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.services import Options, Upgrade
@@ -29,6 +29,11 @@ from fournines.state import Vault
 
 _CONF = "/etc/octavia/octavia.conf"
 _AGENT = "octavia-driver-agent"
+_UNLISTED = (
+    *(("service_auth", name) for name in ("region_name", "valid_interfaces")),
+    *(("neutron", name) for name in ("region_name", "endpoint_override")),
+)
+"""keystoneauth's adapter options, which Octavia registers but does not list."""
 _PURGE = (
     "from octavia.common import service; service.prepare_service();"
     " from octavia.controller.housekeeping.house_keeping import DatabaseCleanup;"
@@ -78,8 +83,7 @@ class Octavia(OpenStack):
             )
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
-        # Octavia registers keystoneauth's options in both sections, but lists each of them only in one.
-        return (("neutron", "service_auth"), ("service_auth", "neutron"))
+        return (("neutron", "service_auth"),)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
         options = self._options(cloud)
@@ -97,7 +101,8 @@ class Octavia(OpenStack):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield ovn.client_user(self.user)
-        yield from super().resources(cloud, host, vault)
+        for each in super().resources(cloud, host, vault):
+            yield replace(each, oslo_unchecked=_UNLISTED) if isinstance(each, File) and each.oslo else each
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)

@@ -76,6 +76,7 @@ def test_upstream_knows_every_option(ovn, vault, host):
                 name for each in file.oslo for group in groups for name in known["namespaces"][each].get(group, ())
             }
             names |= {"auth_type", *known["auth"].get(options.get("auth_type"), ())}
+            names |= {name for where, name in file.oslo_unchecked if where == section}
             assert {*options} <= names, (file.path, section)
 
 
