@@ -12,6 +12,7 @@ from typing import Literal
 
 from fournines.design.checks import Design
 from fournines.design.checks._parts import hosts_by_dependency
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host
 from fournines.services.openstack.neutron.service import NeutronOptions
 
@@ -101,6 +102,9 @@ def impacts(design: Design) -> Iterator[tuple[Loss, Impact]]:
         guests = None
         if compute:
             stuck = services.get("create-guest") == "repair" or "instance-ha" not in members
+            for cell in {host.cell for host in compute} if cloud.cells else ():
+                confined = all(host.name in lost for host in cells.compute_hosts(cloud)[cell])
+                stuck |= confined or services.get(f"guests-{cell}") == "repair"
             guests = "repair" if stuck else _evacuation(design, loss, compute, waits.get("instance-ha", 0.0))
         yield loss, Impact(tuple(services.items()), guests, blocks)
 

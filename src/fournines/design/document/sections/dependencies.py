@@ -10,6 +10,7 @@ from fournines.design.document.draw import graph
 from fournines.design.document.subject import Subject
 from fournines.design.document.wording import capitalized, grouped
 from fournines.design.predict.public_path import with_public_path
+from fournines.model import cells
 from fournines.model.cloud import Cloud, Placement
 
 
@@ -26,7 +27,9 @@ def blocks(subject: Subject) -> Iterator[Block]:
 
     def described(name: str) -> tuple[Text, str]:
         # An external service is in no fault tree.
-        lost = ", ".join(titles.get(name, ()) if cloud.services[name].hosts else affected(cloud, [name]))
+        # A cell's services are also in the trees of what another cell can provide.
+        in_trees = cloud.services[name].hosts and not (cells.cell_of(name) and len(cells.compute_hosts(cloud)) > 1)
+        lost = ", ".join(titles.get(name, ()) if in_trees else affected(cloud, [name]))
         own = "Its own API" if cloud.services[name].endpoints else ""
         return _needs(cloud, cloud.services[name]), capitalized(lost) or own
 
