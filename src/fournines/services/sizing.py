@@ -15,6 +15,8 @@ from fournines.services.ceph import cluster as ceph
 
 _CONNECTIONS = 130
 """Database connections that one controller keeps open for each step of `Sizes.workers`, at most."""
+_MORE_CONNECTIONS = {"aodh": 15, "designate": 25, "octavia": 10}
+"""The same for optional services that `_CONNECTIONS` does not include."""
 
 
 @per_cloud
@@ -33,7 +35,8 @@ def sizes(cloud: Cloud, cell: str | None = None) -> Sizes:
         for host in hosts
         if host.memory_gigabytes
     ]
-    max_workers = limit // (_CONNECTIONS * len(hosts)) if isinstance(limit, int) and hosts else MAX_WORKERS
+    step = _CONNECTIONS + sum(_MORE_CONNECTIONS.get(name, 0) for name in cloud.services)
+    max_workers = limit // (step * len(hosts)) if isinstance(limit, int) and hosts else MAX_WORKERS
     return sizes_for(min(cores, default=ASSUMED_CORES), min(memory, default=ASSUMED_GIGABYTES * 1024), max_workers)
 
 
