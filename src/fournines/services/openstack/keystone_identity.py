@@ -247,7 +247,9 @@ def steps(cloud: Cloud, domains: Domains, lockout: Lockout | None) -> Iterable[S
 
 def _service_users(cloud: Cloud) -> list[tuple[str, str]]:
     """(domain, user) of the first generation."""
-    services = (name for name, each in cloud.services.items() if any(endpoint.kind for endpoint in each.endpoints))
+    services = [name for name, each in cloud.services.items() if any(endpoint.kind for endpoint in each.endpoints)]
+    # The only service with a user and no endpoint.
+    services += cloud.services.keys() & {"ceilometer"}
     return [("Default", name) for name in services if name != "keystone"] + [admin_steps.STACK_ADMIN]
 
 

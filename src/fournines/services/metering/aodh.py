@@ -1,0 +1,139 @@
+"""Aodh: tenants' alarms on Ceilometer's meters. Deployed only if the cloud file has `services: {aodh: {}}`.
+
+The evaluators need no coordinator: each claims an alarm with a compare-and-swap in the database.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+
+from pydantic import IPvAnyNetwork, PositiveInt
+
+from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.resources import File, Resource
+from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.programs import on_host
+from fournines.services import Options
+from fournines.services.metering import ceilometer, credentials, prometheus
+from fournines.services.openstack.common import database, oslo
+from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
+from fournines.services.openstack.common.database import RETENTION_DAYS, Database
+from fournines.services.openstack.common.oslo import Sections
+from fournines.services.sizing import sizes
+from fournines.state import Vault
+
+_CONF = "/etc/aodh/aodh.conf"
+_WEBHOOKS = "/etc/aodh/fournines-webhooks.json"
+_APPLICATION = "/usr/local/lib/fournines/aodh_api.py"
+_EVALUATOR = "/usr/local/lib/fournines/aodh_evaluator.py"
+_EVALUATION_S = 15
+
+
+class AodhOptions(Options):
+    processes: PositiveInt | None = None
+    """API processes. Default: 1 or 2, by the controllers' cores and memory; 1 in a lab."""
+    threads: PositiveInt = 8
+    """Threads of each API process."""
+    project_alarms: PositiveInt = 100
+    """Default quota of a project for alarms."""
+    webhook_networks: tuple[IPvAnyNetwork, ...] = ()
+    """Private or internal networks that the webhooks of every project's alarms may call. Without them, only public
+    addresses, the external networks and Heat."""
+
+
+class Aodh(OpenStack):
+    name = user = "aodh"
+    by_default = False
+    administers = False
+    strategies = (ACTIVE_ACTIVE,)
+    needs = (*NEEDS, BUS, Needs("ceilometer", "local"))
+    endpoints = (Endpoint("aodh", 8042, "", "alarming"),)
+    oslo = (
+        *("aodh", "aodh-auth", "keystonemiddleware.auth_token"),
+        *("oslo.concurrency", "oslo.db", "oslo.log", "oslo.messaging", "oslo.middleware", "oslo.policy"),
+    )
+    packages = ("aodh-api",)
+    options = AodhOptions
+    database = Database(
+        service="aodh",
+        schemas=("aodh",),
+        package="aodh-common",
+        conf=_CONF,
+        migrate="aodh-dbsync",
+        purge="aodh-expirer",
+    )
+    log_units = ("aodh-api.service", "aodh-evaluator.service", "aodh-purge.service")
+    jobs = ("aodh-purge.service",)
+
+    def apis(self, cloud: Cloud) -> Iterable[Api]:
+        options = _options(cloud)
+        yield Api(
+            unit="aodh-api",
+            endpoint=self.name,
+            application=_APPLICATION,
+            processes=options.processes or min(2, sizes(cloud).workers),
+            threads=options.threads,
+        )
+
+    def workers(self, cloud: Cloud) -> Iterable[Worker]:
+        kinds, interval = ceilometer.central_kinds(cloud), ceilometer.interval(cloud)
+        polls = f'count_over_time(ceilometer_polled_seconds{{job="central"}}[{3 * interval}s])'
+        current = f"count({polls} >= 2) >= {len(kinds)}"
+        yield Worker(
+            unit="aodh-evaluator",
+            command=f"/usr/bin/python3 {_EVALUATOR} {_CONF} {_WEBHOOKS} {prometheus.PORT} '{current}'",
+            program=File(path=_EVALUATOR, content=on_host("aodh_evaluator.py")),
+            notifies=False,
+        )
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield from credentials.with_session_options(super().resources(cloud, host, vault))
+        yield File(path=_APPLICATION, content=on_host("aodh_api.py"))
+        yield File(path=_WEBHOOKS, content=json.dumps(webhook_rules(cloud)) + "\n")
+
+    def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
+        return {
+            _CONF: {
+                "DEFAULT": {
+                    "use_stderr": True,
+                    "transport_url": oslo.transport_url(cloud, vault, self.name),
+                    "rest_notifier_max_retries": 2,
+                },
+                "api": {"project_alarm_quota": _options(cloud).project_alarms, "alarm_max_actions": 5},
+                "evaluator": {"evaluation_interval": _EVALUATION_S},
+                "database": {
+                    **database.oslo_options(cloud, vault, self.name),
+                    "alarm_history_time_to_live": RETENTION_DAYS * 86_400,
+                },
+                "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
+                **credentials.sections(cloud, vault, self.name, timeout=10),
+                "oslo_concurrency": {"lock_path": "/run/lock/aodh"},
+                "oslo_middleware": {"enable_proxy_headers_parsing": True},
+                **oslo.messaging(cloud),
+            }
+        }
+
+
+def webhook_rules(cloud: Cloud) -> list[tuple[str, int, bool]]:
+    """The `rules` of `alarm_rule.may_call`."""
+    vips = list(dict.fromkeys([cloud.vip, *(str(each.address) for each in cloud.public_vips)]))
+    heat = [each.vip_port for name, each in cloud.endpoints.items() if name in ("heat", "heat-cfn")]
+    hosts = [host.addresses["external"] for host in cloud.hosts if "external" in host.addresses]
+    internal = [each for name, each in cloud.networks.items() if name != "external"]
+    return [
+        *((str(network), 0, True) for network in _options(cloud).webhook_networks),
+        *((vip, port, True) for vip in vips for port in heat),
+        *((str(address), 0, False) for address in (*vips, *hosts)),
+        *(
+            (str(cidr), 0, False)
+            for each in internal
+            for cidr in (*(one.cidr for one in each.subnets), each.cidr6)
+            if cidr
+        ),
+        *((str(each.cidr), 0, True) for each in cloud.provider_networks.values() if each.external),
+    ]
+
+
+def _options(cloud: Cloud) -> AodhOptions:
+    return AodhOptions.model_validate(cloud.services["aodh"].options)

@@ -1,0 +1,78 @@
+"""An alarm reads its own project only, and calls no internal address. The webhook rule is pure: nothing connects."""
+
+from __future__ import annotations
+
+import random
+from pathlib import Path
+
+import pytest
+import requests
+from edited_cloud import edited
+from real_prometheus import needs_prometheus, prometheus
+
+from fournines.services.metering.aodh import webhook_rules
+from fournines.services.metering.onhost.alarm_rule import may_call, scoped
+
+VALID = [
+    "ceilometer_cpu",
+    "avg by (resource) ( rate ( ceilometer_cpu { resource_name =~ 'web.*' , } [15m] ) ) / 1e9",
+    'ceilometer_cpu { project = "other" } or ceilometer_cpu { project != "mine" }',
+    'count ( ceilometer_cpu { resource_name != "}\\"{" } offset 1m ) > bool .5',
+    "ceilometer_cpu * on ( resource ) group_left ( resource_name ) ceilometer_cpu { }",
+    "max_over_time ( sum ( ceilometer_cpu ) without ( project ) [10m:1m] )",
+]
+INVALID = ["", "up", '{project="other"}', 'sum({__name__=~".+"})', "ceilometer_cpu # x", "ceilometer_cpu{", "1up"]
+INVALID += ["ceilometer_cpu{}{}", "ceilometer_cpu{a=`b`}", "ceilometer_cpu:x", '"open', "1+" * 2000]
+
+
+def test_every_selector_gets_the_project():
+    both = 'ceilometer_a{project="p",} / ceilometer_b{project="p",x="ceilometer_c"}'
+    assert scoped('ceilometer_a/ceilometer_b{x="ceilometer_c"}', "p") == both
+
+
+@pytest.mark.parametrize(("query", "project"), [*((each, "p") for each in INVALID), (VALID[0], ""), (VALID[0], 'a"')])
+def test_what_is_not_understood_is_refused(query: str, project: str):
+    with pytest.raises(ValueError, match=r"PromQL|characters|project"):
+        scoped(query, project)
+
+
+@needs_prometheus
+def test_other_projects_make_no_difference_to_prometheus(tmp_path: Path):
+    """One day has only the project's own samples, and the next has others too. Queries are valid ones, mutated."""
+    alone, shared = 1_772_323_200, 1_772_409_600
+    mine, other = (
+        f'ceilometer_cpu{{project="{name}",resource="{name}",resource_name="web"}}' for name in ("mine", "other")
+    )
+    stored = ((mine, alone), (mine, shared), (other, shared), ('up{job="compute"}', shared))
+    samples = [f"{series} {9 - back} {at - 60 * back}" for series, at in stored for back in range(5)]
+    rng, words = random.Random(1), " ".join(VALID + INVALID[:-1]).split()
+    with prometheus(tmp_path, samples) as url, requests.Session() as http:
+        http.trust_env = False
+
+        def result(query: str, at: int) -> list | None:
+            data = http.post(f"{url}/api/v1/query", {"query": query, "time": at}).json().get("data", {})
+            vector = data.get("resultType") == "vector"
+            return [(each["metric"], each["value"][1]) for each in data["result"]] if vector else None
+
+        assert result(VALID[0], alone) != result(VALID[0], shared)
+        for query in VALID:
+            assert result(scoped(query, "mine"), shared) == result(query, alone) is not None
+        for _ in range(600):
+            parts = rng.choice(VALID).split()
+            at = rng.randrange(len(parts))
+            parts[at : at + rng.randrange(3)] = rng.sample(words, rng.randrange(3))
+            try:
+                query = scoped(rng.choice(("", " ")).join(parts), "mine")
+            except ValueError:
+                continue
+            assert result(query, shared) == result(query, alone), query
+
+
+def test_webhooks_stay_out_of_the_control_plane():
+    cloud = edited("services.ceilometer={}", "services.heat={}", "services.aodh={webhook_networks: [192.168.7.0/24]}")
+    rules, own = webhook_rules(cloud), [str(each) for host in cloud.hosts for each in host.addresses.values()]
+    internal = [*own, cloud.vip, "127.0.0.1", "::1", "::", "::ffff:127.0.0.1", "169.254.0.1", "192.168.8.1"]
+    assert not [address for address in internal if may_call(address, 9090, rules)]
+    assert may_call(cloud.vip, 8000, rules)
+    assert may_call("192.168.7.1", 80, rules)
+    assert may_call(str(cloud.floating_network.cidr[200]), 80, rules)
