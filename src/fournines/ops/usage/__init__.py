@@ -1,0 +1,1 @@
+"""`nines usage`: what each project has used, merged from the Prometheus replicas."""
