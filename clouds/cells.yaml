@@ -65,3 +65,5 @@ services:
   galera:  # also for cell2
     buffer_pool_megabytes: 48
   rabbitmq: {stream_fanout: true}
+  ceilometer: {interval_seconds: 60}
+  aodh: {}
