@@ -13,7 +13,8 @@ from fournines.design.document.blocks import Document
 from fournines.design.document.compose import compose
 from fournines.design.document.subject import Subject
 
-CLOUDS = sorted(path.stem for path in EXAMPLES.glob("*.yaml"))
+CLOUDS = sorted(path.stem for path in EXAMPLES.glob("*.yaml") if path.stem != "large")
+"""Without the example of 1,000 hosts, which has a test of its own."""
 MARKUP = '</td><script>document.title="x"</script> <b>a</b> | *b* _c_ `d` [e](f) ![g](h) &amp; \\| {{ 7 * 7 }}'
 ACCEPT_WITH_MARKUP = f"accept.SPOF-HOST={json.dumps(MARKUP)}"
 

@@ -89,3 +89,11 @@ def test_more_quorum_queues_than_rabbitmq_advises(modified: Modified, findings: 
 
     assert found(187) == []
     assert found(188) == [("warning", "rabbitmq")]
+
+
+def test_streams_are_advised_and_leave_room_for_more_hosts(modified: Modified, findings: Findings) -> None:
+    hosts = ("cmp[5-6]", "cmp[5-200]"), ("[45-46]", "[45-240]")
+    (found,) = findings(modified(*hosts), "CAPACITY-QUEUES")
+    assert "stream_fanout" in found.fix
+    streams = "\nservices:\n", "\nservices:\n  rabbitmq: {stream_fanout: true}\n"
+    assert not findings(modified(*hosts, streams), "CAPACITY-QUEUES")

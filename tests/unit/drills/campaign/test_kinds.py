@@ -57,7 +57,7 @@ def test_only_the_requested_classes_are_considered() -> None:
     assert [each.fault for each in skipped] == ["ovs-kill"]
 
 
-@pytest.mark.parametrize("name", sorted(path.stem for path in CLOUDS.glob("*.yaml")))
+@pytest.mark.parametrize("name", sorted(path.stem for path in CLOUDS.glob("*.yaml") if path.stem != "large"))
 def test_every_fault_is_either_drilled_or_skipped_with_a_reason(name: str) -> None:
     full = cloud(name)
     possible, skipped = kinds(full, catalogue().values(), always)

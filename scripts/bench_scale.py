@@ -1,0 +1,58 @@
+"""CPU time of the desired state of 100 and of 1,000 hosts. Contacts no host.
+
+.venv/bin/python scripts/bench_scale.py [ROUNDS]
+"""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import resource
+import statistics
+import sys
+import tempfile
+import time
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).parents[1] / "tests/support"))
+
+from sized_cloud import sized
+
+from fournines.deploy.gather import desired_state
+from fournines.deploy.stages import stages
+from fournines.state import Vault
+
+SHAPES = {
+    100: {"racks": 3, "compute": 27, "storage": 3, "network": 4, "cells": 1},
+    1000: {"racks": 24, "compute": 36, "storage": 4, "network": 25, "cells": 4},
+}
+TARGET_S, TARGET_RATIO = 10, 12
+
+
+def measure(hosts: int, folder: Path) -> tuple[float, float]:
+    """CPU seconds and peak MB. Each call has a new process, as each command has."""
+    cloud = sized(folder, **SHAPES[hosts])
+    began = time.process_time()
+    if len(desired_state(stages(cloud, Vault(folder / f"vault-{hosts}")))) != hosts:
+        sys.exit(f"the cloud does not have {hosts} hosts")
+    return time.process_time() - began, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+
+
+def main(rounds: int = 3) -> None:
+    runs: dict[int, list[tuple[float, float]]] = {hosts: [] for hosts in SHAPES}
+    spawn = multiprocessing.get_context("spawn")
+    with tempfile.TemporaryDirectory() as folder, ProcessPoolExecutor(1, spawn, max_tasks_per_child=1) as pool:
+        for _ in range(1 + rounds):
+            for hosts, own in runs.items():
+                own.append(pool.submit(measure, hosts, Path(folder)).result())
+    cpu = {hosts: statistics.median(seconds for seconds, _ in own[1:]) for hosts, own in runs.items()}
+    for hosts, own in runs.items():
+        first = f"the first run, which creates the keys: {own[0][0]:.2f} s"
+        print(f"desired state of {hosts:>4} hosts: {cpu[hosts]:5.2f} s of CPU, {own[-1][1]:.0f} MB ({first})")
+    targets = f"targets: {TARGET_RATIO}, and {TARGET_S} s"
+    print(f"ratio {cpu[1000] / cpu[100]:.1f} ({targets}); median of {rounds}; load {os.getloadavg()[0]:.1f}")
+
+
+if __name__ == "__main__":
+    main(*map(int, sys.argv[1:]))
