@@ -104,12 +104,20 @@ SUITES = {
         ("drbd",),
     ),
     "ovn": (
-        "OVN, load balancers and DNS",
-        ("dns", "ovn"),
+        "OVN and load balancers, with ten drills",
+        ("ovn",),
+    ),
+    "dns": (
+        "Designate, name servers and records for floating IPs",
+        ("dns",),
+    ),
+    "metering": (
+        "usage and alarms",
+        ("metering",),
     ),
     "cells": (
-        "two Nova cells and their operations; metering",
-        ("cells", "metering", "cells_operations"),
+        "two Nova cells and their operations",
+        ("cells", "cells_operations"),
     ),
     "cells-drills": (
         "ten drills of two cells",

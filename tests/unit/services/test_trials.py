@@ -155,7 +155,7 @@ def test_failed_certificate_verification_is_inconclusive(tmp_path: Path) -> None
 def test_trials_do_not_depend_on_installed_programs(cloud: Cloud) -> None:
     host = cloud.host("c1")
     trials = {name: service.trial(cloud, host) for name, service in catalogue().items()}
-    assert {name for name, trial in trials.items() if trial} == {"etcd", "galera", "pacemaker", "rabbitmq"}
+    assert {name for name, trial in trials.items() if trial} == {"etcd", "galera", "ovn-db", "pacemaker", "rabbitmq"}
     for trial in filter(None, trials.values()):
         for word in trial.command.argv:
             assert "/usr/local/lib/fournines" not in word, "an earlier version may have built the cloud"

@@ -68,6 +68,8 @@ VISIBLE: tuple[Visible, ...] = (
             _BLOCKS,
         ),
     ),
+    Visible("metering", "metering", "read", (Needs("ceilometer"),)),
+    Visible("alarms", "alarms", "create", (Needs("aodh"),), changes=True),
 )
 """In display order."""
 

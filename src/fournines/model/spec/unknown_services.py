@@ -9,7 +9,7 @@ from fournines.model.spec.problems import Mark, Problem, show
 
 OTHER_PROJECTS = frozenset(
     {
-        *("adjutant", "aodh", "blazar", "ceilometer", "cloudkitty", "cyborg", "freezer", "ironic"),
+        *("adjutant", "blazar", "cloudkitty", "cyborg", "freezer", "ironic"),
         *("kuryr", "magnum", "manila", "mistral", "monasca", "murano", "sahara", "senlin", "skyline"),
         *("solum", "storlets", "swift", "tacker", "trove", "venus", "vitrage", "watcher", "zaqar", "zun"),
     }

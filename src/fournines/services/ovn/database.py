@@ -56,7 +56,8 @@ class OvnDatabase(OvnService):
         yield File(path=_PROGRAM, content=on_host("ovn_member.py"))
         for name in DATABASES:
             server, path = f"{common.FOLDER}/ovn-{name}.json", f"/etc/systemd/system/ovn-{name}.service"
-            yield File(path=server, content=_server(cloud, host, name))
+            # ovsdb-server opens it for writing too.
+            yield File(path=server, content=_server(cloud, host, name), owner=USER)
             yield File(path=path, content=_unit(cloud, name, server))
             yield Unit(name=f"ovn-{name}.service", reads=(server, path, authority_file(cloud)))
 

@@ -39,7 +39,7 @@ class OvnGateway(OvnService):
     needs = (Needs("ovn-controller", "local"),)
     ports = (Port(PORT, reach="cluster"),)
     packages = ("iputils-arping",)
-    log_units = helpers = (_UNIT,)
+    log_units = (_UNIT,)
     primary = "router"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:

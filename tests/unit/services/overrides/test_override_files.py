@@ -107,10 +107,15 @@ def test_neutron_options_go_to_the_files_and_agents_that_have_them(site, vault):
     assert values(found["g1", agent_file], "ovs", "of_connect_timeout") == ["99"]
 
 
-def test_every_service_with_oslo_files_takes_an_option_and_restarts(site, vault):
-    names = [name for name, each in catalogue().items() if each.config_format == "oslo"]
-    assert {"keystone", "masakari", "neutron-l3", "nova-compute"} < set(names)
-    cloud = site(", ".join(f"{name}: {{config: {{DEFAULT: {{syslog_log_facility: of-{name}}}}}}}" for name in names))
+@pytest.mark.parametrize(("backend", "own"), [("openvswitch", {"neutron-l3"}), ("ovn", {"ovn-metadata", "octavia"})])
+def test_every_service_with_oslo_files_takes_an_option_and_restarts(site, vault, backend, own):
+    # nova-cell needs a further cell.
+    chosen = {name: {} for name in catalogue() if name in own or name not in ("nova-cell", "octavia")}
+    chosen["neutron"] = {"backend": backend, "distributed_floating_ips": False}
+    names = [name for name in chosen if catalogue()[name].config_format == "oslo" and catalogue()[name].wanted(chosen)]
+    assert {"keystone", "masakari", "nova-compute", *own} < set(names)
+    entries = {name: chosen[name] | {"config": {"DEFAULT": {"syslog_log_facility": f"of-{name}"}}} for name in names}
+    cloud = site(json.dumps(entries)[1:-1])
     for stage in (each for each in stages(cloud, vault) if each.name in names):
         resources = stage.parts[0].resources
         (file,) = (each for each in resources if isinstance(each, File) and f"= of-{stage.name}\n" in each.content)

@@ -188,6 +188,39 @@ PATCHES = (
             ),
         ),
     ),
+    Patch(
+        "aodh_evaluator",
+        ("aodh",),
+        (
+            Code(
+                "python3-aodh",
+                "aodh/evaluator/__init__.py",
+                {
+                    "AlarmEvaluationService._evaluate_alarm": "5cefaa547a3d",
+                    "AlarmEvaluationService._assigned_alarms": "790cee6ddd49",
+                },
+            ),
+            Code("python3-aodh", "aodh/evaluator/prometheus.py", {"PrometheusEvaluator.evaluate_rule": "f65b15102e47"}),
+            Code("python3-aodh", "aodh/notifier/rest.py", {"RestAlarmNotifier.notify": "6b8baaf1aaa8"}),
+        ),
+    ),
+    Patch(
+        "aodh_api",
+        ("aodh",),
+        (Code("python3-aodh", "aodh/api/controllers/v2/alarms.py", {"Alarm.validate": "9c0073a92755"}),),
+    ),
+    Patch(
+        "ceilometer_polling",
+        ("ceilometer", "ceilometer-compute"),
+        (
+            Code(
+                "python3-ceilometer",
+                "ceilometer/compute/discovery.py",
+                {"InstanceDiscovery.get_server": "0904a2d90f8b"},
+            ),
+            Code("python3-ceilometer", "ceilometer/objectstore/swift.py", {"_Base._get_account_info": "070d69edeb52"}),
+        ),
+    ),
 )
 
 
