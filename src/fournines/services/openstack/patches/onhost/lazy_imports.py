@@ -9,7 +9,7 @@ import __future__
 
 import os
 from collections.abc import Callable
-from importlib import util
+from importlib import import_module, util
 from importlib.machinery import SourceFileLoader
 from types import CodeType
 from typing import Any
@@ -23,6 +23,16 @@ class Unannotated(SourceFileLoader):
     def get_code(self, fullname: str) -> CodeType:
         source = self.get_data(self.path)
         return compile(source, self.path, "exec", __future__.annotations.compiler_flag, dont_inherit=True)
+
+    def exec_module(self, module: Any) -> None:
+        def attribute(name: str) -> object:
+            # The deferred modules would have imported it. Octavia's OVN provider relies on that.
+            if name != "exceptions":
+                raise AttributeError(f"module {self.name!r} has no attribute {name!r}")
+            return import_module(f"{self.name}.{name}")
+
+        super().exec_module(module)
+        module.__getattr__ = attribute
 
 
 def _unannotated(loader: Any) -> Unannotated:
