@@ -57,7 +57,11 @@ class Builder:
     def build(self) -> str:
         """Returns the floating IP once both guests respond through it."""
         make, wait, api = self.retry.make, self.retry.wait, self.at.sdk.load_balancer
-        servers = [make("a guest behind the load balancer", partial(self._server, name)) for name in MEMBERS]
+        servers: dict[str, str] = {}
+        # One after the other: anti-affinity counts only guests that already have a host.
+        for name in MEMBERS:
+            server = make("a guest behind the load balancer", partial(self._server, name))
+            servers[server] = wait(f"{name} to be ACTIVE", partial(self._fixed_address, server))
         balancer = make("a load balancer", self._balancer)
 
         def add(what: str, find: Callable[[], Any], create: Callable[..., Any], **values: object) -> Any:
@@ -69,8 +73,7 @@ class Builder:
         listener = add("a listener", partial(api.find_listener, NAME), api.create_listener, name=NAME, **front)
         back = {"listener_id": listener.id, "protocol": "TCP", "lb_algorithm": "SOURCE_IP_PORT"}
         pool = add("a pool", partial(api.find_pool, NAME), api.create_pool, name=NAME, **back)
-        for server in servers:
-            fixed = wait("its guests to be ACTIVE", partial(self._fixed_address, server))
+        for fixed in servers.values():
             member = {"pool": pool, "address": fixed, "protocol_port": 80, "subnet_id": self.subnet}
             add("a member", partial(api.find_member, fixed, pool), api.create_member, name=fixed, **member)
         check = {"pool_id": pool.id, "type": "TCP", "delay": 3, "timeout": 3, "max_retries": 1, "max_retries_down": 3}
