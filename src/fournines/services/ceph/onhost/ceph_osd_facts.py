@@ -15,6 +15,8 @@ from fournines.services.ceph.onhost.ceph_client import admin_socket
 
 SOCKETS = "/run/ceph"
 SLOW_S = 5.0
+_WRAPPED_S = 2**31
+"""Ages are unsigned: a request that arrives during the dump is 2**32 s old."""
 
 
 def slow_requests(path: str) -> list[dict[str, Any]]:
@@ -22,7 +24,7 @@ def slow_requests(path: str) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = []
     for op in admin_socket(path, "dump_ops_in_flight").get("ops", []):
         client = op.get("type_data", {}).get("client_info")
-        if client and float(op["age"]) >= SLOW_S:
+        if client and SLOW_S <= float(op["age"]) < _WRAPPED_S:
             address = re.sub(r"^v[12]:", "", client["client_addr"]).split(":")[0]
             seconds, what = round(float(op["age"]), 1), op["description"][:120]
             found.append({"client": client["client"], "address": address, "seconds": seconds, "what": what})
