@@ -32,16 +32,16 @@ EMAIL = "owner@shop.test"
 
 
 @pytest.fixture(scope="module")
-def member(lab: RunningLab) -> Iterator[Any]:
-    with closing(connect(Path(lab.json("project", "add", "names")["clouds_yaml"]), "names")) as sdk:
+def member(built_lab: RunningLab) -> Iterator[Any]:
+    with closing(connect(Path(built_lab.json("project", "add", "names")["clouds_yaml"]), "names")) as sdk:
         yield sdk
         for each in list(sdk.dns.zones()):
             sdk.dns.delete_zone(each)
 
 
 @pytest.fixture(scope="module")
-def servers(lab: RunningLab) -> dict[str, str]:
-    return bind.addresses(lab.cloud)
+def servers(built_lab: RunningLab) -> dict[str, str]:
+    return bind.addresses(built_lab.cloud)
 
 
 @pytest.fixture(scope="module")
@@ -70,39 +70,41 @@ def producers(lab: RunningLab, hosts: Iterable[str]) -> list[str]:
     return [host for host in hosts if "designate-produ" in lab.on(host, "ps", "-u", "designate", "-o", "comm=")]
 
 
-def test_every_server_has_a_members_record(lab, member, servers, zone):
-    served(servers.values(), zone.name, NS, *pool.ns_names(lab.cloud))
+def test_every_server_has_a_members_record(built_lab, member, servers, zone):
+    served(servers.values(), zone.name, NS, *pool.ns_names(built_lab.cloud))
     record = member.dns.create_recordset(zone, name=f"www.{zone.name}", type="A", records=["192.0.2.7"])
     served(servers.values(), record.name, A, "192.0.2.7")
     wait_until(lambda: member.dns.get_zone(zone.id).status == "ACTIVE", "the zone to be active", 240)
 
 
-def test_the_servers_neither_recurse_nor_show_the_catalog(lab, servers):
+def test_the_servers_neither_recurse_nor_show_the_catalog(built_lab, servers):
     for host, address in servers.items():
         assert ask(address, "elsewhere.invalid.", A).status == "REFUSED"
         assert ask(address, bind.CATALOG, SOA).status == "REFUSED"
-        assert not [line for line in lab.unit_log(host, "named") if "resolving" in line or "sending notifies" in line]
+        assert not [
+            line for line in built_lab.unit_log(host, "named") if "resolving" in line or "sending notifies" in line
+        ]
 
 
-def test_a_member_cannot_take_a_reverse_zone(lab, member):
+def test_a_member_cannot_take_a_reverse_zone(built_lab, member):
     with pytest.raises((ConflictException, ForbiddenException)):
-        member.dns.create_zone(name=pool.reverse_zones(lab.cloud)[0], email=EMAIL)
+        member.dns.create_zone(name=pool.reverse_zones(built_lab.cloud)[0], email=EMAIL)
 
 
-def test_designate_reaches_only_controllers(lab, servers):
+def test_designate_reaches_only_controllers(built_lab, servers):
     """The same connection to one of the lab's compute hosts, by two users."""
-    address = lab.cloud.having("compute")[0].management
+    address = built_lab.cloud.having("compute")[0].management
     script = f"import socket; s = socket.socket(); s.settimeout(5); print(s.connect_ex(('{address}', 22)) == 0)"
     for host in servers:
         reached = [
-            lab.on(host, "runuser", "-u", user, "--", "python3", "-ISc", script) for user in ("bind", "designate")
+            built_lab.on(host, "runuser", "-u", user, "--", "python3", "-ISc", script) for user in ("bind", "designate")
         ]
         assert reached == ["True\n", "False\n"]
 
 
-def test_floating_ips_have_forward_and_reverse_records(lab, member, servers, zone):
+def test_floating_ips_have_forward_and_reverse_records(built_lab, member, servers, zone):
     neutron = member.network
-    external = neutron.find_network(lab.cloud.floating_network.name).id
+    external = neutron.find_network(built_lab.cloud.floating_network.name).id
     with ExitStack() as undo:
         network = neutron.create_network(name="named", dns_domain=zone.name)
         undo.callback(neutron.delete_network, network)
@@ -174,8 +176,8 @@ def test_queries_and_changes_survive_the_power_loss_of_the_active_producer(lab, 
 
 
 @pytest.mark.guests
-def test_the_smoke_tests_of_tempests_plugins_pass(lab):
-    found = lab.json("verify", "--tempest", r"_tempest_plugin\..*\bsmoke\b", timeout=1700, exits=(0, 1))
+def test_the_smoke_tests_of_tempests_plugins_pass(built_lab):
+    found = built_lab.json("verify", "--tempest", r"_tempest_plugin\..*\bsmoke\b", timeout=1700, exits=(0, 1))
     assert {each["id"]: each["reason"] for each in found["tests"] if each["status"] == "failed"} == {}
     assert {name: each["passed"] for name, each in found["areas"].items()} == {"dns": 5, "load balancer": 4}
     assert (found["leftovers"], found["ok"]) == ([], True)
