@@ -3,7 +3,7 @@
 A target is one of
 
     vip, writer, mon-leader   the VIP holder, the database writer, the leading Ceph monitor
-    router                    the host with the active routers
+    router                    the host with the most active routers
     guests                    the first host in the cloud file that runs guests
     c1; s1,s3                 that host; these hosts
     storage                   the first host in the cloud file with that role, even if the role elects a leader
@@ -38,6 +38,7 @@ from fournines.ops.facts import (
     guests,
     mon_leaders,
     router_hosts,
+    routers,
     vip_holders,
     writers,
 )
@@ -65,7 +66,7 @@ LEADERS: Mapping[str, Leader] = MappingProxyType(
         "vip": Leader("the VIP", PACEMAKER, lambda views, cloud: vip_holders(views, cloud)[0]),
         "writer": Leader("the database writer", GALERA, writers),
         "mon-leader": Leader("the leading Ceph monitor", MON, mon_leaders),
-        "router": Leader("the host with active routers", L3, router_hosts),
+        "router": Leader("the host with active routers", L3, lambda views, cloud: _routing(views, cloud)),
         "guests": Leader("a host with guests", AGENT, lambda views, cloud: _hosting(views, cloud)[:1]),
     }
 )
@@ -125,6 +126,13 @@ def role_selection(target: str, cloud: Cloud) -> tuple[tuple[str, ...], int]:
     """
     names = _places(cloud).get(target.partition(":")[0], ())
     return names, _number(target, len(names))
+
+
+def _routing(views: Views, cloud: Cloud) -> list[str]:
+    """The host with the most active routers; in a split-brain, all hosts of that router."""
+    active = [*routers(views, cloud)[0].values()]
+    busiest = sorted(router_hosts(views, cloud), key=lambda host: -active.count([host]))
+    return next((hosts for hosts in active if len(hosts) > 1), busiest[:1])
 
 
 def _hosting(views: Views, cloud: Cloud) -> list[str]:

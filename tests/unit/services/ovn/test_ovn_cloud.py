@@ -3,6 +3,7 @@
 import configparser
 import json
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from edited_cloud import edited, refused
@@ -11,7 +12,8 @@ from fournines.clients.prober.selection import probes_of
 from fournines.deploy import stages
 from fournines.design.predict.structure import Structures
 from fournines.design.predict.visible import offered
-from fournines.drills import bounds, faults, forecast
+from fournines.drills import bounds, faults, forecast, targets
+from fournines.errors import DrillError
 from fournines.model.resources import File
 from fournines.services import catalogue
 from fournines.services.overrides import schema
@@ -122,3 +124,14 @@ def test_quorum_needs_both_databases():
     both, one = {"nb": "c1", "sb": "c2"}, {"nb": "c1", "sb": None}
     assert catalogue()["ovn-db"].quorum({"c1": both, "c2": both, "c3": one})[0] == 2
     assert catalogue()["ovn-db"].quorum({"c1": one, "c2": one, "c3": {}})[0] == 0
+
+
+def test_the_target_router_is_the_busiest_gateway_except_in_a_split_brain(ovn):
+    def target(**active):
+        members = {host: SimpleNamespace(facts={"ready": [*"abc"], "active": [*own]}) for host, own in active.items()}
+        views = {host: SimpleNamespace(reachable=True, services={"ovn-gateway": it}) for host, it in members.items()}
+        return targets.resolve("router", views, ovn)
+
+    assert target(n1="a", n2="bc") == ("n2",)
+    with pytest.raises(DrillError):
+        target(n1="ab", n2="bc")
