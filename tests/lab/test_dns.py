@@ -128,18 +128,18 @@ def test_floating_ips_have_forward_and_reverse_records(built_lab, member, server
         served(servers.values(), IPv4Address(address).reverse_pointer, PTR)
 
 
-def test_a_server_catches_up_on_what_it_missed(lab, member, servers):
-    names, (host, *others) = pool.ns_names(lab.cloud), servers
+def test_a_server_catches_up_on_what_it_missed(built_lab, member, servers):
+    names, (host, *others) = pool.ns_names(built_lab.cloud), servers
     deleted = new_zone(member)
     served(servers.values(), deleted.name, NS, *names)
-    lab.on(host, "systemctl", "stop", "named")
+    built_lab.on(host, "systemctl", "stop", "named")
     try:
         member.dns.delete_zone(deleted)
         created = new_zone(member)
         served([servers[each] for each in others], created.name, NS, *names)
         wait_until(lambda: member.dns.get_zone(created.id).status == "ACTIVE", "the zone to be active", 240)
     finally:
-        lab.on(host, "systemctl", "start", "named")
+        built_lab.on(host, "systemctl", "start", "named")
     served(servers.values(), created.name, NS, *names)
     served(servers.values(), deleted.name, NS)
 

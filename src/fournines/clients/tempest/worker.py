@@ -135,7 +135,10 @@ def _adapt_octavia(prefix: str) -> None:
     module.data_utils.rand_name.__defaults__ = ("", prefix)
 
     def serve(address: str, key: str, first_id: int, revoke_cert: bool = False) -> None:
-        guest = module.remote_client.RemoteClient(address, module.CONF.validation.image_ssh_user, pkey=key)
+        login = module.CONF.validation
+        guest = module.remote_client.RemoteClient(
+            address, login.image_ssh_user, pkey=key, ssh_key_type=login.ssh_key_type
+        )
         # The image already serves /www on port 80.
         pages = f"mkdir /run/www; printf {first_id} >/www/index.html; printf {first_id + 1} >/run/www/index.html"
         guest.exec_command(f"sudo sh -ec '{pages}; busybox httpd -p 81 -h /run/www </dev/null >/dev/null 2>&1'")
