@@ -40,7 +40,7 @@ from fournines.drills.bounds import bound, floor
 from fournines.drills.faults import Fault, booted, undo_all
 from fournines.drills.fleet import ProbeFleet
 from fournines.drills.focus import beat_of, check_focus
-from fournines.drills.forecast import Forecast, forecast
+from fournines.drills.forecast import Forecast, affecting, forecast
 from fournines.drills.heal_guard import always_healed
 from fournines.drills.healthy import await_healthy
 from fournines.drills.host_probes import assign_hosts
@@ -294,7 +294,7 @@ class Run:
                 marks,
                 letters,
                 timers,
-                lost,
+                affecting(lost, fault, probe, self.cloud),
                 beat.interval_s,
                 fault.bounded and not fault.blocks,
                 budgets=own,
