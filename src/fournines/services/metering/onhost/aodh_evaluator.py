@@ -27,6 +27,7 @@ import requests
 from fournines.services.metering.onhost.alarm_rule import may_call, scoped
 
 _QUERY_S, _WEBHOOK_S = 5, 10
+_UNKNOWN = "insufficient data"
 _thread = threading.local()
 
 
@@ -63,8 +64,8 @@ def _scope_queries(port: int) -> None:
 
 
 def _prefer_current_replicas(port: int, current: str) -> None:
-    """An evaluator whose replica lacks recent polls, as after a boot, takes only alarms that the others have left.
-    Otherwise alarms would flap to `insufficient data`."""
+    """An evaluator whose replica lacks recent polls, as after a boot, takes only alarms that the others have left,
+    or that have insufficient data anyway. Otherwise alarms would flap to that state."""
     service = import_module("aodh.evaluator").AlarmEvaluationService
     assigned = service._assigned_alarms
 
@@ -73,7 +74,9 @@ def _prefer_current_replicas(port: int, current: str) -> None:
         if not alarms or _query(port, current):
             return alarms
         overdue = datetime.now(UTC) - timedelta(seconds=2 * self.conf.evaluator.evaluation_interval)
-        return [each for each in alarms if each.evaluate_timestamp.replace(tzinfo=UTC) < overdue]
+        return [
+            each for each in alarms if each.state == _UNKNOWN or each.evaluate_timestamp.replace(tzinfo=UTC) < overdue
+        ]
 
     service._assigned_alarms = assigned_alarms
 

@@ -90,7 +90,10 @@ class Source:
         if RESELLER not in session.auth.get_access(session).role_names:
             session.invalidate()
             raise PermissionError(f"Ceilometer's user lacks the role {RESELLER}")
-        return self._readings(self._discovery.discover(self))
+        readings = list(self._readings(self._discovery.discover(self)))
+        if not readings:
+            raise PermissionError("the gateway refuses every account, even Ceilometer's own")
+        return readings
 
     def _running(self) -> list[Any]:
         return [each for each in self._discovery.discover(self) if each.status in ("active", "paused", "suspended")]
