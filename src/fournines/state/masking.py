@@ -16,8 +16,9 @@ import re
 import shlex
 import threading
 import time
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from pathlib import Path
 from urllib.parse import quote, quote_plus
 
@@ -74,12 +75,23 @@ class Masker:
     def _cut_spans(self, text: str) -> Iterator[Span]:
         for cut in _offsets(text, CUT):
             after = cut + len(CUT)
-            for form in self._forms:
-                for size in range(1, len(form)):
-                    if text.endswith(form[:size], 0, cut):
-                        yield cut - size, cut
-                    if text.startswith(form[-size:], after):
-                        yield after, after + size
+            longest, forwards, backwards = self._sorted
+            for size in range(1, longest):
+                if size <= cut and _begins_one(forwards, text[cut - size : cut]):
+                    yield cut - size, cut
+                if after + size <= len(text) and _begins_one(backwards, text[after : after + size][::-1]):
+                    yield after, after + size
+
+    @cached_property
+    def _sorted(self) -> tuple[int, list[str], list[str]]:
+        """The longest form's length, the forms, and the reversed forms."""
+        return max(map(len, self._forms), default=0), sorted(self._forms), sorted(form[::-1] for form in self._forms)
+
+
+def _begins_one(ordered: list[str], text: str) -> bool:
+    """Whether the text is a proper prefix of one of the sorted strings."""
+    following = bisect_right(ordered, text)
+    return following < len(ordered) and ordered[following].startswith(text)
 
 
 def _offsets(text: str, part: str) -> Iterator[int]:
