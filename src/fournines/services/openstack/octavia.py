@@ -16,6 +16,7 @@ from fournines.model.offers import Complaint
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Step
 from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.programs import on_host
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, Worker
@@ -28,6 +29,7 @@ from fournines.services.sizing import sizes
 from fournines.state import Vault
 
 _CONF = "/etc/octavia/octavia.conf"
+_SYNC = "/usr/local/lib/fournines/octavia_ovn_sync.py"
 _AGENT = "octavia-driver-agent"
 _UNLISTED = (
     *(("service_auth", name) for name in ("region_name", "valid_interfaces")),
@@ -103,10 +105,11 @@ class Octavia(OpenStack):
         yield ovn.client_user(self.user)
         for each in super().resources(cloud, host, vault):
             yield replace(each, oslo_unchecked=_UNLISTED) if isinstance(each, File) and each.oslo else each
+        yield File(path=_SYNC, content=on_host("octavia_ovn_sync.py"))
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
-        yield sync.step(cloud, self.name, "load_balancer", f"octavia-ovn-db-sync-util --config-file={_CONF}")
+        yield sync.step(cloud, self.name, "load_balancer", f"python3 {_SYNC} --config-file={_CONF}")
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         client = oslo.client(cloud, vault, self.name)

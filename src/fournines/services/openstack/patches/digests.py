@@ -221,6 +221,17 @@ PATCHES = (
             Code("python3-ceilometer", "ceilometer/objectstore/swift.py", {"_Base._get_account_info": "070d69edeb52"}),
         ),
     ),
+    Patch(
+        "octavia_ovn_sync",
+        ("octavia",),
+        (
+            Code(
+                "python3-ovn-octavia-provider",
+                "ovn_octavia_provider/driver.py",
+                {"OvnProviderDriver._ensure_loadbalancer": "e5d5d7cb757e"},
+            ),
+        ),
+    ),
 )
 
 
