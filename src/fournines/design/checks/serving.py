@@ -54,7 +54,7 @@ QUEUES = Code(
 MAX_QUEUES = 5000
 AGENT_QUEUES, WORKER_QUEUES = 25, 40
 """Estimated queues per compute or network host, and per controller for each of `Sizes.workers`."""
-_QUEUES = {False: (AGENT_QUEUES - 3, 3), True: (12, 2)}
+_QUEUES = {False: (AGENT_QUEUES - 3, 3), True: (14, 2)}
 """With streams or not -> the queues of an Open vSwitch agent, and of nova-compute or a network host's other agents."""
 
 
