@@ -117,7 +117,7 @@ SUITES = {
     ),
     "cells": (
         "two Nova cells and their operations",
-        ("cells", "cells_operations"),
+        ("cells", "cells_streams", "cells_operations"),
     ),
     "cells-drills": (
         "ten drills of two cells",
