@@ -257,6 +257,8 @@ def _strategies(service: Service) -> str:
 
 def _service_facts(service: Service) -> str:
     limit = " Lab only." if service.resource_patch else "" if service.by_default else " Runs only if listed."
+    if service.by_default and not service.wanted({}):
+        limit = " Only with OVN."
     limit += " Takes `config`." if service.config_format else ""
     limit += f" Per host: {_spans(service.per_host)}." if service.per_host else ""
     return f"Role: {', '.join(service.roles)}. Strategy: {_strategies(service)}.{limit}"

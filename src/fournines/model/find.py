@@ -33,7 +33,7 @@ def find_cloud(name_or_path: str | None = None) -> Path:
     stem = Path(wanted).stem
     prefixed = [name for name in available if stem and name.startswith(stem)]
     near = prefixed or difflib.get_close_matches(stem, available, n=1, cutoff=0.5)
-    hint = f"did you mean {near[0]}?" if near else f"choose from {', '.join(available[:12])}" if available else ""
+    hint = f"did you mean {near[0]}?" if near else f"choose from {', '.join(available[:24])}" if available else ""
     source = "" if name_or_path else " (from NINES_CLOUD)" if os.environ.get("NINES_CLOUD") else " (the default)"
     searched = " and ".join(str(folder) for folder in folders)
     message = f"no cloud file {wanted!r}{source} in {searched}" + (f"; {hint}" if hint else "")

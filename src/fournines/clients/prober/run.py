@@ -32,7 +32,7 @@ import sys
 import threading
 from collections import deque
 from collections.abc import Generator, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -107,7 +107,7 @@ class Plan:
     @classmethod
     def from_data(cls, data: Mapping[str, Any]) -> Plan:
         return cls(
-            api=Api(**data["api"]),
+            api=replace(Api(**data["api"]), name_servers=tuple(data["api"].get("name_servers", ()))),
             beats=tuple(Beat(**beat) for beat in data["beats"]),
             samples=Path(data["samples"]),
             connections=data["connections"],

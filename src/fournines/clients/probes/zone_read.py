@@ -12,7 +12,7 @@ class ZoneRead(ApiProbe):
     # This is an RPC call, which is lost if its queue's broker dies, so the `create` budgets apply.
     column = "create"
     title = "listing DNS zones"
-    interval_s = 2
+    interval_s = 4
     deadline_s = 10
 
     async def once(self, session: Session, seq: int) -> str | None:

@@ -131,7 +131,7 @@ def _kind(cloud: Cloud, fault: Fault) -> Kind:
     """The fault's targets according to the cloud file alone. Raises NinesError if it has none."""
     members = _members(cloud, fault)
     if fault.target in LEADERS:
-        service = LEADERS[fault.target].service
+        service = counterpart(cloud, LEADERS[fault.target].service)
         if not _hosts(cloud, service):
             raise NinesError(f"the cloud has no {service}", code="CAMPAIGN-NO-TARGET")
         return Kind(fault.name, (fault.target,))

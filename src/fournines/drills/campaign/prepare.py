@@ -37,6 +37,7 @@ from fournines.model.budgets import label
 from fournines.model.cloud import Cloud
 from fournines.ops.facts import Views
 from fournines.ops.maintain import in_maintenance
+from fournines.services.openstack.neutron.backend import counterpart
 from fournines.state import State
 
 _LOCK_WAIT_S, _LOCK_POLL_S = 3600.0, 5.0
@@ -233,7 +234,7 @@ class Site:
         names: Sequence[str] = resolve(target, views, self.cloud)
         if target in LEADERS:
             # Any member may be the leader by the time of the drill.
-            names = [host.name for host in self.cloud.services[LEADERS[target].service].hosts]
+            names = [host.name for host in self.cloud.services[counterpart(self.cloud, LEADERS[target].service)].hosts]
         equipped = fault.aimed(target).equipped(means(self.cloud, self.fleet, self.state.vault(), views), names)
         equipped.possible([self.fleet[name] for name in names])
 

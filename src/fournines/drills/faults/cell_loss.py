@@ -17,6 +17,7 @@ from fournines.model.cloud import Cloud
 
 class CellLoss(PowerLoss):
     name = "cell-loss"
+    service = "nova-cell"
     on_request = True
 
     def choices(self, cloud: Cloud) -> Sequence[Sequence[str]]:

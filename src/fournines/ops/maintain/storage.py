@@ -22,7 +22,7 @@ class Storage(Duty):
     name = "storage"
     mark = (MON, "noout")
     # Live migration causes heavy I/O.
-    after = ("compute", "network")
+    after = ("compute", "network", "gateway")
 
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
         found = {host.name for name in (OSD, MON) if name in cloud.services for host in cloud.services[name].hosts}

@@ -16,6 +16,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Certificate, Service
 from fournines.services.ceph import cluster as ceph
+from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.openstack.nova import guest_keys
 from fournines.services.render import unit
 from fournines.services.tls import pem_file
@@ -56,6 +57,9 @@ class Libvirt(Service):
     helpers = ("virtlogd.service",)
     primary = "guests"
 
+    def listens(self, cloud: Cloud) -> Iterable[Port]:
+        return (*self.ports[:-1], Port(_CONSOLE_PORTS[0], last=_last_console_port(cloud)))
+
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         # Debian's default network, which has its own DHCP server.
         yield Absent(path="/etc/libvirt/qemu/networks/autostart/default.xml")
@@ -72,7 +76,7 @@ class Libvirt(Service):
             "host_uuid": str(uuid.uuid5(uuid.NAMESPACE_DNS, f"{host.name}.{cloud.name}")),
         }
         yield File(path=_CONF, content=_settings(settings))
-        yield File(path=_QEMU_CONF, content=_settings(_qemu(host)))
+        yield File(path=_QEMU_CONF, content=_settings(_qemu(cloud, host)))
         libvirtd, qemu = self.certificates(cloud, host)
         yield from _certificate_files(vault, libvirtd, qemu)
         if ceph.used(cloud):
@@ -128,7 +132,12 @@ def _certificate_files(vault: Vault, libvirtd: Certificate, qemu: Certificate) -
             yield Link(path=f"{_PKI}/{path}.pem", target=qemu.path)
 
 
-def _qemu(host: Host) -> Mapping[str, str | int | list[str]]:
+def _last_console_port(cloud: Cloud) -> int:
+    """OVN's ports begin at 6640."""
+    return 6639 if uses_ovn(cloud) else _CONSOLE_PORTS[1]
+
+
+def _qemu(cloud: Cloud, host: Host) -> Mapping[str, str | int | list[str]]:
     """A container cannot create cgroups or namespaces for its guests, and has no AppArmor."""
     in_container: Mapping[str, str | int | list[str]] = {
         "user": "root",
@@ -147,7 +156,7 @@ def _qemu(host: Host) -> Mapping[str, str | int | list[str]]:
         "default_tls_x509_cert_dir": f"{_PKI}/qemu",
         "default_tls_x509_verify": 1,
         "remote_display_port_min": _CONSOLE_PORTS[0],
-        "remote_display_port_max": _CONSOLE_PORTS[1],
+        "remote_display_port_max": _last_console_port(cloud),
     }
 
 
