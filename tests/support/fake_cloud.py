@@ -27,7 +27,7 @@ from aiohttp import web
 from fake_guests import FakeGuests
 from fake_volumes import FakeVolumes
 
-from fournines.clients.probes import GUEST, Api, Session, catalogue
+from fournines.clients.probes import BALANCER, GUEST, Api, Session, catalogue
 from fournines.model.names import PROBE_PREFIX
 from fournines.state import Vault
 
@@ -53,6 +53,8 @@ LISTS = {
     "/resource_providers": "resource_providers",
     "/v1/p1/stacks": "stacks",
     "/v1/secrets": "secrets",
+    "/v2/lbaas/loadbalancers": "loadbalancers",
+    "/v2/zones": "zones",
     "/v2.1/servers/detail": "servers",
     "/v2.1/os-migrations": "migrations",
     "/v2.0/ports": "ports",
@@ -179,7 +181,7 @@ class FakeCloud:
     def api(self, **changed: Any) -> Api:
         known: dict[str, Any] = {
             "endpoints": dict.fromkeys(
-                (GUEST, *(probe.service for probe in catalogue().values())), f"https://127.0.0.1:{self.port}"
+                (GUEST, BALANCER, *(probe.service for probe in catalogue().values())), f"https://127.0.0.1:{self.port}"
             ),
             "guest": SERVER,
             "guest_fixed": FIXED,
@@ -254,6 +256,7 @@ class FakeCloud:
         app.router.add_get("/v3/auth/catalog", self._catalog)
         app.router.add_get("/auth/login/", self._login)
         app.router.add_get("/", self._guest)
+        app.router.add_get("/v2/alarms", self._alarms)
         app.router.add_get("/cgi-bin/write", self._written)
         app.router.add_get("/cgi-bin/renew", self._renewed)
         app.router.add_delete("/v3/credentials/{id}", self._delete_key)
@@ -358,8 +361,18 @@ class FakeCloud:
 
     async def _guest(self, request: web.Request) -> web.Response:
         disk = {"counter": 4, "at": 7.7, "error": ""}
-        own = {"hostname": "demo", "boot_id": "b", "uuid": SERVER, "uptime": 8.5, "lease": None, "disk": disk}
+        own = {
+            "hostname": "nines-demo-balancer-1",
+            "boot_id": "b",
+            "uuid": SERVER,
+            "uptime": 8.5,
+            "lease": None,
+            "disk": disk,
+        }
         return web.json_response(own)
+
+    async def _alarms(self, request: web.Request) -> web.Response:
+        return web.json_response([])
 
     async def _written(self, request: web.Request) -> web.Response:
         return web.json_response({"microseconds": 8123})

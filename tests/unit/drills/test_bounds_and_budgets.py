@@ -154,7 +154,9 @@ def test_lab_storage_bounds() -> None:
 
 def test_lab_bounds_fit_the_power_loss_budget() -> None:
     for probe in probes().values():
-        if isinstance(probe, ApiProbe) and not probe.guest_path:
+        if probe.column == "dns":
+            assert bound(LAB, {"vip", "writer", "member"}, probe, 0.5) == 0
+        elif isinstance(probe, ApiProbe) and not probe.guest_path:
             assert bound(LAB, {"vip", "writer", "member"}, probe, 0.5) < (budget({"D"}, (probe.column,)) or 0)
 
 

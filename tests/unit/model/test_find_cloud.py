@@ -53,7 +53,11 @@ def test_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize(
     ("wanted", "hint"),
-    [("lba", "did you mean lab?"), ("metal", "did you mean metal-example?"), ("zzz", " lab, medium, metal-example, ")],
+    [
+        ("lba", "did you mean lab?"),
+        ("metal", "did you mean metal-example?"),
+        ("zzz", " lab, large, medium, metal-example, "),
+    ],
 )
 def test_similar_names_are_suggested(wanted: str, hint: str) -> None:
     with pytest.raises(SpecError) as caught:

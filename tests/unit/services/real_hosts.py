@@ -24,13 +24,14 @@ def optional_services(folder: Path) -> dict[str, dict]:
 
 
 def metal_cloud(folder: Path, cores: int | None = None, memory: int | None = None, **options: dict) -> Cloud:
-    """`options`: by service name. The example's explicit database size is dropped."""
+    """`options`: by service name; None omits the service. The example's explicit database size is dropped."""
     yaml = YAML(typ="safe")
     yaml.sort_base_mapping_type_on_output = False
     spec = yaml.load(EXAMPLE)
     for host in spec["hosts"].values():
         host.update(cores=cores, memory_gigabytes=memory)
     spec["services"] |= {"galera": {}, **optional_services(folder), **options}
+    spec["services"] = {name: entry for name, entry in spec["services"].items() if entry is not None}
     password = folder / "bmc-password"
     password.write_text("PASSWORD(bmc)\n")
     password.chmod(0o600)

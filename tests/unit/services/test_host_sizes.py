@@ -86,9 +86,15 @@ def test_the_smallest_known_controller_counts_without_its_osds_and_guests(metal)
     assert with_first(memory_gigabytes=4, disks=cloud.host("sto1").disks).buffer_pool_megabytes == 256
 
 
-@pytest.mark.parametrize(("cores", "memory"), [(2, 6), (8, 12), (16, 24), (32, 46), (64, 256)])
+WITHOUT_DNS_AND_METERING = dict.fromkeys(
+    ("designate", "bind", "aodh", "ceilometer", "ceilometer-compute", "prometheus")
+)
+"""With them, even one process of each daemon needs 8 GB, and 525 connections on three controllers."""
+
+
+@pytest.mark.parametrize(("cores", "memory"), [(2, 6), (2, 8), (8, 12), (16, 24), (32, 46), (64, 256)])
 def test_the_defaults_fit_into_memory_and_connection_limits(metal, vault, cores, memory):
-    cloud = metal(cores, memory)
+    cloud = metal(cores, memory, **(WITHOUT_DNS_AND_METERING if memory < 8 else {}))
     assert _memory.used_megabytes(cloud, cloud.host("ctl1")) <= memory * 1024
     most = sum(connection_count(catalogue()[name], cloud).most for name in cloud.services)
     rendered = files(cloud, vault)
@@ -96,9 +102,9 @@ def test_the_defaults_fit_into_memory_and_connection_limits(metal, vault, cores,
     assert min(map(int, re.findall(r"maxconn (\d+)", rendered["/etc/haproxy/local.cfg"]))) > most
 
 
-@pytest.mark.parametrize("limit", [500, 780, 1170, 1500, 3120])
+@pytest.mark.parametrize("limit", [500, 525, 780, 1020, 1170, 1500, 3120])
 def test_a_stated_connection_limit_bounds_the_default_workers(metal, limit):
-    cloud = metal(64, 256, galera={"max_connections": limit})
+    cloud = metal(64, 256, galera={"max_connections": limit}, **(WITHOUT_DNS_AND_METERING if limit < 525 else {}))
     assert galera.settings(cloud).max_connections == limit
     assert 3 * sum(connection_count(catalogue()[name], cloud).kept for name in cloud.services) <= limit
 

@@ -16,7 +16,8 @@ from fournines.drills import objects, rows
 from fournines.services import catalogue as services
 from fournines.state import Vault
 
-API_PROBES = [probe for probe in catalogue().values() if isinstance(probe, ApiProbe)]
+API_PROBES = [probe for probe in catalogue().values() if isinstance(probe, ApiProbe) and probe.column != "dns"]
+"""Those that speak HTTP; see test_dns_answer.py for the other."""
 PROBES = [pytest.param(probe, id=probe.name) for probe in API_PROBES if not probe.on_request]
 KINDS = pytest.mark.parametrize("connections", ["fresh", "kept"])
 
@@ -163,7 +164,7 @@ def test_dhcp_must_acknowledge_the_guests_own_address(keystone: FakeCloud) -> No
 def test_probes_that_the_guest_does_not_support_are_skipped(keystone: FakeCloud) -> None:
     every = [*catalogue().values()]
     guest_probes = {probe.name for probe in every if probe.guest_path}
-    assert guest_probes == {"guest-http", "guest-write", "dhcp-renew", "attach"}
+    assert guest_probes == {"guest-http", "guest-write", "dhcp-renew", "attach", "balancer-http"}
     assert supported_by_guest(keystone.api(), every) == (every, [])
     keystone.guest_lacks.add("/cgi-bin/renew")
     probes, (note,) = supported_by_guest(keystone.api(), every)

@@ -65,10 +65,11 @@ def test_every_fault_is_either_drilled_or_skipped_with_a_reason(name: str) -> No
     assert not {each.fault for each in possible} & {each.fault for each in skipped}
     assert all(each.why for each in skipped)
     names = {host.name for host in full.hosts}
+    whole_cells = {f"{cell}:all" for cell in full.cells}
     for kind in possible:
         assert kind.words or len(kind.pool) >= kind.count
         if named(kind.fault).choices(full):
-            assert all(word.partition(":")[2] in {"primary", *names} for word in kind.words)
+            assert all(word.partition(":")[2] in {"primary", *names} for word in {*kind.words} - whole_cells)
             continue
         assert set(kind.words) <= {*LEADERS, NO_TARGET}
         assert set(kind.pool) <= names
@@ -143,3 +144,9 @@ def test_rejected_targets_are_reported_and_skipped() -> None:
         {"fault": "power-loss", "targets": ["vip", "writer", "c2"], "why": "c2 has no BMC"},
         {"fault": "two-storage-hosts", "targets": [], "why": "not these"},
     ]
+
+
+def test_router_faults_are_drilled_under_ovn() -> None:
+    possible, skipped = kinds(cloud("ovn"), catalogue().values(), always)
+    assert {"network-node-power-loss", "uplink-loss", "ovs-kill"} <= {kind.fault for kind in possible}
+    assert {"l3-agent-kill", "dhcp-agent-kill"} <= {each.fault for each in skipped}

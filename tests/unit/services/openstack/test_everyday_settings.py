@@ -26,8 +26,10 @@ def test_every_api_has_its_official_service_type_for_access_rules(cloud, vault):
         if "keystone_authtoken" in each
     }
     assert found == {
+        "aodh": "alarming",
         "barbican": "key-manager",
         "cinder": "block-storage",
+        "designate": "dns",
         "glance": "image",
         "heat": "orchestration",
         "masakari": "instance-ha",

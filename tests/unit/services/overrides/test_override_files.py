@@ -115,7 +115,7 @@ def test_every_service_with_oslo_files_takes_an_option_and_restarts(site, vault,
     names = [name for name in chosen if catalogue()[name].config_format == "oslo" and catalogue()[name].wanted(chosen)]
     assert {"keystone", "masakari", "nova-compute", *own} < set(names)
     entries = {name: chosen[name] | {"config": {"DEFAULT": {"syslog_log_facility": f"of-{name}"}}} for name in names}
-    cloud = site(json.dumps(entries)[1:-1])
+    cloud = site(json.dumps({"ceilometer": {}, **entries})[1:-1])
     for stage in (each for each in stages(cloud, vault) if each.name in names):
         resources = stage.parts[0].resources
         (file,) = (each for each in resources if isinstance(each, File) and f"= of-{stage.name}\n" in each.content)

@@ -94,11 +94,14 @@ def symbols(*names):
                 "keystone_public",
                 "keystone_token",
                 "heat_cfn",
+                "aodh_api",
+                "aodh_evaluator",
+                "ceilometer_polling",
                 "neutron_l3_agent",
                 "neutron_openvswitch_agent",
             ),
         ),
-        ("cmp01", ("keep_queues", "nova_compute", "nova_node", "neutron_openvswitch_agent")),
+        ("cmp01", ("keep_queues", "nova_compute", "nova_node", "neutron_openvswitch_agent", "ceilometer_polling")),
         ("sto1", ("ceph_mgr_bcrypt",)),
     ],
 )
@@ -129,7 +132,10 @@ def test_unattended_upgrades_hold_the_patched_packages(metal, vault):
     cloud = metal()
     (part,) = (part for part in base.stage(cloud, vault).parts if part.host == "cmp01")
     (held,) = (each.content for each in part.resources if isinstance(each, File) and "Blacklist" in each.content)
-    patched = {f"python3-{name}" for name in ("oslo.messaging", "kombu", "os-ken", "nova", "neutron", "neutron-lib")}
+    patched = {
+        f"python3-{name}"
+        for name in ("oslo.messaging", "kombu", "os-ken", "nova", "neutron", "neutron-lib", "ceilometer")
+    }
     assert digests.packages(cloud, cloud.host("cmp01")) == patched
     assert all(f'"{name}$";' in held for name in patched)
 
