@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
+import secrets
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -40,9 +40,15 @@ HELD = {
 @pytest.fixture(scope="module")
 def customer(built_lab: RunningLab) -> Iterator[Any]:
     """Has a volume without a name, a hidden image and an image without data, which upstream's exporter gets wrong."""
-    sdk = connect(Path(built_lab.json("project", "add", PROJECT)["clouds_yaml"]), PROJECT)
-    cinder, swift = sdk.block_storage, sdk.object_store
+    admin, password = connect(built_lab.state.clouds_yaml, built_lab.cloud.name), secrets.token_hex()
+    keystone = admin.identity
     with ExitStack() as undo:
+        undo.callback(admin.close)
+        undo.callback(keystone.delete_project, project := keystone.create_project(name=PROJECT))
+        undo.callback(keystone.delete_user, user := keystone.create_user(name=PROJECT, password=password))
+        keystone.assign_project_role_to_user(project, user, keystone.find_role("member"))
+        sdk = admin.connect_as(username=PROJECT, password=password, project_name=PROJECT)
+        cinder, swift = sdk.block_storage, sdk.object_store
         undo.callback(sdk.close)
         for wanted in ({"size": 2, "name": 'a "b"'}, {"size": 1}):
             volume = cinder.create_volume(**wanted)
