@@ -26,6 +26,12 @@ def assert_the_console_greets(lab, sdk, server, port):
             assert any(b"RFB 003" in line for line in received)
 
 
+def test_a_console_goes_through_the_cells_own_proxies(lab, sdk):
+    with guest(sdk, "g3") as server:
+        active_on(sdk, server, {"g3"})
+        assert_the_console_greets(lab, sdk, server, 6102)
+
+
 def test_a_dead_cell_is_listed_in_part_while_the_other_creates_and_evacuates(lab, sdk):
     fleet, dead = lab.fleet, list(CELL)
 
@@ -38,7 +44,6 @@ def test_a_dead_cell_is_listed_in_part_while_the_other_creates_and_evacuates(lab
     with guest(sdk, "g3") as inside:
         active_on(sdk, inside, {"g3"})
         assert (has_row(lab, "k2", inside), has_row(lab, "c2", inside)) == (True, False)
-        assert_the_console_greets(lab, sdk, inside, 6102)
         used = get("/limits")["limits"]["absolute"]["totalInstancesUsed"]
         try:
             POWER.inject([fleet[name] for name in dead])

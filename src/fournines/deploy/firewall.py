@@ -251,7 +251,7 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
     voters = [*cloud.having("control"), *(each.tie_breaker for each in cloud.services.values() if each.tie_breaker)]
     voting = ", ".join(dict.fromkeys(each.management for each in voters))
     ports = [each.port for each in listeners(cloud, host)]
-    control = (*cloud.having("control"), *(cells.controllers(cloud, host.cell) if "cell" in host.roles else ()))
+    control = (*cloud.having("control"), *(cells.controllers(cloud, host.cell) if host.cell else ()))
     return [
         *_addresses("control", dict.fromkeys(other.management for other in control)),
         *_sets_of_all_hosts(cloud),

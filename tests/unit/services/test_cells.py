@@ -82,6 +82,7 @@ def test_a_cells_database_is_open_to_the_controllers_and_its_own_members(three):
         return [f"10.84.0.{n}" in addresses for n in (11, 52, 61)]
 
     assert (trusted("k1"), trusted("c2")) == ([True, True, False], [True, False, False])
+    assert trusted("g3") == trusted("k1"), "the cell's console proxies connect to its compute hosts"
 
 
 def test_the_mappings_lead_to_the_proxy_and_hold_no_password(three, vault):
