@@ -33,7 +33,7 @@ def scheduled(server: Server, chassis: str) -> "dict[str, tuple[str, bool]]":
 
 
 def _router(port: Row) -> str:
-    return mapping(port["external_ids"]).get("neutron:router_name", port["_uuid"][1]).removeprefix("neutron-")
+    return mapping(port["external_ids"]).get("neutron:router_name", str(port["_uuid"][1])).removeprefix("neutron-")
 
 
 def main(config: Row) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from fournines.services.ovn.onhost.ovn_candidacy import IN_MAINTENANCE
 from fournines.services.ovn.onhost.ovn_cluster import CONFIG, DATABASES, Status, control, local
-from fournines.services.ovn.onhost.ovsdb import mapping
+from fournines.services.ovn.onhost.ovsdb import Row, mapping
 
 
 def health() -> None:
@@ -26,7 +26,7 @@ def health() -> None:
 
 def facts() -> None:
     members = json.loads(Path(CONFIG).read_text())["members"]
-    found: dict[str, object] = dict.fromkeys([*DATABASES, "drained"])
+    found: Row = dict.fromkeys([*DATABASES, "drained"])
     for name in DATABASES:
         with contextlib.suppress(OSError):
             leader = Status(control(name, "status")).leader
