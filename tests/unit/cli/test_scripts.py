@@ -13,7 +13,7 @@ from fournines.hosts.lab import preflight
 
 TOP = Path(__file__).parents[3]
 ESSENTIAL = {"coreutils", "dpkg"}
-SHELL = sorted([TOP / "nines", TOP / ".ci/run", *(path for path in (TOP / "scripts").iterdir() if not path.suffix)])
+SHELL = sorted([TOP / "nines", TOP / ".ci/run", *(path for path in (TOP / "scripts").glob("[!_]*") if not path.suffix)])
 
 
 def test_the_launcher_installs_every_package_that_preflight_requires() -> None:
