@@ -14,11 +14,12 @@ from external_site import external_lab  # noqa: F401 - a fixture that two files 
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
 from pair_support import pair_file, tie_breaker_file
+from regions_support import regions_file
 from running_lab import NUMBER, REPOSITORY, RunningLab, with_services, write_edited
 
 EXAMPLES = (
     (("test_ovn", "test_dns"), "ovn", "10.85."),
-    (("test_cells", "test_metering"), "cells", "10.84."),
+    (("test_cells",), "cells", "10.84."),
 )
 """(prefixes of test files, the example cloud that they run on, its subnets)."""
 
@@ -38,7 +39,11 @@ def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pyt
         ldap_server.write_secrets(secrets)
         site = (REPOSITORY / "tests/lab/clouds/site.yaml").read_text()
         return write_edited(site, path, ("/LDAP_FOLDER", str(secrets)), ("10.75.", f"10.{NUMBER}."))
-    for prefix, write in (("test_pair", pair_file), ("test_tie_breaker", tie_breaker_file)):
+    for prefix, write in (
+        ("test_pair", pair_file),
+        ("test_tie_breaker", tie_breaker_file),
+        ("test_regions", regions_file),
+    ):
         if any(item.path.name.startswith(prefix) for item in request.session.items):
             return write(path.parent)
     for prefixes, example, subnets in EXAMPLES:
@@ -48,6 +53,8 @@ def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pyt
     if "guests" not in marks:
         text, number = re.subn(r"  [ng]\[1-2\]:\n(?:    .*\n)+\n", "", text)
         assert number == 2
+    if any(item.path.name == "test_metering.py" for item in request.session.items):
+        text = with_services(text, "  ceilometer: {interval_seconds: 60}\n  aodh: {}\n")
     if "heat" in marks:
         text = with_services(text, "  heat: {}\n")
     return write_edited(text, path, ("name: lab\n", "name: test\n"), ("10.71.", f"10.{NUMBER}."))

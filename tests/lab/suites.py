@@ -127,6 +127,10 @@ SUITES = {
         "a cell is added to a running cloud",
         ("cells_added",),
     ),
+    "regions": (
+        "two regions with one Keystone, each in turn dark",
+        ("regions",),
+    ),
     "upgrade": (
         "a lab built by the release, upgraded by apply",
         ("upgrade",),

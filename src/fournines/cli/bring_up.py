@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -60,23 +61,32 @@ class RunningCloud:
         )
 
 
-def bring_up(cloud: Cloud, state: State, observer: Observer, began: float, *, guest: bool) -> RunningCloud:
+def bring_up(
+    cloud: Cloud, state: State, observer: Observer, began: float, *, guest: bool, regions: Sequence[Cloud] = ()
+) -> RunningCloud:
     """Idempotent. The caller holds the lock. Raises HostError, WaitError, NinesError.
 
     `began` is the monotonic time from which the duration counts. `guest`: start the demo guest, in a lab that can.
+    `regions`: other labs, with which this one shares an image.
     """
-    built, demo_guest = _attempt(cloud, state, observer, guest and cloud.provider == "lab" and demo.possible(cloud))
+    built, demo_guest = _attempt(
+        cloud, state, observer, guest and cloud.provider == "lab" and demo.possible(cloud), regions
+    )
     return RunningCloud(built, demo_guest, time.monotonic() - began)
 
 
 def _attempt(
-    cloud: Cloud, state: State, observer: Observer, guest: bool, attempts_left: int = ATTEMPTS
+    cloud: Cloud, state: State, observer: Observer, guest: bool, regions: Sequence[Cloud], attempts_left: int = ATTEMPTS
 ) -> tuple[Built, Guest | None]:
     """Retries if a lab host was powered off meanwhile: peers that lost a host may fence it just after it returns."""
     try:
         hosts = fleet(cloud, state)
         if cloud.provider == "lab":
-            lab.up(cloud, stages.packages(cloud), stages.masked(cloud), state, observer, _small_cloud)
+            packages, masked = (
+                sorted({name for each in (cloud, *regions) for name in of(each)})
+                for of in (stages.packages, stages.masked)
+            )
+            lab.up(cloud, packages, masked, state, observer, _small_cloud)
         else:
             power_on_all(Site(cloud, hosts, state.vault(), observer))
         built = build.build(hardware.gather(cloud, hosts, state), state, hosts, observer, always_verify=True)
@@ -88,7 +98,7 @@ def _attempt(
             raise
         note = f"{', '.join(off)} powered off, possibly fenced; retrying after: {error.message}"
         observer(Event("note", "hosts", note))
-        return _attempt(cloud, state, observer, guest, attempts_left - 1)
+        return _attempt(cloud, state, observer, guest, regions, attempts_left - 1)
 
 
 def _slow_cpu_hint(cloud: Cloud) -> str:

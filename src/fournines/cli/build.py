@@ -91,10 +91,12 @@ def build(
     from fournines.deploy.inspect import inspect
     from fournines.deploy.limit import limited
     from fournines.deploy.preflight import bmc_checks
+    from fournines.ops import regions
     from fournines.ops.maintain import in_maintenance, lines
 
     skip_hosts.require_skippable(cloud, without)
     unchanged = {*without, *(host.name for host in cloud.hosts if only and host.name not in only)}
+    regions.refresh(cloud, state, lambda text: observer(Event("note", "regions", text)))
     vault = state.vault()
     if warning := clouds_yaml.address_change_warning(cloud, state):
         observer(Event("note", "apply", warning))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.deploy import connectivity, firewall, package_source
+from fournines.model import regions
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Directory, File, Identity, Package, Resource, Sysctl
 from fournines.model.steps import Command, HostPart, Obstacle, Stage, Step
@@ -12,7 +13,7 @@ from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
 from fournines.services.openstack.patches import digests
-from fournines.services.tls import authority_file
+from fournines.services.tls import REGIONS_FILE, authority_file
 from fournines.state import Vault
 
 NAME = "base"
@@ -31,7 +32,9 @@ sys.exit(outdated or open(own).read() != wanted or wanted.strip() not in open(bu
 
 def stage(cloud: Cloud, vault: Vault) -> Stage:
     """The first stage, on every host."""
-    certificate = vault.ca()
+    authorities = {authority_file(cloud): vault.ca()}
+    if regions.peers(cloud):
+        authorities[REGIONS_FILE] = vault.api_cas()
     resources: tuple[Resource, ...] = (
         *package_source.resources(cloud),
         *(Package(name=name) for name in PACKAGES),
@@ -51,7 +54,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
         Sysctl(key="net.ipv4.tcp_keepalive_time", value="5"),
         Sysctl(key="net.ipv4.tcp_keepalive_intvl", value="2"),
         Sysctl(key="net.ipv4.tcp_keepalive_probes", value="4"),
-        File(path=authority_file(cloud), content=certificate),
+        *(File(path=path, content=pem) for path, pem in authorities.items()),
     )
     # A container uses its machine's clock.
     own_clock = [host for host in cloud.hosts if cloud.profile.operator_hosts and not host.container]
@@ -68,7 +71,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
             for host in cloud.hosts
         ),
         steps=(
-            *(_trust_step(host.name, authority_file(cloud), certificate) for host in cloud.hosts),
+            *(_trust_step(host.name, path, pem) for host in cloud.hosts for path, pem in authorities.items()),
             *(firewall.loaded(cloud, host) for host in cloud.hosts),
             *(_clock_step(cloud, host) for host in own_clock),
             *(connectivity.steps(cloud) if cloud.profile.operator_hosts else ()),
@@ -116,14 +119,14 @@ def hosts_file(cloud: Cloud) -> str:
     for host in cloud.hosts:
         # The short name stays the canonical one. libvirt reports that, and nova-compute does not start if it changes.
         lines.append(f"{host.management} {host.name}" + (f" {host.name}.{host.domain}" if host.domain else ""))
-    lines += [f"{cloud.vip} {cloud.public.name}"] if cloud.public else []
+    lines += [f"{each.vip} {each.public.name}" for each in (cloud, cloud.identity) if each and each.public]
     return "\n".join(lines) + "\n"
 
 
 def _trust_step(host: str, path: str, certificate: str) -> Step:
     """Rebuild the system CA bundle. The check reads the bundle itself, so it also detects a replaced CA."""
     return Step(
-        name="trust the cloud's certificate authority",
+        name="trust the other regions' CAs" if path == REGIONS_FILE else "trust the cloud's certificate authority",
         host=host,
         done=Command(
             awaits=f"the cloud's CA to be in {_BUNDLE}",

@@ -6,18 +6,20 @@ import json
 import re
 from pathlib import Path
 
+from fournines.model import regions
 from fournines.model.cloud import Cloud
+from fournines.services.openstack.common.oslo import admin_password
 from fournines.state import State, Vault, write_private
 
 
 def render(cloud: Cloud, vault: Vault) -> str:
     """The file's text. It holds the administrator's password."""
-    return _render(cloud, cloud.name, "admin", vault.password("admin"), admin_interface(cloud), vault.ca_file)
+    return _render(cloud, cloud.name, "admin", admin_password(cloud, vault), admin_interface(cloud), vault.api_ca_file)
 
 
 def admin_interface(cloud: Cloud) -> str:
     """The operator's endpoints. Separate public ones may present another CA's certificate, or be out of reach."""
-    return "internal" if cloud.public or cloud.public_vips else "public"
+    return "internal" if cloud.public or cloud.public_vips or regions.peers(cloud) else "public"
 
 
 def render_customer(cloud: Cloud, name: str, password: str, authority: Path | None) -> str:

@@ -317,6 +317,10 @@ class Cloud:
     """The cloud file, for backups."""
     cells: Mapping[str, int] = field(default_factory=dict[str, int])
     """Name -> id of the cells besides `cell`; see `fournines.model.cells`."""
+    identity: Cloud | None = None
+    """The other region that runs this one's Keystone and Horizon; see `fournines.model.regions`."""
+    regions: Mapping[str, str] = field(default_factory=dict[str, str])
+    """Region -> cloud, for the other regions that use this cloud's Keystone and Horizon."""
 
     def network(self, purpose: str) -> Network:
         """The network that carries this traffic: `tunnel`, `storage` and `replication` have defaults."""
@@ -406,11 +410,18 @@ class Cloud:
 
     def url(self, endpoint: str) -> str:
         """An endpoint's internal URL, used by the cloud's daemons and by `nines`. Raises KeyError."""
-        return self._url(self.vip, endpoint)
+        server = self._serving(endpoint)
+        return server._url(server.vip, endpoint)
 
     def public_url(self, endpoint: str) -> str:
         """An endpoint's URL for external clients. Raises KeyError."""
-        return self._url(self.public.name if self.public else self.public_address, endpoint)
+        server = self._serving(endpoint)
+        return server._url(server.public.name if server.public else server.public_address, endpoint)
+
+    def _serving(self, endpoint: str) -> Cloud:
+        """A service without endpoints here is that of the identity region."""
+        shared = endpoint in self.services and endpoint not in self.endpoints
+        return self.identity if self.identity and shared else self
 
     def _url(self, name: str, endpoint: str) -> str:
         found = self.endpoints[endpoint]

@@ -13,7 +13,7 @@ FALLBACK = {"tunnel": "management", "storage": "management", "replication": "sto
 
 
 def lab_router(cidr: IPv4Network) -> IPv4Address:
-    """A lab's router to the racks' subnets, in the main subnet. The gateway there is this machine, which must not
+    """A lab's router to racks and regions, in the main subnet. The gateway there is this machine, which must not
     forward."""
     return cidr[-2] if cidr.num_addresses > 1 else cidr[0]
 
@@ -39,6 +39,8 @@ class Network:
     """Rack -> its own subnet, routed to the others."""
     cidr6: IPv6Network | None = None
     gateway6: IPv6Address | None = None
+    routed: Mapping[str, tuple[IPv4Network, ...]] = field(default_factory=dict[str, "tuple[IPv4Network, ...]"])
+    """In a lab: another region's cloud -> its subnets of this network, the main one first."""
 
     @property
     def subnets(self) -> tuple[Subnet, ...]:

@@ -13,7 +13,7 @@ from fournines.model.cells import name_in
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Role, Strategy
 from fournines.model.overrides import Objection
 from fournines.model.profile import profile_of
-from fournines.model.spec import json_schema
+from fournines.model.spec import identity, json_schema
 from fournines.model.spec.document import Mapping as Document
 from fournines.model.spec.document import Node, at, entries, place, plain, text, words
 from fournines.model.spec.explain import explain
@@ -35,7 +35,7 @@ class Offer(Protocol):
     """The part of a service that the model uses; `fournines.services.Service` implements it.
 
     Optional are its members `per_host`, `config_format`, `objections`, `upgrade`, `arbitrates`, `on_demand`, `lacks`,
-    `wanted`, `needs_for`, and `per_cell` with `cell_endpoints`.
+    `wanted`, `needs_for`, `shared`, and `per_cell` with `cell_endpoints`.
     """
 
     name: ClassVar[str]
@@ -172,6 +172,7 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
             continue
         if not is_wanted(offer, listed):
             yield Problem(key, unwanted_message(name), code="FILE-SERVICE-DEPENDENCY")
+        yield from _check_shared(root, offer, "services", name)
         if (voters := getattr(offer, "arbitrates", None)) and not at(root, "services", voters, "tie_breaker"):
             message = f"services.{name}: has no host; name one in services.{voters}.tie_breaker"
             yield Problem(key, message, code="FILE-BAD-TIE-BREAKER")
@@ -199,12 +200,18 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
                 yield unknown_service(key, name, offers, f"hosts.{host}.services")
                 continue
             yield from _check_host_keys(root, loc, offers)
+            yield from _check_shared(root, offers[name], *loc)
             try:
                 # An error of the service's entry has been reported there.
                 if name not in invalid:
                     read_host_options(offers[name], _data(at(root, "services", name)), _data(own))
             except ValidationError as error:
                 yield from explain(error, root, schema(), loc)
+
+
+def _check_shared(root: Document, offer: Offer, *loc: str) -> Iterator[Problem]:
+    if getattr(offer, "shared", False) and (provider := text(at(root, "identity", "cloud"))):
+        yield identity.problem(root, f"{provider} runs it for all regions; move the entry to that cloud's file", *loc)
 
 
 def _data(node: Node | None) -> dict[str, object]:
@@ -268,7 +275,7 @@ def _check_release(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Pro
     if not cloud.profile.operator_hosts:
         message = "site.openstack: a lab's hosts have no apt sources of their own; remove it"
         yield Problem(place(root, ("site", "openstack"), key=True), message, code="FILE-MISPLACED-KEY")
-    known = [name for name in cloud.services if getattr(offers[name], "upgrade", None)]
+    known = [name for name in cloud.services if getattr(offers[name], "upgrade", None) and cloud.services[name].hosts]
     for name in (name for name in release.services if name not in known):
         message = f"site.openstack.services: {show(name)} is not an OpenStack project of this cloud"
         yield Problem(place(root, ("site", "openstack", "services")), message, name, known, code="FILE-UNKNOWN-NAME")

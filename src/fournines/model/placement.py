@@ -54,6 +54,11 @@ def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[
     placed = {
         name: each for name, each in placed.items() if name in needed or not getattr(offers[name], "on_demand", 0)
     }
+    for name in [name for name in placed if spec.identity.cloud and getattr(offers[name], "shared", False)]:
+        if name in needed:
+            placed[name] = Placement(name, EXTERNAL, (), (), ())
+        else:
+            del placed[name]
     external = [name for name, placement in placed.items() if placement.built and not placement.hosts]
     for name, offer in sorted(offers.items()) if external else ():
         hook = getattr(offer, "with_external", None)

@@ -11,7 +11,7 @@ from pathlib import Path
 from pydantic import ValidationError
 
 from fournines.errors import SpecError
-from fournines.model import resolve_networks
+from fournines.model import regions, resolve_networks
 from fournines.model.budgets import LETTERS
 from fournines.model.cloud import Bmc, Cloud, Host, Load, Placement, Public, Ssh
 from fournines.model.disks import LAB_DISK_GIGABYTES as LAB_DISK_GIGABYTES
@@ -47,16 +47,21 @@ def load(path: Path, offers: Offers) -> Cloud:
 
 def load_with_places(path: Path, offers: Offers, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
     """Like `load`, but also returns the document with its positions. `changes` are `--set` overrides (`spec.edits`)."""
+    cloud, root = _read(path, offers, changes)
+    cloud = regions.linked(cloud, path, root, lambda other: _read(other, offers)[0])
+    if problems := list(check_cloud(root, cloud, offers)):
+        raise spec_error(path, problems)
+    return replace(cloud, source=path.read_bytes()), root
+
+
+def _read(path: Path, offers: Offers, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
     read: list[Document] = []
 
     def further(root: Document) -> Iterator[Problem]:
         read.append(root)
         yield from check_services(root, offers)
 
-    cloud = resolve(load_spec(path, further, changes), offers)
-    if problems := list(check_cloud(read[0], cloud, offers)):
-        raise spec_error(path, problems)
-    return replace(cloud, source=path.read_bytes()), read[0]
+    return resolve(load_spec(path, further, changes), offers), read[0]
 
 
 def resolve(spec: Spec, offers: Offers) -> Cloud:
@@ -73,6 +78,7 @@ def resolve(spec: Spec, offers: Offers) -> Cloud:
     return Cloud(
         name=spec.name,
         region=spec.region,
+        regions=dict(spec.identity.shared_with),
         cell=spec.cell,
         cells={name: cell.id for name, cell in sorted(spec.cells.items(), key=lambda each: each[1].id)},
         # Rounded: 99.99 / 100 is not 0.9999 in binary.

@@ -147,6 +147,8 @@ class Service(ABC):
     """Runs in every cloud that has hosts of its roles. Otherwise only if the cloud file lists it under `services`."""
     per_cell: ClassVar[bool] = False
     """Also placed on the controllers of each of the cloud's `cells`, as NAME.CELL; see `fournines.model.cells`."""
+    shared: ClassVar[bool] = False
+    """Only the identity region runs it. In a dependent region it is external if a service needs it, else absent."""
     on_demand: ClassVar[bool] = False
     """Runs only if another service needs it, or the cloud file lists it."""
     resource_patch: ClassVar[bool] = False

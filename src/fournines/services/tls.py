@@ -8,11 +8,18 @@ from fournines.services import Certificate
 from fournines.state import Vault
 
 CA_FILE_PREFIX = "/usr/local/share/ca-certificates/fournines-"
+REGIONS_FILE = "/usr/local/share/ca-certificates/regions-fournines.crt"
+"""`Vault.api_cas`, on every host of a cloud with other regions."""
 
 
 def authority_file(cloud: Cloud) -> str:
     """The path of the CA certificate on every host. The stage `base` installs it."""
     return f"{CA_FILE_PREFIX}{cloud.name}.crt"
+
+
+def api_authority_file(cloud: Cloud) -> str:
+    """The CAs with which daemons verify APIs, Keystone's among them."""
+    return REGIONS_FILE if cloud.identity else authority_file(cloud)
 
 
 def pem_file(vault: Vault, certificate: Certificate, owner: str = "root", readers: str | None = None) -> File:

@@ -11,6 +11,7 @@ $NINES_STATE, else /var/lib/fournines (root), else ~/.local/state/fournines
     ├── cloud.yaml        the cloud file of the last apply, by any operator
     ├── update.json       the hosts that an unfinished `nines update` is working on
     ├── clouds.yaml       for OpenStack clients, mode 0600
+    ├── regions-ca.pem    the CAs of this and other regions, for clients
     ├── hardware.json     cores, memory and virtualization of real hosts, as last gathered
     ├── lab/              the lab's hosts (only provider lab)
     ├── watch/            the history of the probes of `nines watch`, one file a day

@@ -18,11 +18,12 @@ from urllib.parse import quote, unquote
 
 from fournines.state import age
 from fournines.state.files import write_private
+from fournines.state.peers import REGION_ID
 
 _VERSION = "version.json"
 _IDENTITY = "identity.key"
 _CONSTANT_SECRET = "keystone credential 0"  # noqa: S105 - a name
-"""Every cloud has it, and rows of its database are encrypted with it."""
+"""Every cloud with a Keystone has it, and rows of its database are encrypted with it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +58,8 @@ class Snapshot:
     def belongs_to(self, vault: Path) -> bool:
         """Whether that vault is an older or newer state of the same cloud."""
         both = (self.vault.get("secrets.json"), _read_vault(vault).get("secrets.json"))
-        ours, theirs = (json.loads(each or b"{}").get(_CONSTANT_SECRET) for each in both)
+        secrets = [json.loads(each or b"{}") for each in both]
+        ours, theirs = (each.get(_CONSTANT_SECRET) or each.get(REGION_ID) for each in secrets)
         return ours == theirs
 
     def install(self, vault: Path) -> None:

@@ -4,6 +4,7 @@
     vault/numbers.json          kind -> name -> number, such as OSD ids
     vault/version.json          the version among the states that operators share; see `snapshot.py`
     vault/rotation.json         the generations of rotated secrets; see `rotation.py`
+    vault/regions.json          the CA certificates of other regions; see `peers.py`
     vault/ca.pem, ca.key        valid for ten years, path length 0; during a rotation ca.pem has the old and the new CA
     vault/ca-next.key           the new CA's key, until that CA issues certificates
     vault/identity.key          the key of shared states, once it no longer derives from ca.key
@@ -22,7 +23,9 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from fournines.state import peers
 from fournines.state.files import write_private
+from fournines.state.peers import Peer
 from fournines.state.rotation import Generations, Kind, Rotation
 
 if TYPE_CHECKING:
@@ -50,6 +53,19 @@ class Vault:
         with self._lock:
             path = self._secrets_file
             return path.exists() and name in json.loads(path.read_text())
+
+    @property
+    def used(self) -> bool:
+        """Whether a cloud was planned or built with this vault."""
+        return self.has("admin") or self.has(peers.IDENTITY_ADMIN)
+
+    def store(self, name: str, secret: str) -> None:
+        """Set a secret that was generated elsewhere."""
+        with self._lock:
+            self._secrets = None
+            if self._get_or_create(name, lambda: secret) != secret:
+                self._secrets = {**json.loads(self._secrets_file.read_text()), name: secret}
+                write_private(self._secrets_file, json.dumps(self._secrets, indent=1, sort_keys=True).encode())
 
     def key(self, name: str, size: int = 32) -> bytes:
         """`size` random bytes, the same at every call with this name."""
@@ -103,6 +119,25 @@ class Vault:
         """Path of the CA certificate, for clients on this machine."""
         self.ca()
         return self._folder / "ca.pem"
+
+    def peers(self) -> dict[str, Peer]:
+        """Cloud -> what was copied from that region."""
+        return peers.read(self._folder)
+
+    def api_cas(self) -> str:
+        """`ca`, and the CA certificates of the other regions whose APIs this one calls."""
+        return self.ca() + "".join(each.ca for each in self.peers().values())
+
+    @property
+    def api_ca_file(self) -> Path:
+        """Path of `api_cas`, for clients on this machine. Outside the vault, since reading runs write it too."""
+        if not self.peers():
+            return self.ca_file
+        with self._lock:
+            path, text = self._folder.with_name("regions-ca.pem"), self.api_cas()
+            if not path.exists() or path.read_text() != text:
+                write_private(path, text)
+            return path
 
     def certificate(
         self, name: str, addresses: Iterable[str], days: int = 397, renew_before: int = 30

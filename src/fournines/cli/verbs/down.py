@@ -16,18 +16,19 @@ def down(
 ) -> None:
     """Remove a lab with all its data.
 
-    Keeps the lab image and the cloud's secrets. Works by name even if the cloud file is missing or invalid.
+    Keeps the lab image and the cloud's secrets. Works by name even if the cloud file is missing or invalid. A lab
+    that shares its Keystone removes the other regions too.
     """
-    from fournines.cli import clouds
+    from fournines.cli import clouds, regions
     from fournines.cli.progress import watch
     from fournines.hosts import lab
     from fournines.state import State
 
     given = either(cloud, cloud_option)
-    name = clouds.name(given)
     clouds.require_lab(given)
-    state = State(name)
-    with state.lock("down"), watch(f"down {name}") as observer:
-        existed = lab.exists(state)
-        lab.down(name, state, observer, keep_data)
-    typer.echo(f"{name} is down." if existed else f"No lab named {name} exists.")
+    for name in [clouds.name(each) for each in (*regions.dependent_labs(given), given)]:
+        state = State(name)
+        with state.lock("down"), watch(f"down {name}") as observer:
+            existed = lab.exists(state)
+            lab.down(name, state, observer, keep_data)
+        typer.echo(f"{name} is down." if existed else f"No lab named {name} exists.")

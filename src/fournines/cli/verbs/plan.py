@@ -29,11 +29,13 @@ def plan(
     from fournines.deploy.lock import cloud_lock
     from fournines.deploy.plan import plan as plan_of
     from fournines.deploy.preflight import bmc_checks
+    from fournines.ops import regions
 
     resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True, limit=limit)
     only = selected(resolved, limit)
     # Take the lock: the first plan generates the cloud's secrets, and a concurrent apply would look half done.
     with cloud_lock(resolved, state, fleet, "plan"):
+        regions.refresh(resolved, state, lambda text: typer.echo(f"warning: {text}", err=True))
         wanted = stages.stages(resolved, state.vault())
         if only:
             typer.echo(f"limited to {len(only)} of {len(resolved.hosts)} hosts", err=True)

@@ -35,8 +35,9 @@ def secrets(
 
     Probes watch the APIs meanwhile. The same command continues an interrupted run.
     """
+    from fournines.cli import regions
     from fournines.cli.build import build
-    from fournines.cli.clouds import connect
+    from fournines.cli.clouds import connect, load
     from fournines.cli.progress import watch
     from fournines.deploy.lock import cloud_lock
     from fournines.errors import NinesError
@@ -55,7 +56,13 @@ def secrets(
     if action:
         with cloud_lock(resolved, state, fleet, f"secrets {action}"), watch(f"secrets {resolved.name}") as observer:
             converge = partial(build, resolved, state, fleet, observer, always_verify=False)
-            rotator = Rotator(Site(resolved, fleet, vault, observer), state, converge, tolerate)
+            rotator = Rotator(
+                Site(resolved, fleet, vault, observer),
+                state,
+                converge,
+                tolerate,
+                lambda: [load(str(file)) for file in regions.files(resolved, cloud)],
+            )
             done = rotator.rotate(chosen, ca_trusted=yes) if action is Action.ROTATE else rotator.retire()
         if not done.finished:
             remedy = f"give clients {vault.ca_file}, which has both CAs; then: nines secrets rotate --yes"

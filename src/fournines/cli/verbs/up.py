@@ -26,12 +26,13 @@ def up(
     Refuses a design for which `check` reports an unaccepted error. Starts a lab's hosts or powers real hosts on, then
     converges them as `apply` does. In a lab it also starts the `demo` guest and waits until it responds over TCP.
 
-    Idempotent, also after an interrupted run.
+    Idempotent, also after an interrupted run. A lab that shares its Keystone builds the other regions too.
     """
-    from fournines.cli.bring_up import bring_up
+    from fournines.cli.bring_up import RunningCloud, bring_up
     from fournines.cli.clouds import allow_wipe, load_located
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
+    from fournines.cli.regions import files
     from fournines.clients.demo import possible
     from fournines.deploy.lock import cloud_lock
     from fournines.hosts.fleet import fleet
@@ -40,24 +41,40 @@ def up(
     began = time.monotonic()
     given = either(cloud, cloud_option)
     resolved, places = load_located(given)
-    refuse(resolved, places, accept or ())
-    resolved = allow_wipe(resolved, wipe)
-    state = State(resolved.name)
-    with cloud_lock(resolved, state, fleet(resolved, state), "up"), watch(f"up {resolved.name}") as observer:
-        running = bring_up(resolved, state, observer, began, guest=not no_guest)
+    dependent = (
+        [load_located(str(file)) for file in files(resolved, given)]
+        if resolved.regions and not resolved.profile.operator_hosts
+        else []
+    )
+    for region in ((resolved, places), *dependent):
+        refuse(*region, accept or ())
+    for other, _ in dependent:
+        # Now, so that Horizon trusts it from the start.
+        with State(other.name).lock("up"):
+            State(other.name).vault().ca()
+    built: list[RunningCloud] = []
+    clouds = (allow_wipe(resolved, wipe), *(other for other, _ in dependent))
+    for each in clouds:
+        state = State(each.name)
+        with cloud_lock(each, state, fleet(each, state), "up"), watch(f"up {each.name}") as observer:
+            built.append(bring_up(each, state, observer, began, guest=not no_guest, regions=clouds))
+    running, *regions = built
     if as_json:
-        typer.echo(json.dumps(running.as_json()))
+        more = {"regions": [each.as_json() for each in regions]} if regions else {}
+        typer.echo(json.dumps(running.as_json() | more))
         return
     cloud_flag = f" -c {shlex.quote(given)}" if given and given != "lab" else ""
     # The launcher exports the name by which it was invoked.
     nines = shlex.quote(os.environ.get("NINES_COMMAND", "nines"))
     lines = [
-        f"export OS_CLIENT_CONFIG_FILE={shlex.quote(str(state.clouds_yaml))}",
+        f"export OS_CLIENT_CONFIG_FILE={shlex.quote(str(running.built.state.clouds_yaml))}",
         f"openstack --os-cloud {resolved.name} token issue",
-        *([f"curl {running.guest.url}"] if running.guest else []),
+        *(f"curl {each.guest.url}" for each in built if each.guest),
         f"{nines} status{cloud_flag}",
     ]
+    if resolved.identity and resolved.profile.operator_hosts:
+        lines.append(f"{nines} apply {resolved.identity.name}  # adds this region to Horizon")
     # Real hosts cannot be removed, and a drill on them is too risky to suggest as a next step.
     verbs = ("drill power-loss --target vip", "down") if resolved.provider == "lab" else ("demo",) * possible(resolved)
     lines += [f"{nines} {verb}{cloud_flag}" for verb in verbs]
-    typer.echo("\n".join([running.text(), "", "Next:", *(f"  {line}" for line in lines)]))
+    typer.echo("\n".join([*(each.text() for each in built), "", "Next:", *(f"  {line}" for line in lines)]))

@@ -16,6 +16,7 @@ from fournines.errors import DrillError
 from fournines.model.cloud import Cloud
 from fournines.model.names import PROBE_PREFIX
 from fournines.services.bind import service as bind
+from fournines.services.openstack.common.oslo import admin_password
 from fournines.services.openstack.neutron.backend import counterpart
 from fournines.state import Vault
 
@@ -32,6 +33,8 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
     """
     order = list(cloud.services)
     probes = [probe for probe in catalogue().values() if counterpart(cloud, probe.service) in cloud.services]
+    # A dependent region's faults do not affect Keystone, and its audits cannot read Keystone's tables.
+    probes = [probe for probe in probes if not (cloud.identity and probe.service == "keystone")]
     choice = [probe.name for probe in probes if probe.on_request and (possible(cloud) or not probe.lasting)]
     if wrong := [name for name in requested if name not in choice]:
         available = ", ".join(choice) or "none"
@@ -53,7 +56,8 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
 
 def api_of(cloud: Cloud, vault: Vault) -> Api:
     """The endpoints and admin credentials for probes, including an S3 key."""
-    return replace(admin_of(cloud, vault), access=PROBE_PREFIX, secret=vault.password("s3 key of probes"))
+    access = f"{PROBE_PREFIX}-{cloud.name}" if cloud.identity else PROBE_PREFIX
+    return replace(admin_of(cloud, vault), access=access, secret=vault.password("s3 key of probes"))
 
 
 def admin_of(cloud: Cloud, vault: Vault) -> Api:
@@ -63,11 +67,13 @@ def admin_of(cloud: Cloud, vault: Vault) -> Api:
         name: f"https://{cloud.public_address if each.public else cloud.vip}:{each.vip_port}"
         for name, each in cloud.endpoints.items()
     }
+    if cloud.identity:
+        endpoints["keystone"] = cloud.url("keystone").removesuffix("/v3")
     return Api(
         endpoints=endpoints,
-        ca_file=str(vault.ca_file),
+        ca_file=str(vault.api_ca_file),
         username="admin",
-        password=vault.password("admin"),
+        password=admin_password(cloud, vault),
         project="admin",
         region=cloud.region,
         name_servers=tuple(bind.addresses(cloud).values()),

@@ -83,9 +83,18 @@ def _account(at: Client, state: State, name: str) -> tuple[str, Path]:
             raise NinesError(
                 f"a {kind} named {found.name} already exists", "choose another name", code="PROJECT-NAME-TAKEN"
             )
-    project = project or keystone.create_project(name=name, domain_id=_DOMAIN, description=MARK)
     file = state.folder / "projects" / name / "clouds.yaml"
     stored = _stored_password(file) if user else None
+    if provider := at.cloud.identity:
+        # Only the identity region sets passwords: a reset here would lock the user out of the other regions.
+        stored = _stored_password(State(provider.name).folder / file.relative_to(state.folder)) or stored
+        if user is None or stored is None:
+            raise NinesError(
+                f"the user {name} was not created in {provider.name} from this machine",
+                f"first: nines project add {name} -c {provider.name}",
+                code="PROJECT-CREATE-FAILED",
+            )
+    project = project or keystone.create_project(name=name, domain_id=_DOMAIN, description=MARK)
     password = stored or secrets.token_urlsafe(24)
     if user is None:
         user = keystone.create_user(
@@ -108,7 +117,7 @@ def _write_files(cloud: Cloud, state: State, file: Path, name: str, password: st
     authority = None
     if not (cloud.public and cloud.public.certificate):
         authority = file.with_name("ca.pem")
-        authority.write_text(state.vault().ca(), encoding="utf-8")
+        authority.write_text(state.vault().api_cas(), encoding="utf-8")
     write_private(file, clouds_yaml.render_customer(cloud, name, password, authority))
 
 

@@ -29,6 +29,7 @@ from fournines.clients.verify.client import Client, clients, failures
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
 from fournines.model.cloud import Cloud
+from fournines.services.openstack.common.oslo import admin_password
 from fournines.state import State, write_private
 
 _REQUEST_TIMEOUT_S = 120
@@ -159,7 +160,7 @@ class _Run:
             members = 0 if self._admin else self._concurrency
             made = fixtures.create(self._at, self._api, self._ledger, self._selection, members, self._observer)
         self._private.mkdir(mode=0o700)
-        common = config.sections(self._at.cloud, self._vault.ca_file, offered, made)
+        common = config.sections(self._at.cloud, self._vault.api_ca_file, offered, made)
         common |= config.plugin_sections(self._at.cloud, self._ledger.prefix)
         common["DEFAULT"] = {
             "resource_name_prefix": self._ledger.prefix,
@@ -173,7 +174,7 @@ class _Run:
 
         def configure(worker: int, validation: bool) -> dict[str, str]:
             if self._admin:
-                auth = config.admin_login(self._vault.password("admin"), made)
+                auth = config.admin_login(admin_password(self._at.cloud, self._vault), made)
             else:
                 accounts = self._private / f"accounts-{worker}.yaml"
                 write_private(accounts, json.dumps(made.accounts[worker]))
@@ -192,7 +193,7 @@ class _Run:
             "HOME": str(self._private),
             "TMPDIR": str(self._private),
             # The tests of Horizon and of the VNC console ignore `ca_certificates_file`.
-            "SSL_CERT_FILE": str(self._vault.ca_file),
+            "SSL_CERT_FILE": str(self._vault.api_ca_file),
             "TEMPEST_CONFIG_DIR": str(self._private),
             "TEMPEST_CONFIG": conf,
             "OS_TEST_TIMEOUT": str(_TEST_TIMEOUT_S),

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.model.cloud import Cloud
+from fournines.services.openstack.common.oslo import admin_password
 from fournines.state import Vault
 
 NAME = "fournines-verify"
@@ -94,16 +95,16 @@ def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_R
     http = Http()
     # Ignore proxy settings in the environment.
     http.trust_env = False
-    http.verify = str(vault.ca_file)
+    http.verify = str(vault.api_ca_file)
     login = V3Password(
         cloud.url("keystone"),
         username="admin",
-        password=vault.password("admin"),
+        password=admin_password(cloud, vault),
         project_name="admin",
         user_domain_name="Default",
         project_domain_name="Default",
     )
-    session = Session(auth=login, verify=str(vault.ca_file), session=http)
+    session = Session(auth=login, verify=str(vault.api_ca_file), session=http)
     return lambda: Client(
         cloud=cloud,
         sdk=Connection(session=session, region_name=cloud.region, interface="internal"),

@@ -62,6 +62,8 @@ class Strategies(Check):
 
     def check(self, design: Design) -> Iterable[Finding]:
         for name, placement in design.cloud.services.items():
+            if design.cloud.identity and design.services[name].shared:
+                continue
             if placement.strategy.supervisor == "elsewhere":
                 yield EXTERNAL.found(
                     name,

@@ -26,9 +26,9 @@ class Cause:
     """Names of the basic events involved; empty for a failover."""
 
 
-def causes(analysis: Analysis, losses: Iterable[Loss]) -> Sequence[Cause]:
+def causes(analysis: Analysis, losses: Iterable[Loss], more: Iterable[Cause] = ()) -> Sequence[Cause]:
     """Every cause with nonzero downtime, largest first."""
-    found = [*_structure(analysis), *(cause for loss in losses for cause in _failover(loss))]
+    found = [*_structure(analysis), *(cause for loss in losses for cause in _failover(loss)), *more]
     if (total := math.fsum(cause.yearly_s for cause in found)) > YEAR_S:
         found = [replace(cause, yearly_s=cause.yearly_s * YEAR_S / total) for cause in found]
     return tuple(sorted((cause for cause in found if cause.yearly_s > 0), key=lambda cause: -cause.yearly_s))

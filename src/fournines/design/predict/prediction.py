@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from fournines.design.faulttree.importance import fussell_vesely
 from fournines.design.faulttree.streams import YEAR_S, Exponential, Fixed, Stream
+from fournines.design.predict import identity
 from fournines.design.predict.analysis import Analysis, analyse
 from fournines.design.predict.causes import Cause, causes
 from fournines.design.predict.failovers import Loss, losses
 from fournines.design.predict.outages import outages
 from fournines.design.predict.remarks import remarks
 from fournines.model.cloud import Cloud
+from fournines.model.derived import per_cloud
 
 if TYPE_CHECKING:
     from fournines.design.faulttree.downtime import Downtime
@@ -43,9 +45,22 @@ class Prediction:
         return tuple(losses(self.analysis, self.cloud))
 
     @cached_property
+    def keystone(self) -> Prediction | None:
+        """Token issuance in the identity region, if this service needs it. Regions fail independently."""
+        provider = self.cloud.identity
+        if provider is None or not identity.depends(self.cloud, self.analysis.visible):
+            return None
+        return Prediction(_tokens(provider), provider)
+
+    @property
+    def keystone_outages(self) -> Sequence[Stream]:
+        other = self.keystone
+        return [replace(each, name=f"{other.cloud.region}: {each.name}") for each in other.streams] if other else ()
+
+    @cached_property
     def streams(self) -> Sequence[Stream]:
         """Every source of outages."""
-        found = [*outages(self.analysis)]
+        found = [*outages(self.analysis), *self.keystone_outages]
         for loss in self.losses:
             what = f"{loss.service}: lost {loss.what}"
             yearly = loss.per_year * loss.share
@@ -57,7 +72,8 @@ class Prediction:
     @cached_property
     def downtime_s(self) -> float:
         """Mean seconds of downtime per year, computed analytically."""
-        return min(YEAR_S, self.analysis.unavailability * YEAR_S + math.fsum(loss.yearly_s for loss in self.losses))
+        own = self.analysis.unavailability * YEAR_S + math.fsum(loss.yearly_s for loss in self.losses)
+        return min(YEAR_S, own + (self.keystone.downtime_s if self.keystone else 0))
 
     @property
     def availability(self) -> float:
@@ -84,7 +100,11 @@ class Prediction:
     @cached_property
     def causes(self) -> Sequence[Cause]:
         """Largest first."""
-        return causes(self.analysis, self.losses)
+        more: list[Cause] = []
+        if other := self.keystone:
+            fix = f"improve token issuance there: nines predict {other.cloud.name}"
+            more.append(Cause(f"Keystone in {other.cloud.region}", other.downtime_s, fix))
+        return causes(self.analysis, self.losses, more)
 
     def as_json(self) -> dict[str, Any]:
         """A year has 365 days."""
@@ -136,6 +156,11 @@ class Prediction:
             "birnbaum": birnbaum,
             "fussell_vesely": share,
         }
+
+
+@per_cloud
+def _tokens(cloud: Cloud) -> Analysis:
+    return next(each for each in analyse(cloud) if each.visible.name == "token")
 
 
 def predict(cloud: Cloud, *, years: int = YEARS, seed: int = 0) -> Iterator[Prediction]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.design.predict import identity
 from fournines.design.predict.placement_groups import LARGE
 from fournines.design.predict.visible import offered, self_hosted
 from fournines.model.cloud import Cloud
@@ -34,7 +35,11 @@ def remarks(cloud: Cloud) -> list[str]:
             "with the cluster. Let Ceph tolerate two failures (services.ceph: size 5, min_size 3), or use fewer, "
             "larger hosts (docs/scale.md)."
         )
-    if others := [each.name for each in offered(cloud) if each not in self_hosted(cloud)]:
+    if text := identity.summary(cloud):
+        counted = " The figures include Keystone's downtime there, but not the link between the regions."
+        found.append(text + counted if cloud.identity else text)
+    unpredicted = [each for each in offered(cloud) if each not in self_hosted(cloud)]
+    if others := [each.name for each in unpredicted if not identity.depends(cloud, each)]:
         found.append(f"No prediction for externally operated services: {', '.join(others)}.")
     return found
 

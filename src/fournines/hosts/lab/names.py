@@ -23,6 +23,7 @@ from fournines.state import State
 
 SPARING = "sparing"
 """Name of the cgroup for low-priority commands."""
+WAN = "wan_"
 
 _DEFAULT_ROOT = Path("/var/lib/fournines")
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?")
@@ -77,6 +78,10 @@ class Names:
     def router(self, network: str) -> str:
         """No host name has an underscore."""
         return self.netns(f"router_{network}")
+
+    def wan(self, lab: str) -> str:
+        """A router's link to the router of another region's lab."""
+        return f"{WAN}{_digest(lab, 8)}"
 
     def machine(self, host: str) -> str:
         name = self.netns(host)

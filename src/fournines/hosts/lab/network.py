@@ -6,7 +6,7 @@
 
 This machine has an interface, with the gateway's addresses, on the networks that clients use: management, external,
 public and provider networks. The others exist only inside the fabric, so labs may share their subnets. A network with
-racks has a router namespace of its own. This machine never forwards: a lab reaches nothing beyond it.
+racks or other regions has a router namespace of its own. This machine never forwards: a lab reaches nothing beyond it.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from typing import Any
 from fournines.errors import NinesError
 from fournines.hosts.lab import tagger
 from fournines.hosts.lab.cgroups import Group
-from fournines.hosts.lab.names import Names
+from fournines.hosts.lab.names import WAN, Names
 from fournines.hosts.lab.wiring import Gateway, Vlan, plan
 from fournines.hosts.lab.wiring import Nic as Nic
 from fournines.hosts.lab.wiring import nics as nics
-from fournines.model.networks import Network, PhysicalNetwork, ProviderNetwork
+from fournines.model.networks import Network, PhysicalNetwork, ProviderNetwork, lab_router
 
 CONFLICT_REMEDY = "change the network's cidr, or remove the conflicting network"
 
@@ -145,6 +145,7 @@ def ensure_fabric(
     providers: Iterable[ProviderNetwork] = (),
 ) -> None:
     """Give the lab these networks, and remove the gateways and VLANs of all others. Attached hosts stay attached."""
+    networks = tuple(networks)
     wiring = plan(names, networks, physical, providers)
     _ensure_netns(names.fabric)
     fabric = _links(names.fabric)
@@ -174,12 +175,31 @@ def ensure_fabric(
         _ensure_gateways(names, netns, [gateway for gateway in wiring.gateways if gateway.netns == netns])
     for vlan in wiring.vlans:
         _ensure_tagger(names, vlan)
+    for network in networks:
+        for lab in network.routed:
+            _link_region(names, network, lab)
+
+
+def _link_region(names: Names, network: Network, lab: str) -> None:
+    """Join the routers of two labs. Whichever lab comes second does so, for both."""
+    here, there = names.router(network.name), Names(lab, names.root).router(network.name)
+    if not _is_netns(there):
+        return
+    near, far = names.wan(lab), names.wan(names.lab)
+    if near not in _links(here):
+        _batch(here, [f"link add name {near} type veth peer name {far} netns {there}"])
+    for netns, link, subnets in ((here, near, network.routed[lab]), (there, far, [it.cidr for it in network.subnets])):
+        routes = [f"route replace {cidr} via {lab_router(subnets[0])} dev {link} onlink" for cidr in subnets]
+        _batch(netns, [f"link set dev {link} addrgenmode none up", *routes])
 
 
 def _ensure_gateways(names: Names, netns: str | None, gateways: Sequence[Gateway]) -> None:
     """Give a router, or this machine, exactly these interfaces to the fabric, with their addresses and routes."""
     links = {name: link for name, link in _links(netns).items() if (name != "lo" if netns else names.owns_link(name))}
-    _batch(netns, [f"link del dev {name}" for name in links.keys() - {one.name for one in gateways}])
+    _batch(
+        netns,
+        [f"link del dev {name}" for name in links.keys() - {one.name for one in gateways} if not name.startswith(WAN)],
+    )
     ports = _links(names.fabric)
     for one in gateways:
         lines: list[str] = []

@@ -106,7 +106,7 @@ def nics(
                 address=f"{address}/{subnet.cidr.prefixlen}",
                 mtu=network.mtu,
                 rack=rack,
-                routes=_routes(network, subnet),
+                routes=_routes(network, subnet) + _to_regions(network, subnet),
                 ipv6=network.cidr6 is not None,
                 tunnels=name == "management" and "tunnel" not in networks,
             )
@@ -144,7 +144,9 @@ def plan(
         wiring.bridges[nic(network.name)] = network.mtu
         if network.name in _LOCAL_NETWORKS or network.vip or network.cidr6:
             local(network.name, network, _routes(network, network.subnets[0]))
-        for rack, subnet in {"": network.subnets[0], **network.racks}.items() if network.racks else ():
+        for rack, subnet in (
+            {"": network.subnets[0], **network.racks}.items() if network.racks or network.routed else ()
+        ):
             segment = _segment(network.name, rack)
             bridge, port = nic(segment), names.port("_r", segment)
             address = f"{_router(network, subnet)}/{subnet.cidr.prefixlen}"
@@ -177,3 +179,7 @@ def _router(network: Network, subnet: Subnet) -> IPv4Address | None:
 
 def _routes(network: Network, own: Subnet) -> tuple[str, ...]:
     return tuple(f"{other.cidr} via {_router(network, own)}" for other in network.subnets if other != own)
+
+
+def _to_regions(network: Network, own: Subnet) -> tuple[str, ...]:
+    return tuple(f"{cidr} via {_router(network, own)}" for subnets in network.routed.values() for cidr in subnets)

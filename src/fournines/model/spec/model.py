@@ -39,6 +39,7 @@ from fournines.model.spec.fields import (
     none_as_empty,
     percentage,
 )
+from fournines.model.spec.identity import FIRST_REGION, Identity
 from fournines.model.spec.networks import Network, Public
 from fournines.model.spec.overrides import HostService, Overrides
 from fournines.model.spec.provider_networks import Device, PhysicalName, PhysicalNetwork, ProviderNetwork
@@ -177,8 +178,10 @@ class Spec(Model):
     """Name of the cloud, as in `--os-cloud NAME`: at most 16 lower-case letters, digits and hyphens."""
     sla: Annotated[float, Field(gt=0, lt=100, allow_inf_nan=False), AfterValidator(percentage)] = 99.99
     """Availability target (SLO), in per cent. Predictions and drill reports are compared with it."""
-    region: DomainName = "RegionOne"
+    region: DomainName = FIRST_REGION
     """Name of the Keystone region."""
+    identity: Identity = Identity()
+    """Shares one Keystone and one Horizon between several regions."""
     cell: DomainName = FIRST
     """Name of the first Nova cell, which uses the controllers' database and broker."""
     cells: dict[CellName, Annotated[Cell, BeforeValidator(none_as_empty)]] = {}

@@ -58,7 +58,7 @@ def install(archive: Archive, cloud: Cloud, state: State) -> Iterable[Path]:
 
 
 def _has_vault(state: State) -> bool:
-    return state.vault().has("admin")
+    return state.vault().used
 
 
 def _lacks(archive: Archive, what: str, remedy: str) -> NinesError:

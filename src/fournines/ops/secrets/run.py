@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import datetime as dt
 import time
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.deploy import shared_state
@@ -16,9 +16,11 @@ from fournines.deploy import stages as deploy
 from fournines.deploy.gather import look
 from fournines.errors import NinesError
 from fournines.events import Event
+from fournines.model.cloud import Cloud
 from fournines.ops.guard import Guard, guarded, require_applied
 from fournines.ops.maintain.site import Site
 from fournines.ops.moved import restart_moved
+from fournines.ops.regions import require_trusted
 from fournines.ops.secrets.held import holders
 from fournines.ops.secrets.summary import rotatable
 from fournines.ops.update.pending import some
@@ -53,6 +55,8 @@ class Rotator:
     converge: Callable[[], object]
     """Applies the cloud file, and verifies the APIs."""
     tolerated: int = 0
+    regions: Callable[[], Iterable[Cloud]] = tuple
+    """Loads the other regions that call this one's APIs."""
 
     def rotate(self, kinds: Collection[Kind], *, ca_trusted: bool) -> Rotated:
         """Continue the rotation in progress, or begin one of these kinds (empty: all).
@@ -68,6 +72,8 @@ class Rotator:
                 self._enter(rotation, guard)
                 if "ca" in rotation.kinds and not ca_trusted:
                     return Rotated(rotation.kinds, False, {}, guard.probes.counts())
+                if "ca" in rotation.kinds:
+                    require_trusted(vault, self.regions())
                 rotation = rotation.switched()
             if rotation.phase == "switch":
                 self._enter(rotation, guard)

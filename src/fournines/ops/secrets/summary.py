@@ -17,7 +17,7 @@ def rotatable(cloud: Cloud) -> list[Kind]:
     def own(service: str) -> bool:
         return service in cloud.services and not is_external(cloud, service)
 
-    present = {"keystone": own("keystone"), "database": "galera" in cloud.services, "ca": True}
+    present = {"keystone": "keystone" in cloud.services, "database": "galera" in cloud.services, "ca": True}
     return [kind for kind in KINDS if present.get(kind, own(kind))]
 
 

@@ -57,7 +57,7 @@ def watchable_probes(cloud: Cloud, requested: Collection[str] = ()) -> list[ApiP
 def api(cloud: Cloud, state: State) -> Api:
     """The endpoints and credentials for probes. Creates no secret; raises NinesError if this machine has none."""
     vault = state.vault()
-    if not vault.has("admin"):
+    if not vault.used:
         raise NinesError(
             f"this machine has no credentials for the cloud {cloud.name}",
             "run nines watch where nines up or apply ran, with the same NINES_STATE",

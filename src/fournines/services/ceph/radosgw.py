@@ -21,10 +21,10 @@ from fournines.services import Options, Service
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack.common import admin_steps
-from fournines.services.openstack.common.oslo import account
+from fournines.services.openstack.common.oslo import account, regional
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
 from fournines.services.render import ini, unit
-from fournines.services.tls import authority_file
+from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
 PORT = 7480
@@ -85,13 +85,13 @@ class Radosgw(Service):
         yield File(path=_CONF, content=_conf(cloud, host, vault, self._options(cloud)))
         # A file for each generation, since a running gateway reads its own again for every token.
         logins = vault.generations("keystone")
-        for path, user in zip(logins.valid(_PASSWORD), logins.valid(self.name), strict=True):
+        for path, user in zip(logins.valid(_PASSWORD), logins.valid(regional(cloud, self.name)), strict=True):
             yield File(path=path, content=vault.password(account(user)), group="ceph", mode=0o640, secret=True)
         yield from (Absent(path=path) for path in logins.invalid(_PASSWORD))
         yield from drain_program()
         yield File(path=_UNIT, content=_unit(cloud, host, ceph.login(cloud, vault, _user(host))))
         secrets = (logins.name(_PASSWORD), ceph.keyring_of(vault, _user(host)))
-        yield Unit(name=UNIT, reads=(_CONF, *secrets, authority_file(cloud), _UNIT))
+        yield Unit(name=UNIT, reads=(_CONF, *secrets, api_authority_file(cloud), _UNIT))
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
         return self._options(cloud).requests
@@ -152,7 +152,7 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         "rgw_remote_addr_param": "HTTP_X_FORWARDED_FOR",
         "rgw_keystone_url": cloud.url("keystone").removesuffix("/v3"),
         "rgw_keystone_api_version": 3,
-        "rgw_keystone_admin_user": logins.name("radosgw"),
+        "rgw_keystone_admin_user": logins.name(regional(cloud, "radosgw")),
         "rgw_keystone_admin_password_path": logins.name(_PASSWORD),
         "rgw_keystone_admin_domain": "Default",
         "rgw_keystone_admin_project": "service",

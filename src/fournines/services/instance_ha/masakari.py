@@ -29,7 +29,7 @@ from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.nova import cell_mappings
 from fournines.services.sizing import sizes
-from fournines.services.tls import authority_file
+from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
 _CONF = "/etc/masakari/masakari.conf"
@@ -117,7 +117,7 @@ class Masakari(OpenStack):
                     "os_user_domain_name": login["user_domain_name"],
                     "os_project_domain_name": login["project_domain_name"],
                     "os_region_name": cloud.region,
-                    "nova_ca_certificates_file": authority_file(cloud),
+                    "nova_ca_certificates_file": api_authority_file(cloud),
                     "nova_catalog_admin_info": "compute:nova:internalURL",
                     **self._timing(cloud),
                 },

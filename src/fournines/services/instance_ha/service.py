@@ -27,7 +27,7 @@ from fournines.services.instance_ha.compute_agent import SECRET
 from fournines.services.openstack.common import database, oslo
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.render import unit
-from fournines.services.tls import authority_file
+from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
 _UNIT = "instance-ha.service"
@@ -89,7 +89,9 @@ class InstanceHa(Service):
             yield from ceph.client_files(cloud, host, vault, _USER, "root")
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=path, content=_unit())
-        yield Unit(name=_UNIT, enabled=False, running=None, reload_reads=(_PROGRAM, _CONF, path, authority_file(cloud)))
+        yield Unit(
+            name=_UNIT, enabled=False, running=None, reload_reads=(_PROGRAM, _CONF, path, api_authority_file(cloud))
+        )
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         return Command(

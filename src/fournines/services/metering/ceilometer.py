@@ -140,13 +140,13 @@ class Ceilometer(_Agent):
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         roles = ("admin", "service", *(["ResellerAdmin"] if "objects" in self.kinds(cloud) else []))
-        for user in vault.generations("keystone").valid(self.name):
+        for user in vault.generations("keystone").valid(oslo.regional(cloud, self.name)):
             query = (
                 "SELECT count(DISTINCT r.name) FROM keystone.local_user u"
                 " JOIN keystone.assignment a ON a.actor_id = u.user_id JOIN keystone.role r ON r.id = a.role_id"
                 f" WHERE u.domain_id = 'default' AND u.name = '{user}' AND r.name IN {roles!r}"
             )
-            step = admin_steps.step(
+            step = admin_steps.identity_step(
                 cloud,
                 vault,
                 name=f"create the user {user}",

@@ -19,7 +19,7 @@ from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.sizing import sizes
-from fournines.services.tls import authority_file
+from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
 NEEDED = Needs("barbican", "any", soft=True)
@@ -108,7 +108,7 @@ def client_sections(cloud: Cloud, vault: Vault, user: str) -> Sections:
             "barbican_endpoint": cloud.url(Barbican.name),
             "barbican_api_version": "v1",
             "auth_endpoint": cloud.url("keystone"),
-            "verify_ssl_path": authority_file(cloud),
+            "verify_ssl_path": api_authority_file(cloud),
             "send_service_user_token": True,
         },
         "barbican_service_user": oslo.login(cloud, vault, user),

@@ -17,7 +17,7 @@ from fournines.services.openstack.common.base import Api, OpenStack, Worker
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.sizing import sizes
-from fournines.services.tls import authority_file
+from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
 _CONF = "/etc/heat/heat.conf"
@@ -91,9 +91,11 @@ class Heat(OpenStack):
         yield from super().steps(cloud, vault)
         yield admin_steps.role(cloud, vault, _STACK_ROLE)
         generations = vault.generations("keystone")
-        for user, secret in zip(generations.valid(_DOMAIN_ADMIN), generations.valid(_DOMAIN_PASSWORD), strict=True):
+        for user, secret in zip(
+            generations.valid(oslo.regional(cloud, _DOMAIN_ADMIN)), generations.valid(_DOMAIN_PASSWORD), strict=True
+        ):
             yield _stack_domain(cloud, vault, user, vault.password(secret))
-        if _trustee_twin(vault) != admin_steps.TRUSTEE:
+        if _trustee_twin(cloud, vault) != oslo.regional(cloud, admin_steps.TRUSTEE):
             yield _trustee(cloud, vault)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
@@ -110,7 +112,7 @@ class Heat(OpenStack):
                     "heat_waitcondition_server_url": f"{cloud.public_url('heat-cfn')}/waitcondition",
                     "server_keystone_endpoint_type": "public",
                     "stack_user_domain_name": _DOMAIN,
-                    "stack_domain_admin": generations.name(_DOMAIN_ADMIN),
+                    "stack_domain_admin": generations.name(oslo.regional(cloud, _DOMAIN_ADMIN)),
                     "stack_domain_admin_password": vault.password(generations.name(_DOMAIN_PASSWORD)),
                     "heat_stack_user_role": _STACK_ROLE,
                     "region_name_for_services": cloud.region,
@@ -121,15 +123,15 @@ class Heat(OpenStack):
                 # Stacks use Keystone trusts, so Heat stores no user passwords.
                 "trustee": {
                     **{key: login[key] for key in ("auth_type", "auth_url")},
-                    "username": admin_steps.TRUSTEE,
-                    "password": vault.password(oslo.account(_trustee_twin(vault))),
+                    "username": oslo.regional(cloud, admin_steps.TRUSTEE),
+                    "password": vault.password(oslo.account(_trustee_twin(cloud, vault))),
                     "user_domain_name": login["user_domain_name"],
                 },
-                "clients": {"ca_file": authority_file(cloud), "endpoint_type": "internalURL"},
-                "clients_keystone": {"auth_uri": cloud.url("keystone"), "ca_file": authority_file(cloud)},
+                "clients": {"ca_file": api_authority_file(cloud), "endpoint_type": "internalURL"},
+                "clients_keystone": {"auth_uri": cloud.url("keystone"), "ca_file": api_authority_file(cloud)},
                 # Guests signal this endpoint.
                 "clients_heat": {"endpoint_type": "publicURL"},
-                "ec2authtoken": {"auth_uri": cloud.url("keystone"), "ca_file": authority_file(cloud)},
+                "ec2authtoken": {"auth_uri": cloud.url("keystone"), "ca_file": api_authority_file(cloud)},
                 "oslo_concurrency": {"lock_path": "/run/lock/heat"},
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
                 **oslo.messaging(cloud),
@@ -143,20 +145,20 @@ class Heat(OpenStack):
         return HeatOptions.model_validate(cloud.services[self.name].options)
 
 
-def _trustee_twin(vault: Vault) -> str:
+def _trustee_twin(cloud: Cloud, vault: Vault) -> str:
     """The service user whose password the trustee has: the oldest valid one, which at first is the trustee itself."""
-    return vault.generations("keystone").valid(Heat.name)[0]
+    return vault.generations("keystone").valid(oslo.regional(cloud, Heat.name))[0]
 
 
 def _trustee(cloud: Cloud, vault: Vault) -> Step:
     """Directly before Heat's restart: until then, its engines cannot create or use trusts."""
-    twin, user = _trustee_twin(vault), admin_steps.TRUSTEE
+    twin, user = _trustee_twin(cloud, vault), oslo.regional(cloud, admin_steps.TRUSTEE)
     description = f"Trustee of stacks, with the password of {twin}"
     query = (
         "SELECT count(*) FROM keystone.user u JOIN keystone.local_user l ON l.user_id = u.id"
         f" WHERE (l.domain_id, l.name, JSON_VALUE(u.extra, '$.description')) = ('default', '{user}', '{description}')"
     )
-    step = admin_steps.step(
+    step = admin_steps.identity_step(
         cloud,
         vault,
         name="set the trustee's password",
@@ -175,7 +177,7 @@ def _stack_domain(cloud: Cloud, vault: Vault, user: str, password: str) -> Step:
         " JOIN keystone.assignment a ON a.actor_id = u.user_id AND a.target_id = d.id"
         f" WHERE d.is_domain AND d.name = '{_DOMAIN}' AND u.name = '{user}'"
     )
-    return admin_steps.step(
+    return admin_steps.identity_step(
         cloud,
         vault,
         name=f"create the stack domain and {user}",

@@ -9,21 +9,21 @@ import base64
 import json
 import math
 from collections.abc import Iterable, Mapping
-from typing import Any
 
 from pydantic import Field, PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.ports import Serving
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Http, Step
+from fournines.model.steps import Check, Command, Http, Obstacle, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service, Upgrade, catalogue
+from fournines.services import Options, Remark, Said, Service, Upgrade
+from fournines.services.openstack import keystone_catalog
 from fournines.services.openstack import keystone_identity as identity
-from fournines.services.openstack.common import admin_steps, database, serving
+from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.database import NEEDS, Database
-from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED, account
+from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches import digests
 from fournines.services.openstack.patches.startup import startup_hook
@@ -45,6 +45,7 @@ _MASTER = "/etc/keystone/fernet-master"
 _PROGRAM = "/usr/local/lib/fournines/fernet_keys.py"
 _TIMER_SERVICE = "/etc/systemd/system/keystone-fernet.service"
 _TIMER = "/etc/systemd/system/keystone-fernet.timer"
+_REGION = "/etc/fournines/region"
 
 _OSLO = ("keystone", *(f"oslo.{lib}" for lib in ("cache", "db", "log", "messaging", "middleware", "policy")))
 
@@ -96,6 +97,7 @@ class Keystone(Service):
     endpoints = (Endpoint("keystone", PORT, "/v3", "identity", whole=True, http2=False),)
     packages = ("keystone", "uwsgi-core", "uwsgi-plugin-python3", "python3-memcache")
     options = KeystoneOptions
+    shared = True
     config_format = "oslo"
     config_files = (_CONF,)
     oslo = _OSLO
@@ -194,70 +196,39 @@ class Keystone(Service):
     def serving(self, cloud: Cloud) -> Iterable[Serving]:
         yield serving.api(cloud, self.name, "keystone", PORT, "/v3")
 
+    def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
+        return cloud.having("control") if cloud.identity else ()
+
+    def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield File(path=_REGION, content=f"{cloud.region}\n")
+
+    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+        """A dependent region's name is part of its users' names, which Heat's trusts and the catalogue refer to."""
+        script = f'was=$(cat {_REGION}) && [ "$was" != "$1" ] && echo "$0 was built as the region $was"'
+        for host in self.client_hosts(cloud):
+            found = Command(awaits="", argv=("sh", "-c", script, host.name, cloud.region))
+            yield Obstacle(host=host.name, found=found, remedy="restore the previous `region`")
+
     def health(self, cloud: Cloud, host: Host) -> Check:
+        if cloud.identity:
+            awaits = f"the Keystone of {cloud.identity.name} to respond"
+            return Http(awaits=awaits, url=cloud.url(self.name), timeout=5)
         return Http(awaits="Keystone to respond", url=f"http://{host.management}:{PORT}/v3", timeout=5)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        return digests.facts(self.name, cloud, host)
+        return None if cloud.identity else digests.facts(self.name, cloud, host)
 
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
         return digests.remarks(facts[self.name])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        yield from database.steps(cloud, vault, self.database)
-        yield _bootstrap(cloud, vault)
-        options = KeystoneOptions.model_validate(cloud.services[self.name].options)
-        yield from identity.steps(cloud, options.domains, options.lockout)
-        yield _catalog(cloud, vault)
+        if cloud.identity is None:
+            yield from database.steps(cloud, vault, self.database)
+            yield _bootstrap(cloud, vault)
+            options = KeystoneOptions.model_validate(cloud.services[self.name].options)
+            yield from identity.steps(cloud, options.domains, options.lockout)
+        yield keystone_catalog.step(cloud, vault)
         yield from identity.delete_retired(cloud, vault)
-
-
-def _catalog(cloud: Cloud, vault: Vault) -> Step:
-    """The step that registers the users and endpoints of all other services."""
-    services: list[dict[str, Any]] = []
-    generations = vault.generations("keystone")
-    for placement in cloud.services.values():
-        listed = [endpoint for endpoint in placement.endpoints if endpoint.kind and endpoint.name != "keystone"]
-        services += [
-            {
-                "users": {user: vault.password(account(user)) for user in generations.valid(placement.name)},
-                "roles": ["admin", "service"] if catalogue()[placement.name].administers else ["service"],
-                "name": name,
-                "type": kind,
-                "url": f"{cloud.url(endpoint.name).removesuffix(endpoint.path)}{path}",
-                "public": f"{cloud.public_url(endpoint.name).removesuffix(endpoint.path)}{path}",
-            }
-            for endpoint in listed
-            for name, kind, path in (
-                (endpoint.name, endpoint.kind, endpoint.path),
-                *((kind, kind, path) for kind, path in endpoint.also),
-            )
-        ]
-    entries = [
-        f"'{user} {each['name']} {each['type']} {interface} {url} {','.join(each['roles'])}'"
-        for each in services
-        for user in each["users"]
-        for interface, url in (("public", each["public"]), ("internal", each["url"]), ("admin", each["url"]))
-    ]
-    # `IN ()` is invalid SQL.
-    rows = ", ".join(entries) or "''"
-    # An entry for each endpoint and user, with the user's roles.
-    query = (
-        "SELECT count(*) FROM (SELECT CONCAT_WS(' ', u.name, JSON_VALUE(s.extra, '$.name'), s.type, e.interface, e.url,"
-        " GROUP_CONCAT(DISTINCT r.name ORDER BY r.name)) entry"
-        " FROM endpoint e JOIN service s ON s.id = e.service_id"
-        " JOIN local_user u JOIN assignment a ON a.actor_id = u.user_id JOIN role r ON r.id = a.role_id"
-        f" WHERE e.region_id = '{cloud.region}' GROUP BY u.name, s.id, e.id) entries WHERE entry IN ({rows})"
-    )
-    return admin_steps.step(
-        cloud,
-        vault,
-        name="register services, users and endpoints",
-        done=database.sql("every service to be in the catalogue", f"USE keystone; {query}", str(len(entries))),
-        program="keystone_catalog.py",
-        region=cloud.region,
-        services=services,
-    )
 
 
 def fernet_key_count(options: KeystoneOptions) -> int:

@@ -17,6 +17,7 @@ from fournines.programs import on_host
 from fournines.services import Options
 from fournines.services.external import HOST_PATTERN, read_authority, read_password
 from fournines.services.openstack.common import admin_steps, database
+from fournines.services.openstack.common.oslo import regional
 from fournines.state import Vault
 
 FOLDER = "/etc/keystone/fournines-domains"
@@ -250,7 +251,8 @@ def _service_users(cloud: Cloud) -> list[tuple[str, str]]:
     services = [name for name, each in cloud.services.items() if any(endpoint.kind for endpoint in each.endpoints)]
     # The only service with a user and no endpoint.
     services += cloud.services.keys() & {"ceilometer"}
-    return [("Default", name) for name in services if name != "keystone"] + [admin_steps.STACK_ADMIN]
+    users = [("Default", name) for name in services if name != "keystone"] + [admin_steps.STACK_ADMIN]
+    return [(domain, regional(cloud, user)) for domain, user in users]
 
 
 def _from_users(accounts: Iterable[tuple[str, str]]) -> str:
@@ -264,11 +266,11 @@ def delete_retired(cloud: Cloud, vault: Vault) -> Iterable[Step]:
     """The step that deletes the service users of earlier generations, also after a restore has brought them back."""
     generations = vault.generations("keystone")
     retired = [(domain, user) for domain, base in _service_users(cloud) for user in generations.invalid(base)]
-    if retired := [each for each in retired if each[1] != admin_steps.TRUSTEE]:
+    if retired := [each for each in retired if each[1] != regional(cloud, admin_steps.TRUSTEE)]:
         query = f"SELECT u.user_id {_from_users(retired)}"
         done = admin_steps.no_differences("the retired service users to be deleted", [query])
         name, program = "delete the retired service users", "keystone_delete_users.py"
-        yield admin_steps.step(cloud, vault, name=name, done=done, program=program, query=query)
+        yield admin_steps.identity_step(cloud, vault, name=name, done=done, program=program, users=retired)
 
 
 def _exemptions(cloud: Cloud) -> Step:

@@ -189,5 +189,5 @@ def _region(cloud: Cloud) -> str:
         f"{site.repair_hours:g} h each, the site alone costs {site.unavailability * YEAR_S / 60:.0f} minutes per year, "
         f"against an error budget of {(1 - cloud.sla) * YEAR_S / 60:.0f}. The prediction "
         f"{'includes' if site.counted else 'does not include'} that. Add a region when the SLO must cover site "
-        "outages, or data must survive the loss of the site. nines builds it as a separate cloud with its own Keystone."
+        "outages, or data must survive the loss of the site. It is a cloud of its own, which may share this Keystone."
     )

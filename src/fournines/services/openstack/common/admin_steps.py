@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
+from dataclasses import replace
 
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Check, Command, Step
 from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.openstack.common import database
+from fournines.services.openstack.common.oslo import admin_password
 from fournines.state import Vault
 
 STACK_ADMIN = ("heat", "heat_domain_admin")
@@ -22,9 +24,10 @@ TRUSTEE = "heat"
 
 
 def url(cloud: Cloud, name: str) -> str:
-    """The URL of an API's server on the host that runs the steps; the VIP's if Pacemaker decides where it runs."""
-    endpoint = cloud.endpoints[name]
-    if any(
+    """The URL of an API's server on the host that runs the steps. A VIP's if Pacemaker decides where it runs, or if
+    another region runs it."""
+    endpoint = cloud.endpoints.get(name)
+    if endpoint is None or any(
         endpoint in each.endpoints and catalogue()[service].supervised(cloud)
         for service, each in cloud.services.items()
     ):
@@ -41,7 +44,7 @@ def step(
     cloud: Cloud, vault: Vault, *, name: str, done: Check, program: str, timeout: float = 120, **arguments: object
 ) -> Step:
     """Runs the on-host `program`, which finds `arguments` in `openstack_api.request`."""
-    request = {"keystone": url(cloud, "keystone"), "password": vault.password("admin"), **arguments}
+    request = {"keystone": url(cloud, "keystone"), "password": admin_password(cloud, vault), **arguments}
     return Step(
         name=name,
         host=database.hosts(cloud)[0].name,
@@ -56,7 +59,17 @@ def step(
     )
 
 
+def identity_step(cloud: Cloud, vault: Vault, *, name: str, done: Check, program: str, **arguments: object) -> Step:
+    """A `step` whose `done` reads Keystone's tables. A dependent region cannot, and checks with a dry run instead."""
+    found = step(cloud, vault, name=name, done=done, program=program, timeout=120, **arguments)
+    if cloud.identity is None:
+        return found
+    request = json.dumps({**json.loads(found.run.stdin), "dry_run": True})
+    remedy = f"see nines status {cloud.identity.name}, and the route to {cloud.url('keystone')}"
+    return replace(found, done=replace(found.run, awaits=done.awaits, stdin=request, timeout=60), remedy=remedy)
+
+
 def role(cloud: Cloud, vault: Vault, name: str) -> Step:
     """The step that creates a Keystone role."""
     done = database.sql(f"the role {name}", f"SELECT count(*) > 0 FROM keystone.role WHERE name = '{name}'", "1")
-    return step(cloud, vault, name=f"create the role {name}", done=done, program="keystone_role.py", role=name)
+    return identity_step(cloud, vault, name=f"create the role {name}", done=done, program="keystone_role.py", role=name)

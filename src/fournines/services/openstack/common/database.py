@@ -54,7 +54,7 @@ class Database:
 
 def declared(cloud: Cloud) -> list[Database]:
     """The databases of all the cloud's services."""
-    found = (getattr(catalogue()[name], "database", None) for name in cloud.services)
+    found = (getattr(catalogue()[name], "database", None) for name, each in cloud.services.items() if each.hosts)
     return [each for each in found if isinstance(each, Database)]
 
 

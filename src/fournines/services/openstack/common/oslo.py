@@ -13,8 +13,9 @@ from fournines.services.rabbitmq import accounts, streams
 from fournines.services.rabbitmq import external as external_broker
 from fournines.services.rabbitmq import service as rabbitmq
 from fournines.services.render import IniValue
-from fournines.services.tls import authority_file
+from fournines.services.tls import api_authority_file, authority_file
 from fournines.state import Vault
+from fournines.state.peers import IDENTITY_ADMIN
 
 Options = Mapping[str, IniValue]
 Sections = Mapping[str, Options]
@@ -55,6 +56,15 @@ _OFFICIAL_TYPES = {"volumev3": "block-storage"}
 def account(service: str) -> str:
     """Name of a service user's password in the vault."""
     return f"service {service}"
+
+
+def regional(cloud: Cloud, user: str) -> str:
+    """The name of a service user in this region. Regions that shared one would reset each other's passwords."""
+    return f"{user}@{cloud.region}" if cloud.identity else user
+
+
+def admin_password(cloud: Cloud, vault: Vault) -> str:
+    return vault.password(IDENTITY_ADMIN if cloud.identity else "admin")
 
 
 def transport_url(cloud: Cloud, vault: Vault, service: str, cell: str | None = None) -> str:
@@ -114,7 +124,7 @@ def messaging(cloud: Cloud) -> Sections:
 
 def login(cloud: Cloud, vault: Vault, user: str) -> Options:
     """The options of keystoneauth's password plugin for a service user."""
-    user = vault.generations("keystone").name(user)
+    user = vault.generations("keystone").name(regional(cloud, user))
     return {
         "auth_type": "password",
         "auth_url": cloud.url("keystone"),
@@ -124,7 +134,7 @@ def login(cloud: Cloud, vault: Vault, user: str) -> Options:
         "username": user,
         "password": vault.password(account(user)),
         # Each connection parses this file: 0.4 ms of CPU for our CA alone, 18 ms for the system's bundle.
-        "cafile": authority_file(cloud),
+        "cafile": api_authority_file(cloud),
     }
 
 

@@ -12,6 +12,7 @@ import json
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
+from fournines.model import regions
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs
 from fournines.model.ports import Port
 from fournines.model.resources import File, Resource, Unit, User
@@ -154,7 +155,12 @@ class Designate(OpenStack):
                 },
                 "producer_task:worker_periodic_recovery": {"interval": 60},
                 "heartbeat_emitter": {"heartbeat_interval": 60},
-                "network_api:neutron": {"endpoint_type": "internalURL", "ca_certificates_file": authority_file(cloud)},
+                "network_api:neutron": {
+                    "endpoint_type": "internalURL",
+                    "ca_certificates_file": authority_file(cloud),
+                    # Otherwise a list of PTR records asks the Neutron of every region, and fails with any of them.
+                    **({"endpoints": f"{cloud.region}|{cloud.url('neutron')}"} if regions.peers(cloud) else {}),
+                },
                 # Migrations read the first section, and daemons the second.
                 "storage:sqlalchemy": {"connection": database.url(cloud, vault, NAME)},
                 "database": database.oslo_options(cloud, vault, NAME),

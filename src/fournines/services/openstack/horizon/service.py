@@ -61,6 +61,7 @@ class Horizon(Service):
     name = "horizon"
     strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     needs = NEEDS
+    shared = True
     # The health check gets `/`, which redirects to the login form. Balanced by source address: style sheets have
     # content-hashed names, so they must come from the controller that rendered the page while package versions differ.
     endpoints = (Endpoint("horizon", PORT, published=443, plain=80, balance="source", keep_alive=True),)

@@ -12,7 +12,7 @@ from fournines.services.openstack.common.oslo import MEMCACHED
 from fournines.services.openstack.horizon import plugins
 from fournines.services.openstack.horizon.uploads import public_names
 from fournines.services.openstack.neutron import backend
-from fournines.services.tls import authority_file
+from fournines.services.tls import REGIONS_FILE, authority_file
 from fournines.state import Vault
 
 TEMPLATES = "/etc/horizon/templates"
@@ -103,7 +103,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
         },
         "OPENSTACK_KEYSTONE_URL": keystone,
         "OPENSTACK_ENDPOINT_TYPE": "internalURL",
-        "OPENSTACK_SSL_CACERT": authority_file(cloud),
+        "OPENSTACK_SSL_CACERT": REGIONS_FILE if cloud.regions else authority_file(cloud),
         "AVAILABLE_REGIONS": [(keystone, cloud.region)],
         "DEFAULT_SERVICE_REGIONS": {"*": cloud.region},
         "TIME_ZONE": "UTC",

@@ -29,8 +29,6 @@ _SUBNETS = (
     "neutron.subnets s JOIN neutron.networksegments g ON g.network_id = s.network_id"
     " JOIN neutron.standardattributes a ON a.id = s.standard_attr_id"
 )
-_ADMIN = "(SELECT HEX(id) FROM keystone.project WHERE name = 'admin' AND domain_id = 'default')"
-"""Any project can write our description. In hexadecimal, because the two schemas may differ in collation."""
 _NOT_DHCP = "p.device_owner NOT IN ('network:dhcp', 'network:distributed')"
 
 
@@ -91,12 +89,12 @@ def step(cloud: Cloud, vault: Vault) -> Step:
     differences = [
         *(f"SELECT 1 FROM (SELECT 1) one WHERE NOT EXISTS ({_network_query(cloud, each)})" for each in networks),
         *(
-            f"SELECT 1 FROM {_NETWORKS} WHERE {_segment(each)} AND HEX(n.project_id) IN {_ADMIN}"
+            f"SELECT 1 FROM {_NETWORKS} WHERE {_segment(each)} AND HEX(n.project_id) IN {_admin(cloud, vault)}"
             f" AND NOT EXISTS ({_subnet_query(each, body)})"
             for each, body in subnets
         ),
-        f"SELECT 1 FROM {_NETWORKS} WHERE {_undeclared_network(cloud)}",
-        f"SELECT 1 FROM {_SUBNETS} WHERE {_undeclared_subnet(cloud)}",
+        f"SELECT 1 FROM {_NETWORKS} WHERE {_undeclared_network(cloud, vault)}",
+        f"SELECT 1 FROM {_SUBNETS} WHERE {_undeclared_subnet(cloud, vault)}",
     ]
     return admin_steps.step(
         cloud,
@@ -113,13 +111,13 @@ def step(cloud: Cloud, vault: Vault) -> Step:
     )
 
 
-def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
+def obstacles(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
     """Changes that would disconnect ports, or take over somebody's network."""
     yield from database.obstacles(
         cloud,
         "SELECT CONCAT('the provider network ', n.name, ' has ', COUNT(*), ' ports, but the cloud file no longer has"
         f" it on that physical network and VLAN') FROM {_NETWORKS} JOIN neutron.ports p ON p.network_id = n.id"
-        f" WHERE {_undeclared_network(cloud)} AND {_NOT_DHCP} GROUP BY n.id, n.name",
+        f" WHERE {_undeclared_network(cloud, vault)} AND {_NOT_DHCP} GROUP BY n.id, n.name",
         "restore it under provider_networks; or first delete its guests, floating IPs and router gateways "
         "(openstack port list --network NAME); or keep it unmanaged: openstack network set --description '' NAME",
     )
@@ -128,12 +126,12 @@ def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
         cloud,
         "SELECT CONCAT('the subnet ', s.cidr, ' of ', s.name, ' has ', COUNT(*), ' addresses in use, but the cloud file"
         f" has another cidr') FROM {_SUBNETS} JOIN neutron.ipallocations i ON i.subnet_id = s.id"
-        f" JOIN neutron.ports p ON p.id = i.port_id WHERE {_undeclared_subnet(cloud)} AND s.ip_version = 4"
+        f" JOIN neutron.ports p ON p.id = i.port_id WHERE {_undeclared_subnet(cloud, vault)} AND s.ip_version = 4"
         f" AND {_NOT_DHCP} GROUP BY s.id, s.cidr, s.name",
         "restore its cidr, or first delete its ports (openstack port list --network NAME)",
     )
     if taken := [
-        f"{_segment(each)} AND NOT (HEX(n.project_id) IN {_ADMIN}"
+        f"{_segment(each)} AND NOT (HEX(n.project_id) IN {_admin(cloud, vault)}"
         f" AND (n.name = {_text(each.name)} OR COALESCE(a.description, '') = {_text(MARK)}))"
         for each in _networks(cloud)
     ]:
@@ -155,6 +153,15 @@ def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
         "restore it under physical_networks, or first delete its networks "
         "(openstack network list --provider-physical-network NAME)",
     )
+
+
+def _admin(cloud: Cloud, vault: Vault) -> str:
+    """The admin project, since any project can write our description. In hexadecimal, because the two schemas may
+    differ in collation."""
+    if cloud.identity is None:
+        return "(SELECT HEX(id) FROM keystone.project WHERE name = 'admin' AND domain_id = 'default')"
+    peer = vault.peers().get(cloud.identity.name)
+    return f"('{peer.admin_project.encode().hex().upper()}')" if peer else "(NULL)"
 
 
 def _networks(cloud: Cloud) -> list[ProviderNetwork]:
@@ -192,16 +199,17 @@ def _subnet_query(network: ProviderNetwork, body: Body) -> str:
     )
 
 
-def _undeclared_network(cloud: Cloud) -> str:
+def _undeclared_network(cloud: Cloud, vault: Vault) -> str:
     declared = _any(map(_segment, _networks(cloud)))
-    return f"a.description = {_text(MARK)} AND HEX(n.project_id) IN {_ADMIN} AND NOT {declared}"
+    return f"a.description = {_text(MARK)} AND HEX(n.project_id) IN {_admin(cloud, vault)} AND NOT {declared}"
 
 
-def _undeclared_subnet(cloud: Cloud) -> str:
+def _undeclared_subnet(cloud: Cloud, vault: Vault) -> str:
     """Only on declared networks: the subnets of others go with their network, or stay with it."""
     networks = _any(map(_segment, cloud.provider_networks.values()))
     declared = _any(f"{_segment(each)} AND s.cidr = {_text(body['cidr'])}" for each, body in _subnets(cloud))
-    return f"a.description = {_text(MARK)} AND HEX(s.project_id) IN {_ADMIN} AND {networks} AND NOT {declared}"
+    admin = _admin(cloud, vault)
+    return f"a.description = {_text(MARK)} AND HEX(s.project_id) IN {admin} AND {networks} AND NOT {declared}"
 
 
 def _segment(network: ProviderNetwork) -> str:

@@ -212,7 +212,7 @@ class Neutron(OpenStack):
             f"with nines maintain HOST, power it off, remove it from the file, and retry after {down} s. To remove "
             "only a role, see docs/operations.md",
         )
-        yield from provider_networks.obstacles(cloud)
+        yield from provider_networks.obstacles(cloud, vault)
         limit = cloud.network("tunnel").mtu - tunnels.overhead
         yield from database.obstacles(
             cloud,

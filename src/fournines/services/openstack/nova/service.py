@@ -25,7 +25,7 @@ from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.nova import cell_mappings, cell_status, departures, flavors, pci, scheduling
 from fournines.services.pacemaker import managed
 from fournines.services.sizing import sizes
-from fournines.services.tls import authority_file
+from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
 CONF = "/etc/nova/nova.conf"
@@ -228,7 +228,7 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
         },
         "service_user": {"send_service_user_token": True, **oslo.login(cloud, vault, user)},
         "placement": oslo.client(cloud, vault, user),
-        "glance": {"region_name": cloud.region, "cafile": authority_file(cloud), "num_retries": 3},
+        "glance": {"region_name": cloud.region, "cafile": api_authority_file(cloud), "num_retries": 3},
         "neutron": oslo.client(cloud, vault, user),
         "cinder": {
             **oslo.login(cloud, vault, user),

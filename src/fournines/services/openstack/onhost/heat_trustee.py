@@ -3,9 +3,9 @@
 heat_trustee.py < {keystone, password, user, user_password, description}
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
-from fournines.services.openstack.onhost.keystone_objects import ensure_user
+from fournines.services.openstack.common.onhost.openstack_api import log_in, request
+from fournines.services.openstack.onhost.keystone_objects import ensure, ensure_user
 
 log_in()
-user = ensure_user(request["user"], request["user_password"], "default")
-call_api("PATCH", f"{request['keystone']}/users/{user}", {"user": {"description": request["description"]}})
+ensure_user(request["user"], request["user_password"], "default")
+ensure("user", {"description": request["description"]}, name=request["user"], domain_id="default")

@@ -6,9 +6,11 @@ SERVICE     {users: name -> password, roles (in the project `service`), name, ty
 """
 
 from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
-from fournines.services.openstack.onhost.keystone_objects import ensure, ensure_user
+from fournines.services.openstack.onhost.keystone_objects import ensure, ensure_user, find
 
 log_in()
+if request["region"] not in {region["id"] for region in find("region")}:
+    call_api("POST", f"{request['keystone']}/regions", {"region": {"id": request["region"]}})
 project = ensure("project", {}, name="service", domain_id="default")
 roles = {name: ensure("role", {}, name=name) for name in ("admin", "service")}
 users: dict[str, str] = {}

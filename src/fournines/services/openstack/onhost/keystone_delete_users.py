@@ -1,12 +1,13 @@
-"""Deletes the users whose IDs an SQL query returns.
+"""Deletes users, if they exist.
 
-keystone_delete_users.py < {keystone, password, query}
+keystone_delete_users.py < {keystone, password, users: [[domain, name]]}
 """
 
-import subprocess
-
 from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.onhost.keystone_objects import find
 
 log_in()
-for user in subprocess.check_output(["mariadb", "-N", "-B"], input=request["query"], text=True).split():
-    call_api("DELETE", f"{request['keystone']}/users/{user}")
+for domain_name, name in request["users"]:
+    for domain in find("domain", name=domain_name):
+        for user in find("user", name=name, domain_id=domain["id"]):
+            call_api("DELETE", f"{request['keystone']}/users/{user['id']}")

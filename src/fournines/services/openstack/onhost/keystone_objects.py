@@ -3,20 +3,37 @@
 import json
 import sys
 import urllib.error
+import urllib.parse
 import urllib.request
 from typing import Any
 
 from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
 
+def find(kind: str, **query: str) -> list[dict[str, Any]]:
+    return call_api("GET", f"{request['keystone']}/{kind}s?{urllib.parse.urlencode(query)}")[f"{kind}s"]
+
+
+def grant(role: str, user: str, scope: str) -> None:
+    """`role`: a name. `user`: an ID. `scope`: `projects/ID` or `domains/ID`."""
+    url, role_id = f"{request['keystone']}/{scope}/users/{user}/roles", ensure("role", {}, name=role)
+    if role_id not in {each["id"] for each in call_api("GET", url)["roles"]}:
+        call_api("PUT", f"{url}/{role_id}")
+
+
+def _has(found: Any, wanted: Any) -> bool:
+    """Keystone merges a nested object, such as a user's options, into the existing one."""
+    if found and hasattr(wanted, "items"):
+        return all(_has(found.get(key), value) for key, value in wanted.items())
+    return found == wanted
+
+
 def ensure(kind: str, wanted: dict[str, Any], **query: str) -> str:
     """Ensures that exactly one object matches `query` and has the `wanted` attributes. Returns its ID."""
-    parameters = "&".join(f"{key}={value}" for key, value in query.items())
-    url = f"{request['keystone']}/{kind}s"
-    found = call_api("GET", f"{url}?{parameters}")[f"{kind}s"]
+    url, found = f"{request['keystone']}/{kind}s", find(kind, **query)
     if not found:
         return call_api("POST", url, {kind: {**query, **wanted}})[kind]["id"]
-    if wanted:
+    if not _has(found[0], wanted):
         call_api("PATCH", f"{url}/{found[0]['id']}", {kind: wanted})
     for surplus in found[1:]:
         call_api("DELETE", f"{url}/{surplus['id']}")

@@ -1,7 +1,7 @@
 """A minimal OpenStack API client for on-host programs.
 
 Importing it reads `request`, a JSON object, from standard input. It has at least `keystone` (a URL) and `password` (the
-admin user's).
+admin user's). With `dry_run`, the program fails at its first change instead of making it.
 """
 
 import json
@@ -15,6 +15,8 @@ headers = {"Content-Type": "application/json"}
 
 
 def call_api(method: str, url: str, body: object = None) -> dict[str, Any]:
+    if request.get("dry_run") and method != "GET" and not url.endswith("/auth/tokens"):
+        sys.exit(f"pending: {method} {url}")
     data = None if body is None else json.dumps(body).encode()
     http_request = urllib.request.Request(url, data, headers, method=method)  # noqa: S310 - the cloud's own URL
     try:

@@ -1,0 +1,30 @@
+"""The other regions of the cloud on the command line."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from fournines.cli.clouds import load
+from fournines.errors import SpecError
+from fournines.model import Cloud, find_cloud, regions
+
+
+def files(cloud: Cloud, given: str | None) -> list[Path]:
+    """The files of the cloud's `peers`. Raises SpecError."""
+    found: list[Path] = []
+    for name in regions.peers(cloud):
+        if (file := regions.file_of(name, find_cloud(given))) is None:
+            message = f"there is no {name}.yaml beside {find_cloud(given)}"
+            raise SpecError(message, "put that region's cloud file there", code="FILE-BAD-REGION")
+        found.append(file)
+    return found
+
+
+def dependent_labs(given: str | None) -> list[str]:
+    """The files of the labs that use this lab's Keystone; none if a file is invalid."""
+    try:
+        cloud = load(given)
+        named = [str(file) for file in files(cloud, given)] if not cloud.profile.operator_hosts else []
+        return [file for file in named if (provider := load(file).identity) and provider.name == cloud.name]
+    except SpecError:
+        return []

@@ -1,0 +1,64 @@
+"""Regions that share one Keystone and one Horizon."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fournines.design.checks import Check, Code, Design, Finding
+from fournines.design.checks._formatting import listed
+from fournines.design.predict import identity
+from fournines.model.cloud import Cloud
+from fournines.services.haproxy.service import internal_clients
+from fournines.services.openstack.horizon import plugins
+
+IDENTITY = Code(
+    "REGION-IDENTITY",
+    "note",
+    "all regions depend on the one that runs Keystone",
+    "Keystone and Horizon are not replicated between regions. Without the identity region, or the link to it, nobody "
+    "can log in, and the other regions' APIs stop within five minutes, when their cached tokens expire. Instance HA "
+    "stops too. Running guests keep their volumes and networks.",
+    "Run Keystone at the most reliable site, link the sites redundantly, and store its backups in another region.",
+)
+BLOCKED = Code(
+    "REGION-BLOCKED",
+    "error",
+    "a firewall blocks another region",
+    "Every host of a dependent region calls Keystone at the identity region's internal VIP, and Horizon calls each "
+    "region's internal VIP. With `internal_clients`, only the listed subnets may.",
+    "Add the other region's management subnets to services.haproxy.internal_clients.",
+)
+NO_PANEL = Code(
+    "REGION-NO-PANEL",
+    "note",
+    "Horizon has no panel for a service of this region",
+    "Horizon has the plugins of the identity region's services. A service that only another region runs is "
+    "available through its API alone.",
+    "Run the service in the identity region too.",
+)
+_LOC = ("identity",)
+
+
+class Regions(Check):
+    name = "regions"
+    codes = (IDENTITY, BLOCKED, NO_PANEL)
+
+    def check(self, design: Design) -> Iterable[Finding]:
+        cloud = design.cloud
+        if text := identity.summary(cloud):
+            yield IDENTITY.found((cloud.identity or cloud).region, text, _LOC)
+        if cloud.identity:
+            yield from _blocked(cloud, cloud.identity)
+            yield from _blocked(cloud.identity, cloud)
+            if missing := [each.service for each in plugins.used(cloud) if each not in plugins.used(cloud.identity)]:
+                text = f"{cloud.identity.name} does not run {listed(missing)}, so its Horizon lacks those panels"
+                yield NO_PANEL.found("horizon", text, _LOC)
+
+
+def _blocked(client: Cloud, server: Cloud) -> Iterable[Finding]:
+    if (allowed := internal_clients(server)) is None:
+        return
+    callers = client.hosts if client.identity else client.having("control")
+    if refused := [it.name for it in callers if not any(it.addresses["management"] in cidr for cidr in allowed)]:
+        text = f"the internal_clients of {server.name} lack {listed(refused)} of {client.name}"
+        yield BLOCKED.found(server.name, text, _LOC)

@@ -1,0 +1,77 @@
+"""Links a cloud to the other regions of its Keystone. The identity region runs it; the dependent regions use it.
+
+On real hosts the identity region never reads the others' files, so that an error in one cannot block its operation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from fournines.model.cloud import Cloud
+from fournines.model.networks import lab_router
+from fournines.model.spec.document import Mapping as Document
+from fournines.model.spec.document import at, text
+from fournines.model.spec.identity import problem
+from fournines.model.spec.problems import Problem, spec_error
+from fournines.state import state_root
+
+
+def peers(cloud: Cloud) -> tuple[str, ...]:
+    """The names of the clouds that this one calls: the identity region, or the dependent ones."""
+    return (cloud.identity.name,) if cloud.identity else tuple(cloud.regions.values())
+
+
+def file_of(name: str, beside: Path) -> Path | None:
+    """The file of another region's cloud. Without one in the same folder, as in a restore: that of its last apply."""
+    found = (beside.with_name(f"{name}.yaml"), beside.with_name(f"{name}.yml"), state_root() / name / "cloud.yaml")
+    return next((path for path in found if _is_file(path)), None)
+
+
+def _is_file(path: Path) -> bool:
+    try:
+        return path.is_file()
+    except OSError:
+        return False
+
+
+def linked(cloud: Cloud, path: Path, root: Document, read: Callable[[Path], Cloud]) -> Cloud:
+    """The cloud with its `identity`; a lab also with its routes. `read` loads a file unlinked. Raises SpecError."""
+    named: dict[str, tuple[str, ...]] = {}
+    if provider := text(at(root, "identity", "cloud")):
+        named = {provider: ("identity", "cloud")}
+    elif not cloud.profile.operator_hosts:
+        named = {name: ("identity", "shared_with", region) for region, name in cloud.regions.items()}
+    others: list[Cloud] = []
+    for name, loc in named.items():
+        if (file := file_of(name, path)) is None:
+            raise spec_error(path, [problem(root, f"there is no {name}.yaml beside this file; put it there", *loc)])
+        others.append(other := read(file))
+        if other.name != name:
+            raise spec_error(path, [problem(root, f"{file} declares the cloud {other.name}; correct the name", *loc)])
+        if problems := list(_mismatches(cloud, other, root, loc)):
+            raise spec_error(path, problems)
+    if others and not cloud.profile.operator_hosts:
+        routed = {each.name: tuple(it.cidr for it in each.networks["management"].subnets) for each in others}
+        management = replace(cloud.networks["management"], routed=routed)
+        cloud = replace(cloud, networks={**cloud.networks, "management": management})
+    return replace(cloud, identity=others[0]) if provider else cloud
+
+
+def _mismatches(cloud: Cloud, other: Cloud, root: Document, loc: tuple[str, ...]) -> Iterator[Problem]:
+    if cloud.region.lower() == other.region.lower():
+        yield problem(root, f"{other.name} is also the region {other.region}; give each its own `region`", *loc)
+    elif not cloud.regions and other.regions.get(cloud.region) != cloud.name:
+        entry = f"`{cloud.region}: {cloud.name}`"
+        yield problem(root, f"{other.name} does not list this region; add {entry} to its identity.shared_with", *loc)
+    if cloud.provider != other.provider:
+        yield problem(root, f"{other.name} has another provider; a lab cannot reach real hosts", *loc)
+    own, theirs = cloud.networks["management"], other.networks["management"]
+    if any(one.cidr.overlaps(two.cidr) for one in own.subnets for two in theirs.subnets):
+        message = f"overlaps the management network of {other.name}, which must be routed to it; choose another cidr"
+        yield problem(root, message, "networks", "management")
+    used = {own.vip, own.gateway, *(host.addresses["management"] for host in cloud.hosts)}
+    if not cloud.profile.operator_hosts and lab_router(own.cidr) in used | {it.address for it in cloud.public_vips}:
+        message = f"{lab_router(own.cidr)} is the lab's router to the other regions; leave that address free"
+        yield problem(root, message, "networks", "management")
