@@ -91,7 +91,7 @@ def _account(at: Client, state: State, name: str) -> tuple[str, Path]:
         if user is None or stored is None:
             raise NinesError(
                 f"the user {name} was not created in {provider.name} from this machine",
-                f"first: nines project add {name} -c {provider.name}",
+                f"run nines project add {name} -c {provider.name} first",
                 code="PROJECT-CREATE-FAILED",
             )
     project = project or keystone.create_project(name=name, domain_id=_DOMAIN, description=MARK)
