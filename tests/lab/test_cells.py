@@ -43,7 +43,7 @@ def test_a_dead_cell_is_listed_in_part_while_the_other_creates_and_evacuates(lab
 
     with guest(sdk, "g3") as inside:
         active_on(sdk, inside, {"g3"})
-        assert (has_row(lab, "k2", inside), has_row(lab, "c2", inside)) == (True, False)
+        assert (has_row(lab, "k2", inside), has_row(lab, "c1", inside)) == (True, False)
         used = get("/limits")["limits"]["absolute"]["totalInstancesUsed"]
         try:
             POWER.inject([fleet[name] for name in dead])
@@ -56,12 +56,12 @@ def test_a_dead_cell_is_listed_in_part_while_the_other_creates_and_evacuates(lab
             } == CELL_COMPUTE
             assert get("/limits")["limits"]["absolute"]["totalInstancesUsed"] == used
             # A daemon must also start without the cell.
-            lab.on("c3", "systemctl", "restart", "--no-block", "nova-api.service")
+            lab.on("c1", "systemctl", "restart", "nova-api.service")
+            wait_until(lambda: sdk.compute.get("/flavors").ok, "the restarted API")
             with guest(sdk) as outside:
                 dead.append(active_on(sdk, outside, FIRST_COMPUTE))
                 POWER.inject([fleet[dead[-1]]])
                 active_on(sdk, outside, FIRST_COMPUTE - {dead[-1]})
-            wait_until(lambda: lab.servers("c1", "nova")["c3"]["status"] == "UP", "the restarted API")
             assert status_lines(lab.json("status", exits=(1,)), "NOVA-CELL-DOWN")
             assert inside in lab.on("g3", "virsh", "list", "--uuid")
         finally:

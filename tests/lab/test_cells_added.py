@@ -13,7 +13,7 @@ from fournines.clients.demo.ask import ask
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3000)]
 
-UNTOUCHED = (("c1", "mariadb"), ("c2", "rabbitmq-server"), ("g1", "nova-compute"), ("g2", "nova-compute"))
+UNTOUCHED = (("c1", "mariadb"), ("c1", "rabbitmq-server"), ("g1", "nova-compute"), ("g2", "nova-compute"))
 
 
 @pytest.fixture

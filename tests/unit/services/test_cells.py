@@ -25,7 +25,7 @@ from fournines.services import catalogue, overrides
 from fournines.services.openstack.nova import cell_mappings
 from fournines.state import age
 
-CELLS = Path(__file__).parents[3] / "clouds/cells.yaml"
+CELLS = Path(__file__).parents[3] / "tests/support/cells.yaml"
 NOVA, COMPUTE, PROXY = "/etc/nova/nova.conf", "/etc/nova/fournines-compute.conf", "/etc/haproxy/local.cfg"
 THIRD = (
     "cells.cell3={id: 3}",

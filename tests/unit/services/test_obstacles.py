@@ -136,7 +136,7 @@ def test_volumes_of_another_strategy(cloud: Cloud, vault: Vault, database: sqlit
 
 
 def test_a_cell_keeps_its_id_and_its_hosts(cloud: Cloud, vault: Vault, database: sqlite3.Connection):
-    two = edited(file=Path(__file__).parents[3] / "clouds/cells.yaml")
+    two = edited(file=Path(__file__).parents[3] / "tests/support/cells.yaml")
     # Without racks there is no query of zones, whose syntax SQLite lacks.
     two = two.with_hosts(replace(host, rack=None) for host in two.hosts)
     url = "{scheme}://{username}:{password}@{hostname}:3402/{path}?{query}"

@@ -89,7 +89,7 @@ def test_files_with_secrets_are_marked_and_not_world_readable(cloud: Cloud, vaul
 @pytest.mark.parametrize("name", sorted(catalogue()))
 def test_no_secret_on_a_command_line(cloud: Cloud, vault: Vault, name: str):
     if name == "nova-cell":
-        cloud, name = edited(file=GOLDEN.parents[1] / "clouds/cells.yaml"), "nova-cell.cell2"
+        cloud, name = edited(file=GOLDEN.parents[1] / "tests/support/cells.yaml"), "nova-cell.cell2"
     elif name.startswith(("ovn-", "octavia")):
         cloud = edited(file=GOLDEN.parents[1] / "clouds/ovn.yaml")
     service = catalogue()[name]
