@@ -31,7 +31,7 @@ def test_a_cell_controller_in_maintenance_keeps_its_peers_in_service(lab):
 def test_an_update_drains_a_cell_controller_and_restarts_its_database(lab):
     database = lab.main_pid("k1", "mariadb.service")
     lab.on("k1", "python3", "-", "mariadb-server", stdin=Path(__file__).with_name("repack.py").read_text())
-    lab.nines("update", timeout=1800)
+    lab.nines("update", "k1", timeout=1800)
     assert lab.on("k1", "dpkg-query", "-Wf", "${Version}", "mariadb-server").endswith(SUFFIX)
     assert lab.main_pid("k1", "mariadb.service") != database
     assert lab.wait_healthy()["maintenance"] == {}

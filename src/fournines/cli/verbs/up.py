@@ -67,7 +67,7 @@ def up(
     # The launcher exports the name by which it was invoked.
     nines = shlex.quote(os.environ.get("NINES_COMMAND", "nines"))
     lines = [
-        f"export OS_CLIENT_CONFIG_FILE={shlex.quote(str(running.built.state.clouds_yaml))}",
+        f"export OS_CLIENT_CONFIG_FILE={shlex.quote(str(State(resolved.name).clouds_yaml))}",
         f"openstack --os-cloud {resolved.name} token issue",
         *(f"curl {each.guest.url}" for each in built if each.guest),
         f"{nines} status{cloud_flag}",
