@@ -91,6 +91,9 @@ def watch(title: str, duration: float) -> None:
         time.sleep(2)
     row(f"services that stayed up, {title}", str(args.services), str(sum(age <= args.down for age in worst.values())))
     row("  oldest heartbeat", f"{args.down} s", f"{max(worst.values())} s")
+    if max(worst.values()) > args.down:
+        for host, unit in ((compute, UNIT), (members[-1], "nova-conductor"), (members[-1], "rabbitmq-server")):
+            print(f"{unit} on {host.name}:", run(host, ["journalctl", "-u", unit, "-ocat", "-n40"]), sep="\n")
 
 
 def load(title: str, since: float, used: dict[str, int]) -> None:
