@@ -40,3 +40,13 @@ def test_a_partition_heals_after_a_frozen_broker_resumes(
     while not form_cluster(lab, "c1", "c2", "c3"):
         assert time.monotonic() < end, lab.nines("status", exits=(0, 1)).stdout
         time.sleep(1)
+
+
+def test_status_of_a_stopped_broker_leaves_no_epmd(lab: RunningLab) -> None:
+    lab.on("c1", "systemctl", "stop", "rabbitmq-server", "epmd.socket", "epmd.service")
+    try:
+        assert not lab.views()["c1"].services["rabbitmq"].ok
+        assert "epmd" not in lab.on("c1", "ps", "-eo", "comm=").split()
+    finally:
+        lab.on("c1", "systemctl", "start", "--no-block", "epmd.socket", "rabbitmq-server")
+    lab.wait_healthy()

@@ -97,6 +97,8 @@ def evaluate(node: str, expression: str, timeout: float) -> str:
         [
             *("erl", "-noinput", "-boot", "start_clean", "+S", "1:1", "-hidden", "-dist_listen", "false"),
             *("-sname", "undefined", "-proto_dist", "inet_tls", "-ssl_dist_optfile", DISTRIBUTION),
+            # A query before the first start would leave an epmd that takes the port of epmd.socket.
+            *("-start_epmd", "false"),
             *("-eval", f"{connect}, {expression}, halt(0)."),
         ],
         # The cookie is read from the broker user's home, and never appears on a command line.
