@@ -11,6 +11,7 @@ failover times of a request's dependencies combine by **max**, not by sum:
     an API server, hung      api_hung           its check is slow while others are not; it gets requests until then
                                                 (`forecast.affecting` selects the probes)
     any database member      evs_suspect + evs_install, for writes: commits wait for the dead member's certification
+    a broker                 bus_failover       for create and attach, which call through its queues
     an active/backup service disk_failover      fenced, disk mounted, daemons started; for all API probes
     a cell's controller      database_hung      for Nova, whose lists ask every cell; bus_failover for create and attach
     any API server           none               HAProxy redispatches the request when the connection fails
@@ -118,9 +119,9 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
         return max(waits, default=0.0)
     if "takeover" in lost:
         return max(timers.disk_failover(), _of_guests(timers, lost, column)) + timers.connect
-    if "broker" in lost:
-        return timers.bus_failover() if column in ("create", "attach") else 0.0
     moved = _of_guests(timers, lost, column)
+    if "broker" in lost and column in ("create", "attach"):
+        moved = max(moved, timers.bus_failover())
     if not _APIS & set(lost) and not (column == "s3" and {"osds", "osd"} & {*lost}):
         return moved
     waits = [moved]

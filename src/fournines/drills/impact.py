@@ -56,6 +56,8 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
         parts.add("writer")
     if set(hosts) & {*members(cloud, GALERA)} and not cloud.services[GALERA].strategy.disk:
         parts.add("member")
+    if set(hosts) & {*members(cloud, "rabbitmq")} and not cloud.services["rabbitmq"].strategy.disk:
+        parts.add("broker")
     if any(host.name in hosts for host in cloud.having("cell")):
         parts.add("cell")
     moving = {

@@ -82,6 +82,11 @@ def test_guest_creation_depends_on_every_part_it_uses(timers: Timers) -> None:
     assert budget({"H"}, create.columns) == 180, "the probe's guest may be on the lost host"
 
 
+def test_a_broker_adds_to_the_other_lost_parts() -> None:
+    assert bound(LAB, {"broker", "member"}, probes()["zone-read"], 0) >= LAB.bus_failover()
+    assert bound(LAB, {"broker", "vip"}, TOKEN, 0) == bound(LAB, {"vip"}, TOKEN, 0) > 0
+
+
 def test_a_host_with_several_roles_gets_the_largest_budget() -> None:
     assert budget({"D", "G"}, ("token",)) == budget({"D"}, ("token",))
     assert budget({"D", "G"}, ("fip",)) == budget({"G"}, ("fip",))

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from views import GONE, cloud, galera, healthy_views, host, member, with_facts
 
+from fournines.cli.clouds import load
 from fournines.clients.probes import Api
 from fournines.deploy.inspect import HostView
 from fournines.drills.audits import Evidence, Verdict, audit_all, catalogue
@@ -241,6 +242,10 @@ def test_racks_and_feeds_as_targets() -> None:
     assert resolve("r1:all", healthy_views(), cloud) == ("c1", "c2")
     assert resolve("a:all", healthy_views(), cloud) == ("c1",), "the other one has a second feed"
     assert resolve("control:all", healthy_views(), cloud) == ("c1", "c2", "c3")
+
+
+def test_a_controller_takes_its_broker_with_it() -> None:
+    assert "broker" in lost_parts(named("power-loss"), ("c3",), healthy_views(), load("lab"))
 
 
 def test_parts_lost_with_one_daemon() -> None:
