@@ -1,5 +1,6 @@
 """clouds/regions.yaml: one login and one dashboard, each region in turn without power, and drills of both."""
 
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from ipaddress import IPv4Address
 
@@ -39,6 +40,11 @@ def test_a_customer_has_one_login_for_both_regions(lab, two):
     with closing(connect(files[0], "acme")) as first, closing(connect(files[1], "acme")) as second:
         assert first.current_project_id == second.current_project_id
         assert [bool(each.network.find_network("acme")) for each in (first, second)] == [False, True]
+
+
+def test_both_regions_verify_at_once(lab, two):
+    with ThreadPoolExecutor() as pool:
+        assert [done.returncode for done in pool.map(lambda each: each.nines("verify"), (lab, two))] == [0, 0]
 
 
 def test_horizon_shows_the_other_regions_guest(lab, tmp_path):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
-from fournines.cli.clouds import load
+from fournines.cli import clouds
 from fournines.errors import SpecError
 from fournines.model import Cloud, find_cloud, regions
+from fournines.state import State
 
 
 def files(cloud: Cloud, given: str | None) -> list[Path]:
@@ -21,10 +23,10 @@ def files(cloud: Cloud, given: str | None) -> list[Path]:
 
 
 def dependent_labs(given: str | None) -> list[str]:
-    """The files of the labs that use this lab's Keystone; none if a file is invalid."""
-    try:
-        cloud = load(given)
-        named = [str(file) for file in files(cloud, given)] if not cloud.profile.operator_hosts else []
-        return [file for file in named if (provider := load(file).identity) and provider.name == cloud.name]
-    except SpecError:
-        return []
+    """The files of the labs that use this lab's Keystone. If a file is invalid, those of their last apply."""
+    for source in (given, str(State(clouds.name(given)).cloud_file)):
+        with suppress(SpecError):
+            cloud = clouds.load(source)
+            named = [str(file) for file in files(cloud, source)] if not cloud.profile.operator_hosts else []
+            return [file for file in named if (provider := clouds.load(file).identity) and provider.name == cloud.name]
+    return []

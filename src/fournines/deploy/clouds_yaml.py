@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import ssl
 from pathlib import Path
 
 from fournines.model import regions
@@ -25,6 +26,16 @@ def admin_interface(cloud: Cloud) -> str:
 def render_customer(cloud: Cloud, name: str, password: str, authority: Path | None) -> str:
     """The file of the user and project with that name. Without `authority`, clients use the system's CAs."""
     return _render(cloud, name, name, password, "public", authority)
+
+
+def customer_cas(cloud: Cloud, vault: Vault) -> str:
+    """The CA bundle for this region's public APIs and its Keystone; empty if the system's CAs suffice."""
+    external = [bool(each.public and each.public.certificate) for each in (cloud, cloud.identity or cloud)]
+    if all(external):
+        return ""
+    # A client's `cacert` replaces its system's CAs.
+    system = ssl.get_default_verify_paths().cafile if any(external) else None
+    return vault.api_cas() + (Path(system).read_text(encoding="utf-8") if system else "")
 
 
 def _render(cloud: Cloud, entry: str, user: str, password: str, interface: str, authority: Path | None) -> str:

@@ -3,6 +3,8 @@
 import json
 import re
 import shutil
+from dataclasses import replace
+from itertools import product
 from types import SimpleNamespace
 
 import pytest
@@ -11,11 +13,13 @@ from fournines.bundled import EXAMPLES
 from fournines.cli.clouds import load, load_located
 from fournines.cli.regions import dependent_labs
 from fournines.clients.prober.selection import api_of, probes_of
+from fournines.deploy.clouds_yaml import customer_cas
 from fournines.deploy.stages import stages
 from fournines.design.checks import Design
 from fournines.design.checks.regions import Regions
 from fournines.design.predict.prediction import predict
 from fournines.errors import HostError, NinesError, SpecError
+from fournines.model.cloud import Public
 from fournines.model.resources import File
 from fournines.ops import regions
 from fournines.services.tls import REGIONS_FILE, authority_file
@@ -108,6 +112,24 @@ def test_a_restore_finds_the_identity_regions_last_file():
 def test_only_the_identity_lab_takes_others_down():
     assert [load(file).name for file in dependent_labs("regions")] == ["regions-two"]
     assert dependent_labs("regions-two") == dependent_labs("lab") == dependent_labs("missing") == []
+
+
+def test_an_invalid_file_still_takes_the_others_down(tmp_path):
+    for state in (ONE, TWO):
+        shutil.copy(EXAMPLES / f"{state.cloud}.yaml", state.cloud_file)
+    (file := tmp_path / "regions.yaml").write_text("name: regions\nhosts: [")
+    assert dependent_labs(str(file)) == [str(TWO.cloud_file)]
+
+
+@pytest.mark.parametrize(("own", "keystones"), list(product((None, "public.pem"), repeat=2)))
+def test_a_customer_trusts_both_its_region_and_keystone(joined, tmp_path, monkeypatch, own, keystones):
+    (system := tmp_path / "system.pem").write_text("the system's CAs")
+    monkeypatch.setenv("SSL_CERT_FILE", str(system))
+    identity = replace(load("regions"), public=Public("one.example.net", keystones))
+    cloud = replace(two(), public=Public("two.example.net", own), identity=identity)
+    trusted = customer_cas(cloud, TWO.vault()) or system.read_text()
+    for state, external in ((ONE, keystones), (TWO, own)):
+        assert (system.read_text() if external else state.vault().ca()) in trusted
 
 
 def test_a_new_region_needs_its_keystone_but_a_built_one_does_not(keystone):

@@ -115,9 +115,9 @@ def _stored_password(file: Path) -> str | None:
 def _write_files(cloud: Cloud, state: State, file: Path, name: str, password: str) -> None:
     file.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
     authority = None
-    if not (cloud.public and cloud.public.certificate):
+    if bundle := clouds_yaml.customer_cas(cloud, state.vault()):
         authority = file.with_name("ca.pem")
-        authority.write_text(state.vault().api_cas(), encoding="utf-8")
+        authority.write_text(bundle, encoding="utf-8")
     write_private(file, clouds_yaml.render_customer(cloud, name, password, authority))
 
 

@@ -53,6 +53,11 @@ class Client:
             time.sleep(_POLL)
 
 
+def regional(at: Client, name: str) -> str:
+    """The name of something in Keystone. Regions share it, and must not clean up after each other."""
+    return f"region-{at.cloud.name}-{name}" if at.cloud.identity else name
+
+
 def want(truth: object, what: str) -> None:
     """Raises TripError(what) unless `truth` holds."""
     if not truth:

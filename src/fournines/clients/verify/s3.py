@@ -9,7 +9,7 @@ import secrets
 import time
 from typing import Any
 
-from fournines.clients.verify.client import Client
+from fournines.clients.verify.client import Client, regional
 
 
 def s3(at: Client, endpoint: str, access: str, secret: str) -> Any:
@@ -47,7 +47,7 @@ def new_key(at: Client, prefix: str) -> tuple[Any, str, str]:
 
     The access key is new each time, because gateways and Keystone cache the secret of a known one.
     """
-    access, secret = f"{prefix}-{secrets.token_hex(8)}", secrets.token_hex(16)
+    access, secret = f"{regional(at, prefix)}-{secrets.token_hex(8)}", secrets.token_hex(16)
     credential = at.sdk.identity.create_credential(
         type="ec2",
         user_id=at.sdk.current_user_id,
@@ -58,7 +58,8 @@ def new_key(at: Client, prefix: str) -> tuple[Any, str, str]:
 
 
 def keys(at: Client, prefix: str) -> list[tuple[Any, str, str]]:
-    """The existing keys with this prefix, in the form that `new_key` returns."""
+    """This region's keys with this prefix, in the form that `new_key` returns."""
+    prefix = regional(at, prefix)
     known = at.sdk.identity.credentials(type="ec2", user_id=at.sdk.current_user_id)
     blobs: list[tuple[Any, dict[str, str]]] = [(each, json.loads(each.blob)) for each in known]
     return [(each, blob["access"], blob["secret"]) for each, blob in blobs if blob["access"].startswith(prefix)]
