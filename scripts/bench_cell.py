@@ -36,6 +36,7 @@ parser.add_argument("--services", type=int, default=200)
 parser.add_argument("--seconds", type=int, default=600, help="duration of the idle phase")
 parser.add_argument("--report", type=int, default=10, help="seconds between heartbeats [default: Nova's 10]")
 parser.add_argument("--down", type=int, default=60, help="age at which a service is down [default: Nova's 60]")
+parser.add_argument("--no-periodic", action="store_true", help="heartbeats only, for a small machine")
 args = parser.parse_args()
 cloud, _, hosts = connect(args.file)
 if cloud.provider != "lab" or not cloud.cells:
@@ -72,8 +73,10 @@ def usage(user: str, column: str) -> int:
 
 def start() -> None:
     run(compute, ["tee", PROGRAM], stdin=Path(__file__).with_name("fake_computes.py").read_text())
+    run(members[-1], ["mariadb", "-e", "UPDATE nova.services SET last_seen_up = NULL WHERE host LIKE 'fake%'"])
+    flags = ["--no-periodic"] if args.no_periodic else []
     unit = ["systemd-run", "--collect", f"--unit={UNIT}", "--uid=nova", "--property=KillSignal=SIGKILL"]
-    run(compute, [*unit, "python3", PROGRAM, str(args.services), str(args.report)])
+    run(compute, [*unit, "python3", PROGRAM, str(args.services), str(args.report), *flags])
     began = time.monotonic()
     while (started := len(ages())) < args.services:
         run(compute, ["systemctl", "is-active", UNIT])
@@ -102,6 +105,14 @@ def load(title: str, since: float, used: dict[str, int]) -> None:
         row(f"  CPU of all {name}, {title}", "", f"{cores:.2f} cores")
 
 
+def pin_neighbour() -> None:
+    """Keeps the lost host silent, as behind a router. Connections would otherwise fail quickly once ARP does."""
+    address = cloud.host(members[0].name).management
+    for host in (compute, *members[1:]):
+        (entry,) = json.loads(run(host, ["ip", "-j", "neigh", "show", address]))
+        run(host, ["ip", "neigh", "replace", address, "dev", entry["dev"], "lladdr", entry["lladdr"]])
+
+
 def cpu_now() -> tuple[float, dict[str, int]]:
     return time.monotonic(), {user: usage(user, "cputimes") for user in DAEMONS.values()}
 
@@ -121,6 +132,7 @@ try:
         f"{(usage('rabbitmq', 'rss') - memory_before) / len(members) / 1024:.0f} MiB",
     )
     row("  queues", "", f"{queues_before}, then {queue_count()}")
+    pin_neighbour()
     power.inject(members[:1])
     watch(f"{members[0].name} off", 2 * args.down)
 finally:

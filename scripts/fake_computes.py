@@ -1,6 +1,6 @@
 """Runs on a lab's compute host for bench_cell.py: nova-compute services with Nova's fake driver.
 
-fake_computes.py NUMBER REPORT_INTERVAL
+fake_computes.py NUMBER REPORT_INTERVAL [--no-periodic]
 
 Each is a process with its own connections and queues. They are forked from one parent, to share its memory.
 """
@@ -18,6 +18,7 @@ compute.objects.register_all()
 CONF.set_override("compute_driver", "fake.FakeDriverWithoutFakeNodes")
 CONF.set_override("report_interval", int(sys.argv[2]))
 CONF.set_override("service_down_time", 6 * int(sys.argv[2]))
+CONF.set_override("periodic_enable", "--no-periodic" not in sys.argv)
 for module in ("nova.compute.manager", "nova.virt.fake", "oslo_messaging._drivers.impl_rabbit", "openstack.connection"):
     import_module(module)
 import_module("nova.db.main.api").DISABLE_DB_ACCESS = True
