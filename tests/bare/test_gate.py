@@ -7,6 +7,7 @@ import json
 import re
 import subprocess
 from ipaddress import IPv4Address
+from pathlib import Path
 
 import pytest
 from bare_hosts import DISK
@@ -144,6 +145,14 @@ def test_access_rules_are_enforced_by_every_api(site):
 
 def test_the_guest_resolves_names(site):
     assert_the_demo_guest_resolves_names(site)
+
+
+@pytest.mark.parametrize("fault", ["dead", "hung"])
+def test_an_rpc_consumer_leaves_a_silent_broker(site, fault):
+    brokers = {host.management for host in site.cloud.having("control")}
+    program = (Path(__file__).parents[1] / "support/silent_broker.py").read_text()
+    first, second = site.on("c2", "python3", "-", fault, *brokers, stdin=program).split()
+    assert second in brokers - {first}
 
 
 def test_a_rolling_change_loses_no_request(site, tmp_path):

@@ -1,4 +1,4 @@
-"""The RabbitMQ cluster after a broker was briefly unresponsive."""
+"""The RabbitMQ cluster when a broker is unresponsive or stopped."""
 
 from __future__ import annotations
 

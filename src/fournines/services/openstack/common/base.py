@@ -24,7 +24,7 @@ from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.common.uwsgi import ARENAS, server_programs, uwsgi_ini, uwsgi_unit
-from fournines.services.openstack.patches.startup import startup_hook
+from fournines.services.openstack.patches.startup import startup_hook, startup_module
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.render import START_TIMEOUT, IniValue, ini, unit
 from fournines.state import Vault
@@ -136,7 +136,7 @@ class OpenStack(Service):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from startup_hook(cloud)
         files = self.files(cloud, host, vault)
-        reads = list(files)
+        reads = [*files, startup_module(cloud)]
         for client in self._ceph_clients(cloud):
             yield from ceph.client_files(cloud, host, vault, client.user, self.user)
             reads += [ceph.CONF, ceph.keyring_of(vault, client.user)]

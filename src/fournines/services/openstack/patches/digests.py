@@ -9,12 +9,14 @@ import posixpath
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
+from fournines.model.cells import name_in
 from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Command
 from fournines.programs import on_host
 from fournines.services import Remark, Said
 
 _MODULES = "/usr/lib/python3/dist-packages"
+_RPC_CLIENTS = ("keystone", "nova", "nova-cell", "neutron-openvswitch", "ovn-metadata")
 _REPORTERS = ("keystone", "neutron-openvswitch", "ovn-controller", "ceph-mgr")
 """On each host, the first of these services that runs there reports the digests of all patches."""
 
@@ -45,7 +47,7 @@ class Patch:
 PATCHES = (
     Patch(
         "keep_queues",
-        ("keystone", "neutron-openvswitch", "ovn-metadata"),
+        _RPC_CLIENTS,
         (
             Code(
                 "python3-oslo.messaging",
@@ -53,6 +55,14 @@ PATCHES = (
                 {"Consumer.declare": "02270161da4c", "Consumer.consume": "25570767045b"},
             ),
             Code("python3-kombu", "kombu/entity.py", {"Queue.delete": "41b3fdae5aa9"}),
+        ),
+    ),
+    Patch(
+        "broker_failover",
+        _RPC_CLIENTS,
+        (
+            Code("python3-kombu", "kombu/connection.py", {"Connection._ensure_connection": "df66599de3be"}),
+            Code("python3-amqp", "amqp/transport.py", {"_AbstractTransport._connect": "a22cbf3bf1b5"}),
         ),
     ),
     Patch(
@@ -274,4 +284,5 @@ def _loaded(cloud: Cloud, host: Host) -> list[Patch]:
 
 
 def _runs(cloud: Cloud, host: Host, service: str) -> bool:
-    return service in cloud.services and cloud.host(host.name) in cloud.services[service].hosts
+    names = {service, name_in(service, host.cell)} & cloud.services.keys()
+    return any(cloud.host(host.name) in cloud.services[name].hosts for name in names)

@@ -9,12 +9,16 @@ from pathlib import Path
 
 import pytest
 
+from fournines.cli.clouds import load
 from fournines.deploy import base
-from fournines.model.resources import File
+from fournines.deploy.stages import stages
+from fournines.model.resources import File, Unit
 from fournines.services import catalogue
 from fournines.services.openstack.patches import digests
 from fournines.services.openstack.patches.digests import PATCHES
 from fournines.services.openstack.patches.onhost.patch_digests import digest
+from fournines.services.openstack.patches.startup import startup_module
+from fournines.state import State
 
 SOURCE = """\
 LIMIT = 5
@@ -91,6 +95,7 @@ def symbols(*names):
             "ctl1",
             (
                 "keep_queues",
+                "broker_failover",
                 "keystone_public",
                 "keystone_token",
                 "heat_cfn",
@@ -101,13 +106,39 @@ def symbols(*names):
                 "neutron_openvswitch_agent",
             ),
         ),
-        ("cmp01", ("keep_queues", "nova_compute", "nova_node", "neutron_openvswitch_agent", "ceilometer_polling")),
+        (
+            "cmp01",
+            (
+                "keep_queues",
+                "broker_failover",
+                "nova_compute",
+                "nova_node",
+                "neutron_openvswitch_agent",
+                "ceilometer_polling",
+            ),
+        ),
         ("sto1", ("ceph_mgr_bcrypt",)),
     ],
 )
 def test_each_host_reports_its_patches_once(metal, host, names):
     (command,) = digest_commands(metal(), host).values()
     assert set(command.argv[3:]) == set(symbols(*names))
+
+
+@pytest.mark.parametrize(("name", "host"), [("cells", "k1"), ("regions-two", "d1"), ("ovn", "g1")])
+def test_every_rpc_client_holds_the_patched_libraries(name, host):
+    cloud = load(name)
+    assert {"python3-amqp", "python3-kombu", "python3-oslo.messaging"} <= digests.packages(cloud, cloud.host(host))
+
+
+def test_a_changed_startup_patch_restarts_every_rpc_client(metal, tmp_path, monkeypatch):
+    monkeypatch.setenv("NINES_STATE", str(tmp_path))
+    cloud = metal()
+    found = [each for it in stages(cloud, State(cloud.name).vault()) for part in it.parts for each in part.resources]
+    configs = {each.path for each in found if isinstance(each, File) and "\ntransport_url = " in each.content}
+    clients = [each for each in found if isinstance(each, Unit) and configs & {*each.reads}]
+    assert "nova-compute.service" in {each.name for each in clients}
+    assert [each.name for each in clients if startup_module(cloud) not in each.reads] == []
 
 
 def test_status_names_patch_host_and_package_of_changed_code(metal, tmp_path):
@@ -134,7 +165,7 @@ def test_unattended_upgrades_hold_the_patched_packages(metal, vault):
     (held,) = (each.content for each in part.resources if isinstance(each, File) and "Blacklist" in each.content)
     patched = {
         f"python3-{name}"
-        for name in ("oslo.messaging", "kombu", "os-ken", "nova", "neutron", "neutron-lib", "ceilometer")
+        for name in ("oslo.messaging", "amqp", "kombu", "os-ken", "nova", "neutron", "neutron-lib", "ceilometer")
     }
     assert digests.packages(cloud, cloud.host("cmp01")) == patched
     assert all(f'"{name}$";' in held for name in patched)

@@ -3,11 +3,22 @@
 import sys
 from collections.abc import Callable
 from importlib import util
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, SourceFileLoader
 from typing import Any
 
 LOADERS: "dict[str, Callable[[Any], Any]]" = {}
 """Module name -> a function that takes the module's usual loader and returns the one to use."""
+
+
+def after_import(name: str, patch: "Callable[[Any], None]") -> None:
+    """Calls `patch` with that module, once its code has run."""
+
+    class Loader(SourceFileLoader):
+        def exec_module(self, module: Any) -> None:
+            super().exec_module(module)
+            patch(module)
+
+    LOADERS[name] = lambda loader: Loader(loader.name, loader.path)
 
 
 class Finder:

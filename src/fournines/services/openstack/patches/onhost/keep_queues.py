@@ -9,11 +9,9 @@ import socket
 import sys
 from collections.abc import Callable
 from importlib import import_module
-from importlib.machinery import SourceFileLoader
-from types import ModuleType
 from typing import Any
 
-from fournines.services.openstack.patches.onhost.import_hook import LOADERS
+from fournines.services.openstack.patches.onhost.import_hook import after_import
 
 DRIVER = "oslo_messaging._drivers.impl_rabbit"
 _INTERNAL_ERROR = 541
@@ -41,11 +39,9 @@ def guard_delete(delete: "Callable[..., Any]") -> "Callable[..., Any]":
     return guarded
 
 
-class DriverLoader(SourceFileLoader):
-    def exec_module(self, module: ModuleType) -> None:
-        super().exec_module(module)
-        queue: Any = import_module("kombu.entity").Queue
-        queue.delete = guard_delete(queue.delete)
+def guard_queues(_driver: object) -> None:
+    queue: Any = import_module("kombu.entity").Queue
+    queue.delete = guard_delete(queue.delete)
 
 
-LOADERS[DRIVER] = lambda loader: DriverLoader(loader.name, loader.path)
+after_import(DRIVER, guard_queues)
