@@ -45,7 +45,7 @@ def test_a_partition_heals_after_a_frozen_broker_resumes(
 def test_status_of_a_stopped_broker_leaves_no_epmd(lab: RunningLab) -> None:
     lab.on("c1", "systemctl", "stop", "rabbitmq-server", "epmd.socket", "epmd.service")
     try:
-        assert not lab.views()["c1"].services["rabbitmq"].ok
+        assert lab.views()["c1"].services["rabbitmq"].facts["running"] == []
         assert "epmd" not in lab.on("c1", "ps", "-eo", "comm=").split()
     finally:
         lab.on("c1", "systemctl", "start", "--no-block", "epmd.socket", "rabbitmq-server")
