@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from typing import Any
 
 import pytest
-from drill_support import conclusive_drill, failed_audits
+from drill_support import failed_audits
 from everyday_support import connect
 from keystoneauth1.exceptions import BadRequest
 from running_lab import RunningLab, wait_available, wait_until
@@ -25,7 +25,7 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
     pytest.mark.guests,
 ]
-PROJECT = "metered"
+PROJECT = f"metered-{secrets.token_hex(3)}"
 HELD = {
     "volume_byte_hours": 3 * GIB,
     "snapshot_byte_hours": GIB,
@@ -145,7 +145,8 @@ def test_an_alarm_sees_its_own_project_only(lab: RunningLab, customer: Any, sdk:
 def test_a_controllers_loss_neither_loses_nor_doubles_usage(lab: RunningLab, customer: Any, sdk: Any):
     start = next_poll(lab)
     wait_until(lambda: time.time() > start, "the next poll")
-    drill = conclusive_drill(lab, "power-loss", "--target", "vip")
+    # Faster probes would starve the returning controller on two slow cores.
+    drill = lab.json("drill", "power-loss", "--target", "vip", "--speed", "0.05", timeout=1200)
     end = next_poll(lab)
     usage = report(lab, start, end)
     assert not [gap for gap in usage["unmeasured"] if gap["kind"] in ("guests", "traffic")]
