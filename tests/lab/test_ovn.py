@@ -5,6 +5,7 @@ from ipaddress import IPv4Address
 
 import pytest
 from drill_support import conclusive_drill, failed_audits
+from guest_responses import Responses
 from running_lab import wait_until
 
 from fournines.clients.demo.ask import answer, ask
@@ -71,6 +72,23 @@ def test_maintenance_moves_the_routers(lab, guest):
         assert len(members_behind(guest)) == 2
     finally:
         lab.nines("maintain", active, "--done")
+
+
+def test_maintenance_live_migrates_a_guest_with_its_addresses(lab, sdk, guest):
+    source = sdk.compute.get_server(guest.server).compute_host
+    boot, responses = ask(guest.address, timeout=30).boot_id, Responses(guest.address)
+    try:
+        with responses.recording():
+            lab.nines("maintain", source)
+            assert ask(guest.address, timeout=30).boot_id == boot
+        print(f"the guest's longest gap: {responses.longest_gap:.1f} s")
+        assert sdk.compute.get_server(guest.server).compute_host != source
+        wait_until(lambda: len(members_behind(guest)) == 2, "both members to answer")
+    finally:
+        lab.nines("maintain", source, "--done")
+    # The drills need a member on each host.
+    sdk.compute.live_migrate_server(guest.server, block_migration="auto")
+    wait_until(lambda: sdk.compute.get_server(guest.server).compute_host == source, "the guest to move back")
 
 
 DRILLS = [
