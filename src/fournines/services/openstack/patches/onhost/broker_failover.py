@@ -1,4 +1,4 @@
-"""Makes RPC clients leave a silent broker.
+"""Makes RPC clients fail over from an unresponsive broker.
 
 oslo.messaging consumes for at most 5 s at a time, and kombu waits 5 s for a connection. So the consumer's timeout is
 raised from kombu's error callback, before kombu selects the next broker, and each retry goes to the same one. That ends

@@ -6,11 +6,9 @@ host, and after any package has changed.
 
 import sys
 from importlib import metadata
-from importlib.machinery import SourceFileLoader
-from types import ModuleType
 from typing import Any
 
-from fournines.services.openstack.patches.onhost.import_hook import LOADERS
+from fournines.services.openstack.patches.onhost.import_hook import after_import
 
 
 def build_cache_data() -> "dict[str, Any]":
@@ -27,10 +25,8 @@ def build_cache_data() -> "dict[str, Any]":
     }
 
 
-class CacheLoader(SourceFileLoader):
-    def exec_module(self, module: ModuleType) -> None:
-        super().exec_module(module)
-        vars(module)["_build_cacheable_data"] = build_cache_data
+def replace_builder(module: Any) -> None:
+    module._build_cacheable_data = build_cache_data
 
 
-LOADERS["stevedore._cache"] = lambda loader: CacheLoader(loader.name, loader.path)
+after_import("stevedore._cache", replace_builder)
