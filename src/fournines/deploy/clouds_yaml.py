@@ -34,8 +34,14 @@ def customer_cas(cloud: Cloud, vault: Vault) -> str:
     if all(external):
         return ""
     # A client's `cacert` replaces its system's CAs.
-    system = ssl.get_default_verify_paths().cafile if any(external) else None
-    return vault.api_cas() + (Path(system).read_text(encoding="utf-8") if system else "")
+    return vault.api_cas() + (_system_cas() if any(external) else "")
+
+
+def _system_cas() -> str:
+    """OpenSSL's default bundle or, if it has none, the one that OpenStack's clients use."""
+    from requests.utils import DEFAULT_CA_BUNDLE_PATH
+
+    return Path(ssl.get_default_verify_paths().cafile or DEFAULT_CA_BUNDLE_PATH).read_text(encoding="utf-8")
 
 
 def _render(cloud: Cloud, entry: str, user: str, password: str, interface: str, authority: Path | None) -> str:

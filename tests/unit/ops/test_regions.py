@@ -132,6 +132,12 @@ def test_a_customer_trusts_both_its_region_and_keystone(joined, tmp_path, monkey
         assert (system.read_text() if external else state.vault().ca()) in trusted
 
 
+def test_a_customer_trusts_public_cas_where_openssl_has_no_bundle(joined, tmp_path, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "missing.pem"))
+    cloud = replace(two(), public=Public("two.example.net", "public.pem"))
+    assert customer_cas(cloud, TWO.vault()).count("BEGIN CERTIFICATE") > 50
+
+
 def test_a_new_region_needs_its_keystone_but_a_built_one_does_not(keystone):
     assert refusal(two()) == "REGION-NO-IDENTITY"
     password, authority, keystone.up = ONE.vault().password("admin"), ONE.vault().ca(), False
