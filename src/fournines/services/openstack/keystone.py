@@ -8,7 +8,7 @@ from __future__ import annotations
 import base64
 import json
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 
 from pydantic import Field, PositiveInt
 
@@ -18,14 +18,13 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http, Obstacle, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service, Upgrade
+from fournines.services import Options, Service, Upgrade
 from fournines.services.openstack import keystone_catalog
 from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
-from fournines.services.openstack.patches import digests
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.render import REQUEST_PATH_PRIORITY, ini, timer, unit
 from fournines.services.sizing import sizes
@@ -82,8 +81,6 @@ class KeystoneOptions(Options):
 
 
 class Keystone(Service):
-    """Facts: see `digests.facts`."""
-
     name = "keystone"
     strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     needs = (
@@ -214,12 +211,6 @@ class Keystone(Service):
             awaits = f"the Keystone of {cloud.identity.name} to respond"
             return Http(awaits=awaits, url=cloud.url(self.name), timeout=5)
         return Http(awaits="Keystone to respond", url=f"http://{host.management}:{PORT}/v3", timeout=5)
-
-    def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        return None if cloud.identity else digests.facts(self.name, cloud, host)
-
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        return digests.remarks(facts[self.name])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         if cloud.identity is None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
@@ -17,9 +17,8 @@ from fournines.model.resources import Directory, File, Resource, Unit, User
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Certificate, Remark, Said
+from fournines.services import Certificate
 from fournines.services.openstack.neutron import backend, openvswitch, physical
-from fournines.services.openstack.patches import digests
 from fournines.services.ovn import common
 from fournines.services.ovn.common import CHASSIS_PEM, OvnService
 from fournines.services.tls import authority_file, pem_file
@@ -31,8 +30,6 @@ _CONFIG = f"{common.FOLDER}/ovn-chassis.json"
 
 
 class OvnController(OvnService):
-    """Facts: see `digests.facts`."""
-
     name = "ovn-controller"
     roles = ("network", "compute")
     strategies = (LOCAL,)
@@ -87,12 +84,6 @@ class OvnController(OvnService):
     def health(self, cloud: Cloud, host: Host) -> Command:
         script = 'state=$(ovn-appctl -T 8 -t ovn-controller connection-status); echo "$state"; [ "$state" = connected ]'
         return Command(awaits="ovn-controller to connect to the southbound database", argv=("sh", "-c", script))
-
-    def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        return digests.facts(self.name, cloud, host)
-
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        return digests.remarks(facts[self.name])
 
 
 def _settings(cloud: Cloud, host: Host) -> dict[str, object]:

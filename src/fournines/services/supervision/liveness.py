@@ -7,7 +7,7 @@ service opts in through `Service.pulse`.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 
 from fournines.model.cloud import Cloud, Host
@@ -15,7 +15,8 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Service, catalogue
+from fournines.services import Remark, Said, Service, catalogue
+from fournines.services.openstack.patches import digests
 from fournines.services.render import REQUEST_PATH_PRIORITY, unit
 from fournines.state import Vault
 
@@ -25,6 +26,8 @@ _CONF = "/etc/fournines/liveness.json"
 
 
 class Liveness(Service):
+    """Facts: see `digests.facts`. They are reported here because this service runs on every OpenStack host."""
+
     name = "liveness"
     roles = ("control", "network", "compute", "cell")
     strategies = (LOCAL,)
@@ -46,6 +49,12 @@ class Liveness(Service):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(awaits="liveness.service to be active", argv=("systemctl", "is-active", _UNIT))
+
+    def facts(self, cloud: Cloud, host: Host) -> Command | None:
+        return digests.facts(self.name, cloud, host)
+
+    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+        return digests.remarks(facts[self.name])
 
 
 def _unit() -> str:

@@ -5,22 +5,15 @@ The switch keeps its flows, so a host keeps forwarding while the agent is down.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-
 from fournines.model.cloud import Cloud, Host
-from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
-from fournines.services import Remark, Said
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.neutron import openvswitch, physical
 from fournines.services.openstack.neutron.agent import OSLO, NeutronAgent
-from fournines.services.openstack.patches import digests
 from fournines.state import Vault
 
 
 class NeutronOpenVSwitch(NeutronAgent):
-    """Facts: see `digests.facts`."""
-
     name = "neutron-openvswitch"
     roles = ("network", "compute")
     strategies = (LOCAL,)
@@ -31,12 +24,6 @@ class NeutronOpenVSwitch(NeutronAgent):
     oslo = ("neutron.ml2.ovs.agent", "neutron.ml2.macvtap.agent", *OSLO)
     packages = (binary,)
     log_units = (f"{binary}.service",)
-
-    def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        return digests.facts(self.name, cloud, host)
-
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        return digests.remarks(facts[self.name])
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
         mappings = [f"{each.name}:{physical.bridge(each.name)}" for each in physical.on(cloud, host)]

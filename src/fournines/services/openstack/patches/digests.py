@@ -17,7 +17,7 @@ from fournines.services import Remark, Said
 
 _MODULES = "/usr/lib/python3/dist-packages"
 _RPC_CLIENTS = ("keystone", "nova", "nova-cell", "neutron-openvswitch", "ovn-metadata")
-_REPORTERS = ("keystone", "neutron-openvswitch", "ovn-controller", "ceph-mgr")
+_REPORTERS = ("liveness", "ceph-mgr")
 """On each host, the first of these services that runs there reports the digests of all patches."""
 
 

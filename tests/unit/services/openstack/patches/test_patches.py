@@ -125,6 +125,13 @@ def test_each_host_reports_its_patches_once(metal, host, names):
     assert set(command.argv[3:]) == set(symbols(*names))
 
 
+@pytest.mark.parametrize("name", ["cells", "lab", "ovn", "pair", "regions-two", "research"])
+def test_every_host_with_a_patch_reports_digests(name):
+    cloud = load(name)
+    patched = [host.name for host in cloud.hosts if digests.packages(cloud, host)]
+    assert {host: len(digest_commands(cloud, host)) for host in patched} == dict.fromkeys(patched, 1)
+
+
 @pytest.mark.parametrize(("name", "host"), [("cells", "k1"), ("regions-two", "d1"), ("ovn", "g1")])
 def test_every_rpc_client_holds_the_patched_libraries(name, host):
     cloud = load(name)
