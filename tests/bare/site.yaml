@@ -50,7 +50,10 @@ hosts:
       password_file: BMC_PASSWORD_FILE
       verify: false
 
-timers: {member_start: 900}  # five hosts start their daemons on the cores of one test machine
+timers:  # five hosts share the cores of one test machine
+  member_start: 900
+  agent_report: 30  # this and the next are Neutron's own defaults
+  agent_down: 75
 
 services:
   nova-compute: {allow_emulation: true}  # a test machine seldom has KVM

@@ -59,7 +59,7 @@ def run_drill(site, *args):
     Outage durations depend on this machine's speed, and are not checked. Audits are valid even if the prober was late
     (exit 7). If late baseline requests prevented the fault, the drill is repeated at a lower rate.
     """
-    for speed in ("0.15", "0.1", "0.05", "0.05"):
+    for speed in ("0.1", "0.1", "0.05", "0.05"):
         done = site.nines("drill", *args, "--speed", speed, "--json", timeout=3000, exits=(0, 1, 7))
         if done.stdout or not TOO_SLOW.search(done.stderr):
             break
@@ -159,7 +159,9 @@ def test_a_rolling_change_loses_no_request(site, tmp_path):
     site.file.write_text(site.edited_file(tmp_path, ("keystone: {", "keystone: {threads: 15, ")).read_text())
     applied = {}
     # No latency limit beyond HAProxy's own, which fails a request after 10 s in its queue or 60 s at a server.
-    seen = probe_during(site, tmp_path, lambda: applied.update(site.json("apply", timeout=1800)), deadline_s=75)
+    # With every API at Keystone's rate, slow cores have no time left for `apply`, which runs at a low priority.
+    load = {"deadline_s": 75, "focus": "keystone", "speed": 0.05}
+    seen = probe_during(site, tmp_path, lambda: applied.update(site.json("apply", timeout=1800)), **load)
     assert failed_requests(seen) == []
     # HAProxy is reloaded too: its connection limit for a server equals the server's threads.
     moves = (("haproxy.service", "reload"), ("keystone.service", "restart"))

@@ -26,16 +26,26 @@ BESIDE_GUARD = {"deadline_s": 75, "speed": 0.06}
 
 
 def probe_during(
-    lab: RunningLab, folder: Path, action: Callable[[], object], deadline_s: float = DEADLINE_S, speed: float = SPEED
+    lab: RunningLab,
+    folder: Path,
+    action: Callable[[], object],
+    deadline_s: float = DEADLINE_S,
+    speed: float = SPEED,
+    focus: str = "",
 ) -> list[Sample]:
-    """Probe every API during the action, and for 4 s before and after it. Returns the samples."""
+    """Probe every API during the action, and for 4 s before and after it. Returns the samples.
+
+    The service `focus` is probed at SPEED, and the others at `speed`.
+    """
     every = [probe for probe in probes_of(lab.cloud) if isinstance(probe, ApiProbe)]
     probes = [probe for probe in every if not probe.guest_path]
     api = api_of(lab.cloud, lab.state.vault())
     # The names that probes create are unique only within a run.
     rows.remove(lab.fleet[lab.cloud.having("control")[0].name], probes)
     objects.ready(api, probes)
-    beats = tuple(replace(Beat.of(probe, speed), deadline_s=deadline_s) for probe in probes)
+    beats = tuple(
+        replace(Beat.of(probe, SPEED if probe.service == focus else speed), deadline_s=deadline_s) for probe in probes
+    )
     file = folder / f"samples-{time.monotonic_ns()}.jsonl"
     with ProbeFleet(Plan(api=api, beats=beats, samples=file)) as probing:
         time.sleep(4)
