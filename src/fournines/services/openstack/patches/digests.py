@@ -66,6 +66,11 @@ PATCHES = (
         ),
     ),
     Patch(
+        "plugins",
+        _RPC_CLIENTS,
+        (Code("python3-stevedore", "stevedore/_cache.py", {"_build_cacheable_data": "cba5726cefba"}),),
+    ),
+    Patch(
         "keystone_public",
         ("keystone",),
         (

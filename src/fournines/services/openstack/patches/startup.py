@@ -1,7 +1,7 @@
 """The module that every Python program on a host with OpenStack daemons imports first, through a `.pth` file.
 
-It installs `onhost/messaging_patches.py` everywhere. With `Profile.resource_patches` it also has lazy imports
-(`onhost/lazy_imports.py`), a faster exit (`onhost/skip_gc_at_exit.py`) and a faster plugin scan (`onhost/plugins.py`).
+It installs `onhost/correctness_patches.py` everywhere. With `Profile.resource_patches` it also has lazy imports
+(`onhost/lazy_imports.py`) and a faster exit (`onhost/skip_gc_at_exit.py`).
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _ALL, _CORRECTNESS = "fournines_later", "fournines_keep_queues"
 
 def startup_source(resource_patches: bool = True) -> str:
     """The source of the module."""
-    return on_host("startup_patches.py" if resource_patches else "messaging_patches.py")
+    return on_host("startup_patches.py" if resource_patches else "correctness_patches.py")
 
 
 def startup_module(cloud: Cloud) -> str:

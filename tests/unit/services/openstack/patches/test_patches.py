@@ -96,6 +96,7 @@ def symbols(*names):
             (
                 "keep_queues",
                 "broker_failover",
+                "plugins",
                 "keystone_public",
                 "keystone_token",
                 "heat_cfn",
@@ -111,6 +112,7 @@ def symbols(*names):
             (
                 "keep_queues",
                 "broker_failover",
+                "plugins",
                 "nova_compute",
                 "nova_node",
                 "neutron_openvswitch_agent",
@@ -173,7 +175,7 @@ def test_unattended_upgrades_hold_the_patched_packages(metal, vault):
     patched = {
         f"python3-{name}"
         for name in ("oslo.messaging", "amqp", "kombu", "os-ken", "nova", "neutron", "neutron-lib", "ceilometer")
-    }
+    } | {"python3-stevedore"}
     assert digests.packages(cloud, cloud.host("cmp01")) == patched
     assert all(f'"{name}$";' in held for name in patched)
 

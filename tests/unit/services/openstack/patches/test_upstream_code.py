@@ -13,7 +13,7 @@ from fournines.model.resources import Absent, Unit
 from fournines.services import catalogue
 
 RESOURCE_PATCHES = (
-    *("LazyLoader", "EVENTLET_NO_GREENDNS", "_build_cacheable_data", "query_monitors_directly", "ProcessLauncher"),
+    *("LazyLoader", "EVENTLET_NO_GREENDNS", "query_monitors_directly", "ProcessLauncher"),
     *("neutron-parent", "gc.freeze", "BASH_ENV"),
 )
 HOSTS = ("ctl1", "sto1", "cmp01")

@@ -1,7 +1,7 @@
-"""Builds stevedore's entry point cache in one pass.
+"""Builds stevedore's entry point cache in the same order in every process, and in one pass.
 
-stevedore scans all entry points once for each of 500 groups. It builds the cache when a user's first daemon starts on a
-host, and after any package has changed.
+Daemons that start together after a package has changed all write the same file, in place. stevedore orders the groups
+by a set, so the mixture can be valid JSON that lacks some groups, and no restart repairs it.
 """
 
 import sys

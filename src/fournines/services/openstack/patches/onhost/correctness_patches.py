@@ -1,0 +1,5 @@
+"""The start-up patches that correctness requires. Importing a patch installs it."""
+
+from fournines.services.openstack.patches.onhost import broker_failover, keep_queues, plugins
+
+CORRECTNESS_PATCHES = (broker_failover, keep_queues, plugins)

@@ -1,5 +1,0 @@
-"""The start-up patches that correctness requires. Importing a patch installs it."""
-
-from fournines.services.openstack.patches.onhost import broker_failover, keep_queues
-
-MESSAGING_PATCHES = (broker_failover, keep_queues)
