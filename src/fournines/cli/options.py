@@ -14,6 +14,16 @@ CloudArgument = Annotated[str | None, typer.Argument(help=_HELP, show_default=Fa
 CloudOption = Annotated[
     str | None, typer.Option("--cloud", "-c", metavar="CLOUD", help=_HELP, autocompletion=completion.clouds)
 ]
+WithoutOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--without",
+        metavar="HOST",
+        autocompletion=completion.hosts,
+        help="Skip this dead host; a later apply updates it. Repeatable.",
+        show_default=False,
+    ),
+]
 TolerateOption = Annotated[
     int, typer.Option("--tolerate", metavar="N", min=0, help="Failed probe requests to tolerate in each step.")
 ]

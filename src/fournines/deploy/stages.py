@@ -162,6 +162,7 @@ def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
         resources=tuple(resources),
         health=managed.health(cloud, service, host),
         spared=service.spared(cloud, host),
+        disruptions=tuple(service.disruptions(cloud, host, vault)),
         # Restarting a virtual switch (fault class S) interrupts its guests.
         alone=host.compute_only
         and cloud.services[service.name].strategy.reach == "local"

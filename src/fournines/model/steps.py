@@ -124,6 +124,8 @@ class Step:
     advisory: bool = False
     """On an already deployed host a failure is only a warning: the cause is outside the cloud and must not block
     changes to it."""
+    exclusive: bool = False
+    """No daemon of the cloud restarts while the step runs and `done` is awaited."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -152,6 +154,23 @@ class Spared:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Disruption:
+    """What a restart of some of a member's units costs customers, and how to limit that; see `deploy/rolling/`."""
+
+    units: tuple[str, ...]
+    """Names or globs."""
+    impact: str
+    """What customers notice in spite of `before`, for `nines plan`. Empty: nothing."""
+    exclusive: bool = False
+    """No other daemon of the cloud restarts meanwhile."""
+    before: tuple[Step, ...] = ()
+    """Hand work over, or wait for running jobs. A failure stops the operation, unless the step is `advisory` or the
+    member is unhealthy anyway."""
+    after: tuple[Step, ...] = ()
+    """Undo `before`, once the member is healthy again. Also run after an interruption, or a failed `before`."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class HostPart:
     """One service on one host."""
 
@@ -164,6 +183,7 @@ class HostPart:
     alone: bool = False
     """A restart affects no other host and no guest. Once the first such member is back, the rest restart in batches of
     a tenth of the stage."""
+    disruptions: tuple[Disruption, ...] = ()
 
     @property
     def watched(self) -> tuple[tuple[str, ...], ...]:

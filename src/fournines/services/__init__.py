@@ -27,7 +27,7 @@ from fournines.model.ports import Mesh, Port, Proxy, Pulse, Serving
 from fournines.model.profile import Profile
 from fournines.model.resources import Resource
 from fournines.model.spec.shorthands import ScalarLists
-from fournines.model.steps import Check, Command, Obstacle, Spared, Step
+from fournines.model.steps import Check, Command, Disruption, Obstacle, Spared, Step
 from fournines.registry import instances
 from fournines.state import Vault
 
@@ -62,6 +62,10 @@ class Remark:
     """A problem rather than information: `nines status` exits 1."""
     code: str = ""
     """See `fournines.codes`."""
+    subject: str = ""
+    """Tells problems with one code apart, such as the name of a Ceph health check. Holds no figure that varies."""
+    hosts: tuple[str, ...] = ()
+    """The hosts that have the problem; empty if the whole service has it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -267,6 +271,10 @@ class Service(ABC):
     def spared(self, cloud: Cloud, host: Host) -> Spared | None:
         """A check that the member on that host is safe to restart, if the other members' health does not show that."""
         return None
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """What restarts on that host cost customers. A unit that none names gets a default from the strategy."""
+        return ()
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         """A command that prints the state of the member on that host as one JSON object, for `nines status` and

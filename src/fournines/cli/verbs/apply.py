@@ -1,27 +1,17 @@
 from __future__ import annotations
 
 import json
-from typing import Annotated
 
 import typer
 
-from fournines.cli import completion
-from fournines.cli.options import CloudArgument, CloudOption, JsonOption, LimitOption, WipeOption, either
+from fournines.cli.options import CloudArgument, CloudOption, JsonOption, LimitOption, WipeOption, WithoutOption, either
 
 
 def apply(
     cloud: CloudArgument = None,
     cloud_option: CloudOption = None,
     wipe: WipeOption = None,
-    without: Annotated[
-        list[str] | None,
-        typer.Option(
-            metavar="HOST",
-            autocompletion=completion.hosts,
-            help="Skip this dead host; a later apply updates it. Repeatable.",
-            show_default=False,
-        ),
-    ] = None,
+    without: WithoutOption = None,
     as_json: JsonOption = False,
     limit: LimitOption = None,
 ) -> None:
