@@ -76,7 +76,7 @@ class Result:
         }
         for title, items in sections.items():
             lines += [f"{title}:", *body] if (body := [f"  {each}" for each in items]) else []
-        return "\n".join([*lines, "See docs/backup.md for each." if self.found else "Databases and hosts agree."])
+        return "\n".join([*lines, "See docs/restore.md for each." if self.found else "Databases and hosts agree."])
 
 
 def _line(each: differences.Difference) -> str:
