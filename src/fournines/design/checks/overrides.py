@@ -45,7 +45,7 @@ _OSLO = (
     Rule(WIRING, r"DEFAULT\.transport_url", "the list of brokers that it fails over between", "services.rabbitmq"),
     Rule(WIRING, r"DEFAULT\.(host|cluster)|.*\.backend_host", "the name under which failover finds the daemon"),
     Rule(WIRING, r"coordination\.backend_url", "the locks that keep active/active daemons apart"),
-    Rule(WIRING, r"(fernet_tokens|credential)\.key_repository|simple_crypto_plugin\.kek", "keys that hosts share"),
+    Rule(WIRING, r"(fernet_\w+|credential)\.key_repository|simple_crypto_plugin\.kek", "keys that hosts share"),
     Rule(WIRING, r"DEFAULT\.auth_encryption_key|.*\.metadata_proxy_shared_secret", "a key that hosts share"),
     Rule(WIRING, r"keystone_authtoken\.(auth_url|username|password)", "how it validates tokens through the VIP"),
     Rule(

@@ -243,6 +243,9 @@ def _config(
         "database": {**database.oslo_options(cloud, vault, "keystone")},
         "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": short_cache_s},
         "fernet_tokens": {"key_repository": _FERNET_KEYS, "max_active_keys": keep + 1},
+        # The two steps of an MFA login may reach different controllers.
+        "fernet_receipts": {"key_repository": _FERNET_KEYS, "max_active_keys": keep + 1},
+        "auth": {"methods": ",".join(identity.AUTH_METHODS)},
         "credential": {"key_repository": _CREDENTIAL_KEYS},
         "identity": {
             "password_hash_rounds": options.password_hash_rounds or cloud.profile.keystone_hash_rounds,

@@ -1,4 +1,4 @@
-"""Where Keystone's users come from and how they are protected: domains, LDAP, and lockout."""
+"""Where Keystone's users come from and how they are protected: domains, LDAP, MFA and lockout."""
 
 from __future__ import annotations
 
@@ -25,6 +25,14 @@ _CA = f"{FOLDER}/ca.crt"
 """The CAs of all domains: libldap has one TLS context per process."""
 _EXEMPT = "1002"
 """Keystone's id of the user option `ignore_lockout_failure_attempts`."""
+AUTH_METHODS = (
+    *("external", "password", "token", "oauth1", "mapped", "application_credential"),
+    *("totp", "kerberos", "openid", "saml2", "x509"),
+)
+"""Every method that Keystone ships, because it drops from an MFA rule those that are not loaded. The last four need a
+web server module that is not deployed, so a rule that names one is never met.
+
+Only append: a token stores its methods by position. The first six are upstream's default."""
 
 
 def _urls(value: str) -> str:

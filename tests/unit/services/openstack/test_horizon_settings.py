@@ -129,3 +129,10 @@ def test_a_hidden_panel_does_not_contact_its_service(
     horizon_overrides.restrict(SimpleNamespace(get_dashboards=lambda: [project, masakari]), hidden)
     allowed = [each for each in (project, stacks, masakari) if each.allowed({"request": user})]
     assert [type(each).__module__.removesuffix(".panel") for each in allowed] == asked == shown
+
+
+def test_the_login_asks_for_a_totp_code_and_can_send_it(cloud: Cloud, vault: Vault) -> None:
+    found = settings(cloud, vault)
+    assert found["OPENSTACK_KEYSTONE_MFA_TOTP_ENABLED"] is True
+    plugins = {each.removeprefix("openstack_auth.plugin.") for each in found["AUTHENTICATION_PLUGINS"]}
+    assert plugins == {"totp.TotpPlugin", "password.PasswordPlugin", "token.TokenPlugin"}

@@ -138,6 +138,10 @@ def _features(cloud: Cloud) -> Mapping[str, object]:
     tunnels = backend.encapsulation(cloud).network_type
     return {
         "OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT": True,
+        "OPENSTACK_KEYSTONE_MFA_TOTP_ENABLED": True,
+        "AUTHENTICATION_PLUGINS": [
+            f"openstack_auth.plugin.{name}.{name.title()}Plugin" for name in ("totp", "password", "token")
+        ],
         "OPENSTACK_CINDER_FEATURES": {"enable_backup": ceph.used(cloud)},
         "OPENSTACK_NEUTRON_NETWORK": {
             "enable_router": backend.counterpart(cloud, "neutron-l3") in cloud.services,
