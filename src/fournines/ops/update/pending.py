@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from fournines.deploy.preflight import upstream_release
@@ -13,6 +13,7 @@ from fournines.deploy.transport import get_host, run_parallel
 from fournines.errors import HostError, NinesError
 from fournines.hosts import Fleet, run
 from fournines.model.cloud import Cloud
+from fournines.ops.upgrade.releases import major, project_of
 from fournines.parallel import parallel
 from fournines.programs import on_host
 from fournines.services import Remark, catalogue
@@ -36,6 +37,8 @@ class Pending:
     reboot: bool
     phase: str
     """How far an unfinished update of the host has come; empty if there is none."""
+    suites: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    """Package -> the apt suites that offer its update."""
 
     def __bool__(self) -> bool:
         return bool(self.packages or self.reboot or self.phase)
@@ -52,22 +55,35 @@ def pending(fleet: Fleet, hosts: Iterable[str]) -> dict[str, Pending]:
     """Refreshes the hosts' package lists. Raises HostError."""
     found = run_parallel({host: lambda h=host: ask(fleet, h, "list", timeout=600) for host in hosts})
     return {
-        host: Pending([Update(**one) for one in each["packages"]], each["reboot"], each["phase"])
+        host: Pending([Update(**one) for one in each["packages"]], each["reboot"], each["phase"], each["suites"])
         for host, each in found.items()
     }
 
 
 def refuse_new_releases(cloud: Cloud, found: Mapping[str, Pending]) -> None:
-    """Raise NinesError if a service's package would get another major or minor version. Pure."""
+    """Raise NinesError if a service's package, or any from the suite of `site.openstack`, would get a new release.
+
+    That is another major version of an OpenStack project or of oslo, or another minor version of anything else. Pure.
+    """
     own = {name for service in cloud.services for name in catalogue()[service].packages}
+    release = cloud.package_source.openstack
     for host, each in found.items():
-        for one in each.packages:
-            if one.name in own and one.installed and upstream_release(one.installed) != upstream_release(one.version):
-                raise NinesError(
-                    f"{host}: {one.name} would go from {one.installed} to {one.version}, a new release",
-                    f"use only Debian 13's apt sources on {host}, or run there: apt-mark hold {one.name}",
-                    code="UPDATE-NEW-RELEASE",
-                )
+        from_suite = {name for name, suites in each.suites.items() if release and {*suites} == {release.suite}}
+        if new := [one for one in each.packages if (one.name in own or one.name in from_suite) and _new_release(one)]:
+            remedy = f"use only Debian 13's apt sources on {host}"
+            if new[0].name in from_suite:
+                remedy = "the suite has moved on: run nines upgrade, or set site.openstack.mirror to a snapshot"
+            changes = some([f"{one.name} would go from {one.installed} to {one.version}" for one in new])
+            raise NinesError(
+                f"{host}: {changes}, a new release",
+                f"{remedy}, or run on {host}: apt-mark hold {' '.join(one.name for one in new)}",
+                code="UPDATE-NEW-RELEASE",
+            )
+
+
+def _new_release(one: Update) -> bool:
+    release = major if project_of(one.name) or one.name.startswith("python3-oslo.") else upstream_release
+    return one.installed is not None and release(one.installed) != release(one.version)
 
 
 def remarks(fleet: Fleet) -> list[Remark]:

@@ -1,10 +1,12 @@
 """Finds this host's pending updates, and the units that use their files. Prints JSON.
 
 package_updates.py brief      {security, reboot, phase, upgrade}, from the package lists as they are; cached
-package_updates.py list       refresh the lists; {packages: [{name, installed, version, security}], reboot, phase}
+package_updates.py list       refresh the lists; {packages: [{name, installed, version, security}], reboot, phase,
+                              suites: {name: the suites that offer that version}}
 package_updates.py prepare    download the updates, record the units that use them, and print `stale`
 package_updates.py stale      {units: those that need a restart, reboot, boot, phase}
 package_updates.py phase P    record how far the update has come; `done` removes the record
+package_updates.py clean      remove old kernels and downloaded packages; {removed: packages, errors}
 package_updates.py release list|pending|download NAME/SUITE...
                               the `packages` that installing these would change, after refreshing the lists (list) or
                               downloading them
@@ -16,7 +18,7 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +29,8 @@ UPGRADE_MARKS = "/var/lib/fournines/upgrade"
 CACHE = Path(f"{ROOT}/run/fournines-updates.json")
 UPGRADE = ("upgrade", "--with-new-pkgs", "--no-install-recommends")
 """New packages, since a new kernel is one. It never removes any."""
+_PURGE = ("purge", "--no-auto-remove", "--")
+_ACTION = re.compile(r"^(Inst|Purg|Remv) (\S+)", re.M)
 _INSTALL = re.compile(r"^Inst (\S+) (?:\[(\S+)\] )?\((\S+) (.*)\)", re.M)
 _INTERPRETED = {"/usr/lib/python3": "python3", "/usr/lib/erlang/": "beam.smp", "/usr/lib/rabbitmq/": "beam.smp"}
 """Files that no process maps: their folder -> part of the name of their interpreter's file."""
@@ -35,7 +39,7 @@ _DELETED = " (deleted)"
 
 
 def program(*argv: str, timeout: "float | None" = None) -> str:
-    env = {**os.environ, "LC_ALL": "C"}
+    env = {**os.environ, "LC_ALL": "C", "DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1"}
     done = subprocess.run(argv, capture_output=True, text=True, check=False, env=env, timeout=timeout)
     if done.returncode:
         sys.exit(f"{' '.join(argv[:3])}: {(done.stderr or done.stdout).strip()[-600:]}")
@@ -56,18 +60,66 @@ def pending(timeout: "float | None" = None) -> "list[dict[str, Any]]":
     return parse(program("apt-get", "-s", *UPGRADE, timeout=timeout))
 
 
+def kernel_version(name: str) -> "list[int]":
+    return [int(number) for number in re.findall(r"\d+", name)]
+
+
+def flavor(name: str) -> str:
+    return re.sub(r"^[^-]*(-\d+)?", "", name)
+
+
+def installed_kernels() -> "list[str]":
+    return [path.name.removeprefix("vmlinuz-") for path in Path(f"{ROOT}/boot").glob("vmlinuz-*")]
+
+
+def old_kernels(installed: Collection[str], running: str) -> "list[str]":
+    """The kernels to remove. Pure.
+
+    Never the running one, nor the newest of a flavor. Two of each flavor stay, so that one is a fallback. A host that
+    runs none of its kernels has shown none to boot, and keeps all.
+    """
+    old: list[str] = []
+    for kind in {*map(flavor, installed)} if running in installed else ():
+        same = (name for name in installed if flavor(name) == kind)
+        old += sorted(same, key=lambda name: (name == running, kernel_version(name)))[:-2]
+    return sorted(old)
+
+
+def clean() -> "dict[str, list[str]]":
+    """A kernel stays if it is held, was installed manually, or a package of another version depends on it."""
+    removed: list[str] = []
+    errors: list[str] = []
+
+    def purge(kernel: str) -> None:
+        names = (f"linux-image-{kernel}", f"linux-image-{kernel}-unsigned")
+        unused = {*program("apt-mark", "showauto").split()} - {*program("apt-mark", "showhold").split()}
+        if own := sorted(unused.intersection(names)):
+            plan = _ACTION.findall(program("apt-get", "-s", *_PURGE, *own))
+            # For the sake of its headers, apt would replace a signed kernel with the unsigned one.
+            if twins := [package for action, package in plan if action == "Inst" and package in names]:
+                own += twins
+                plan = _ACTION.findall(program("apt-get", "-s", *_PURGE, *own))
+            if all(action != "Inst" and kernel in package for action, package in plan):
+                program("apt-get", "-qy", "-o", "DPkg::Lock::Timeout=120", *_PURGE, *own)
+                removed.extend(package for _, package in plan)
+
+    def attempt(work: "Callable[..., object]", *words: str) -> None:
+        try:
+            work(*words)
+        except SystemExit as error:
+            errors.append(str(error))
+
+    attempt(program, "apt-get", "clean")
+    for kernel in old_kernels(installed_kernels(), os.uname().release):
+        attempt(purge, kernel)
+    return {"removed": removed, "errors": errors}
+
+
 def needs_reboot() -> bool:
-    def version(name: str) -> "list[int]":
-        return [int(number) for number in re.findall(r"\d+", name)]
-
-    def flavor(name: str) -> str:
-        return re.sub(r"^[^-]*(-\d+)?", "", name)
-
     running = os.uname().release
-    installed = (path.name.removeprefix("vmlinuz-") for path in Path(f"{ROOT}/boot").glob("vmlinuz-*"))
-    kernels = [name for name in installed if flavor(name) == flavor(running)]
+    kernels = [name for name in installed_kernels() if flavor(name) == flavor(running)]
     # A container does not run any of its own kernels.
-    newer = running in kernels and max(kernels, key=version) != running
+    newer = running in kernels and max(kernels, key=kernel_version) != running
     return newer or os.path.exists(f"{ROOT}/run/reboot-required")
 
 
@@ -144,9 +196,21 @@ def set_phase(name: str) -> None:
         write_record({**record(), "phase": name})
 
 
+def suites(packages: "list[dict[str, Any]]") -> "dict[str, list[str]]":
+    """As the sources name them. apt's plan only has aliases, such as `testing`."""
+    wanted = {each["name"]: each["version"] for each in packages}
+    table = program("apt-cache", "madison", *wanted) if wanted else ""
+    found: dict[str, list[str]] = {}
+    for name, version, suite in re.findall(r"^ *(\S+) \| +(\S+) \| \S+ (\S+)/\S+ .*Packages$", table, re.M):
+        if wanted.get(name) == version:
+            found.setdefault(name, []).append(suite)
+    return found
+
+
 def listing() -> "dict[str, Any]":
     program("apt-get", "-q", "--error-on=any", "update")
-    return {"packages": pending(), "reboot": needs_reboot(), "phase": phase()}
+    packages = pending()
+    return {"packages": packages, "reboot": needs_reboot(), "phase": phase(), "suites": suites(packages)}
 
 
 def release(what: str, *packages: str) -> "list[dict[str, Any]] | None":
@@ -179,5 +243,5 @@ def brief(timeout: str = "10") -> "dict[str, Any]":
 
 if __name__ == "__main__":
     verbs: "dict[str, Any]" = {"brief": brief, "list": listing, "prepare": prepare, "stale": stale, "phase": set_phase}
-    verbs["release"] = release
+    verbs |= {"release": release, "clean": clean}
     print(json.dumps(verbs[sys.argv[1]](*sys.argv[2:])))
