@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import tempfile
 from collections.abc import Generator
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,8 @@ from openstack.connection import Connection
 from pair_support import pair_file, tie_breaker_file
 from regions_support import regions_file
 from running_lab import NUMBER, REPOSITORY, RunningLab, with_services, write_edited
+
+from fournines.clients.populate import Population
 
 EXAMPLES = (
     (("test_ovn", "test_dns"), "ovn", "10.85."),
@@ -104,3 +107,22 @@ def sdk(lab: RunningLab) -> Generator[Any]:
     connection: Any = Connection(config=files.get_one(cloud=lab.cloud.name))
     yield connection
     connection.close()
+
+
+@pytest.fixture(scope="session")
+def populated(built_lab: RunningLab) -> Population:
+    """Customers in the lab. After an operation, call `lab.assert_audit_ok()`."""
+    built_lab.nines("demo", "--populate", timeout=1900)
+    return Population(built_lab.cloud, built_lab.state)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
+    """Save the hosts' journals of a failed test, because they are deleted with the lab."""
+    report = yield
+    lab = (getattr(item, "funcargs", None) or {}).get("built_lab")
+    if report.failed and lab and call.when != "teardown":
+        folder = Path(tempfile.mkdtemp(prefix="nines-journals-"))
+        lab.save_journals(folder, since=call.start - 60)
+        report.sections.append(("journals of the hosts", str(folder)))
+    return report

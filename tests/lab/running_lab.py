@@ -184,5 +184,20 @@ class RunningLab:
                 lines.append(f"{service} of {name}:\n{output}")
         return "\n".join(lines)
 
+    def save_journals(self, folder: Path, since: float) -> None:
+        """Write each host's journal from that Unix time on to HOST.log, or the reason why it cannot be read."""
+        for host in self.cloud.hosts:
+            try:
+                text = self.on(host.name, "journalctl", f"--since=@{since:.0f}", "--output=short-iso-precise")
+            except NinesError as error:
+                text = str(error)
+            (folder / f"{host.name}.log").write_text(text)
+
+    def assert_audit_ok(self, within_s: float = 60) -> None:
+        """The population matches its manifest. Ports and attachments settle some seconds after an operation."""
+        end = time.monotonic() + within_s
+        while not (audit := self.json("demo", "--audit", exits=(0, 1)))["ok"]:
+            assert time.monotonic() < end, audit["differences"]
+
     def views(self) -> dict[str, HostView]:
         return dict(inspect(self.cloud, self.fleet))

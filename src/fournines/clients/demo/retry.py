@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TypeVar
 
+from fournines.clients.tempest.api import StatusError
 from fournines.clients.verify.client import TripError, failures
 from fournines.events import Event, Observer
 
@@ -25,12 +26,14 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Retry:
-    """Both methods raise the last error when they give up. A TripError is raised at once, without a retry."""
+    """Both methods raise the last error when they give up. A TripError is retried only for a 5xx status."""
 
     observer: Observer
     began: float
     until: float
     """The deadline, on `time.monotonic`."""
+    interval: float | None = None
+    """Seconds between polls, if not the default."""
 
     def make(self, what: str, make: Callable[[], T]) -> T:
         """`make` must be idempotent: it has to find whatever a failed attempt created."""
@@ -39,10 +42,8 @@ class Retry:
             left -= 1
             try:
                 made = make()
-            except TripError:
-                raise
             except failures() as error:
-                if not left or self._expired():
+                if _permanent(error) or not left or self._expired():
                     raise
                 self.observer(Event("note", _STAGE, f"{what}: retrying after {' '.join(str(error).split())[:120]}"))
             else:
@@ -59,18 +60,20 @@ class Retry:
             if now - reported > 2:
                 reported = now
                 self.observer(Event("wait", _STAGE, what, seconds=now - self.began))
-            time.sleep(_POLL)
+            time.sleep(self.interval or _POLL)
         return found
 
     def _try(self, poll: Callable[[], T | None]) -> T | None:
         try:
             return poll()
-        except TripError:
-            raise
-        except failures():
-            if self._expired():
+        except failures() as error:
+            if _permanent(error) or self._expired():
                 raise
             return None
 
     def _expired(self) -> bool:
         return time.monotonic() + _POLL > self.until
+
+
+def _permanent(error: Exception) -> bool:
+    return error.status < 500 if isinstance(error, StatusError) else isinstance(error, TripError)

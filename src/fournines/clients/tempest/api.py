@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -32,6 +32,7 @@ class Api:
     project: str = ""
     token: str = ""
     """A token for `project`. Empty: the administrator's own."""
+    microversions: Mapping[str, str] = field(default_factory=_MICROVERSIONS.copy)
 
     def origin(self, service: str) -> str:
         return "https://" + urlsplit(self.cloud.url(service)).netloc
@@ -40,6 +41,9 @@ class Api:
         """The response's JSON, or {} if it has none. `path` may be a whole URL. Raises StatusError."""
         response = self._send(method, service, path, body, **more)
         return response.json() if response.content and "json" in response.headers.get("Content-Type", "") else {}
+
+    def download(self, service: str, path: str) -> bytes:
+        return self._send("GET", service, path, None, accept="application/octet-stream").content
 
     def all(self, service: str, path: str, key: str) -> list[Any]:
         """Every item of a listing, over all its pages."""
@@ -71,14 +75,21 @@ class Api:
         return replace(self, project=project, token=response.headers["X-Subject-Token"])
 
     def _send(
-        self, method: str, service: str, path: str, body: object, content_type: str = "", data: object = None
+        self,
+        method: str,
+        service: str,
+        path: str,
+        body: object,
+        content_type: str = "",
+        data: object = None,
+        accept: str = "application/json",
     ) -> Any:
         root = self.origin(service) + _ROOTS[service] if service in _ROOTS else self.cloud.url(service)
         url = path if path.startswith("https://") else root.replace("%(project_id)s", self.project) + path
         wanted: Mapping[str, str] = {
-            "Accept": "application/json",
+            "Accept": accept,
             "Content-Type": content_type,
-            "OpenStack-API-Version": _MICROVERSIONS.get(service, ""),
+            "OpenStack-API-Version": self.microversions.get(service, ""),
             "X-Auth-Token": self.token,
             "X-Auth-All-Projects": "true" if service == "designate" else "",
             "X-Designate-Delete-Shares": "true" if service == "designate" else "",

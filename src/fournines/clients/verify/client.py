@@ -77,8 +77,13 @@ def all_up(services: Iterable[Any], wanted: Iterable[tuple[str, str]]) -> str:
     return f"{len(listed)} daemon{'' if len(listed) == 1 else 's'} up"
 
 
-def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_REQUEST) -> Callable[[], Client]:
-    """A factory of clients that share one login, with a request timeout of `one_request` seconds."""
+def clients(
+    cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_REQUEST, account: tuple[str, str] | None = None
+) -> Callable[[], Client]:
+    """A factory of clients that share one login, with a request timeout of `one_request` seconds.
+
+    `account`: the name and password of a user whose project has the same name. Default: the administrator.
+    """
     import requests
 
     with warnings.catch_warnings():
@@ -101,11 +106,12 @@ def clients(cloud: Cloud, vault: Vault, until: float, one_request: float = ONE_R
     # Ignore proxy settings in the environment.
     http.trust_env = False
     http.verify = str(vault.api_ca_file)
+    name, password = account or ("admin", admin_password(cloud, vault))
     login = V3Password(
         cloud.url("keystone"),
-        username="admin",
-        password=admin_password(cloud, vault),
-        project_name="admin",
+        username=name,
+        password=password,
+        project_name=name,
         user_domain_name="Default",
         project_domain_name="Default",
     )
