@@ -11,6 +11,7 @@ from typing import Any
 
 from fournines.clients.verify.run import Verified
 from fournines.deploy.apply import Outcome
+from fournines.deploy.rolling.runner import Runner
 from fournines.errors import HostError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet
@@ -79,8 +80,11 @@ def build(
     always_verify: bool,
     without: Collection[str] = (),
     only: Collection[str] | None = None,
+    accepted: Collection[str] = (),
+    runner: Runner | None = None,
 ) -> Built:
-    """`without`: hosts to skip. `only`: the hosts to change; by default all.
+    """`without`: hosts to skip. `only`: the hosts to change; by default all. `accepted`: new problems that do not stop
+    it. `runner`: that of the operation of which this is a part.
 
     The caller holds the lock. Raises HostError, WaitError, NinesError.
     """
@@ -91,8 +95,12 @@ def build(
     from fournines.deploy.inspect import inspect
     from fournines.deploy.limit import limited
     from fournines.deploy.preflight import bmc_checks
+    from fournines.deploy.rolling.guard import Guard
     from fournines.ops import regions
     from fournines.ops.maintain import in_maintenance, lines
+    from fournines.ops.maintain.site import Site
+    from fournines.ops.problems import Problems
+    from fournines.ops.rolling import runner_for
 
     skip_hosts.require_skippable(cloud, without)
     unchanged = {*without, *(host.name for host in cloud.hosts if only and host.name not in only)}
@@ -100,15 +108,19 @@ def build(
     vault = state.vault()
     if warning := clouds_yaml.address_change_warning(cloud, state):
         observer(Event("note", "apply", warning))
+    site = Site(cloud, fleet, vault, observer).without(without)
+    own = replace(runner_for(site, "apply"), guard=Guard(Problems(site), accepted))
     try:
-        stages = deploy.stages(replace(cloud, away=frozenset(without)), vault)
+        stages = deploy.stages(site.cloud, vault)
         prepare_hosts(cloud, deploy.packages_by_host(stages), state, observer, unchanged)
         stages = skip_hosts.stages_without(stages, without)
         if only:
             observer(Event("note", "apply", f"limited to {len(only)} of {len(cloud.hosts)} hosts"))
             stages = limited(cloud, stages, fleet, only)
         publish = partial(shared_state.publish, cloud, state, fleet, without)
-        outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, unchanged), publish)
+        outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, unchanged), publish, runner or own)
+        if runner is None:
+            own.finish()
     except HostError as error:
         if {*error.hosts} <= {host.name for host in cloud.hosts if skip_hosts.skippable(host)}:
             flags = "".join(f" --without {name}" for name in (*without, *error.hosts))

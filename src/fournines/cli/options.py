@@ -27,6 +27,10 @@ WithoutOption = Annotated[
 TolerateOption = Annotated[
     int, typer.Option("--tolerate", metavar="N", min=0, help="Failed probe requests to tolerate in each step.")
 ]
+AcceptProblemOption = Annotated[
+    list[str] | None,
+    typer.Option("--accept", metavar="CODE[:SUBJECT]", help="Go on despite this new problem. Repeatable."),
+]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print one JSON document; progress goes to standard error.")]
 
 ConnectionsOption = Annotated[

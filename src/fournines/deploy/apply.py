@@ -18,10 +18,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from fournines.deploy import causes
+from fournines.deploy.driver import StageDriver, drivers, on_each
 from fournines.deploy.gather import AGENT, LOOK_TIMEOUT, Change, DesiredState, HostState, desired_state, look, steps_of
 from fournines.deploy.journal import journaled
 from fournines.deploy.plan import Plan, plan_from
 from fournines.deploy.preflight import BmcChecks, mixed_versions, preflight, raise_if_any
+from fournines.deploy.rolling.runner import Runner
 from fournines.deploy.rollout import Done, Rollout
 from fournines.deploy.transport import call, combine_errors, get_host, run_parallel
 from fournines.errors import NinesError
@@ -64,8 +66,11 @@ def apply(
     journal: Path,
     bmcs: BmcChecks | None = None,
     checked: Callable[[], None] = lambda: None,
+    runner: Runner | None = None,
 ) -> Outcome:
     """Converge every host. The caller holds the cloud's lock. `checked` is called after preflight, before any change.
+
+    `runner` makes the restarts; by default one without a guard or a stored checkpoint.
 
     Raises HostError (unreachable host, failed program), WaitError (timeout) or NinesError (invalid stage order).
     After a failure, running stages finish and no new stage starts.
@@ -73,8 +78,9 @@ def apply(
     began = time.monotonic()
     with journaled(observer, journal) as emit:
         emit(Event("start", "apply"))
+        runner = replace(runner, observer=emit) if runner else Runner("apply", emit)
         try:
-            outcome = _apply(stages, fleet, bmcs, emit, began, checked)
+            outcome = _apply(stages, fleet, bmcs, runner, began, checked)
         except NinesError as error:
             emit(Event("fail", "apply", error.message, seconds=time.monotonic() - began))
             raise
@@ -87,11 +93,12 @@ def _apply(
     stages: tuple[Stage, ...],
     fleet: Fleet,
     bmcs: BmcChecks | None,
-    emit: Observer,
+    runner: Runner,
     began: float,
     checked: Callable[[], None],
 ) -> Outcome:
-    order = _order(stages)
+    order, emit = _order(stages), runner.observer
+    members = drivers(stages, fleet, emit)
     states, warnings = preflight(stages, fleet, bmcs)
     checked()
     for warning in warnings:
@@ -99,13 +106,15 @@ def _apply(
     plan = plan_from(stages, states)
     emit(Event("done", "look", _summary(plan), seconds=time.monotonic() - began))
     if plan.empty and plan.healthy:
+        runner.undo_handovers(members)
         return Outcome((), (), (), time.monotonic() - began)
     written = _write(desired_state(stages), states, fleet, emit)
     # Packages installed just now may be of another version than on the other hosts.
     raise_if_any(mixed_versions(stages, {host: one.versions for host, one in written.items()}))
     left = [change for one in written.values() for change in one.left]
-    done = _run_stages(stages, order, left, states, fleet, emit)
-    _recheck(stages, fleet, emit)
+    done = _run_stages(members, order, left, states, fleet, runner)
+    runner.undo_handovers(members)
+    _recheck(members, fleet)
     return Outcome(
         changes=tuple(change for one in written.values() for change in one.changes),
         moved=tuple(move for one in done for move in one.moved),
@@ -163,19 +172,21 @@ def _stage_of(change: Change) -> str:
 
 
 def _run_stages(
-    stages: tuple[Stage, ...],
+    members: Mapping[str, StageDriver],
     order: graphlib.TopologicalSorter[str],
     left: list[Change],
     states: Mapping[str, HostState],
     fleet: Fleet,
-    emit: Observer,
+    runner: Runner,
 ) -> list[Done]:
     """Run each stage as soon as its dependencies are complete.
 
     Daemons that start in other stages can overload the database until a step fails. Such a step is retried alone.
     """
-    by_name = {stage.name: stage for stage in stages}
+    stages, emit = tuple(each.stage for each in members.values()), runner.observer
     idle = {stage.name for stage in stages if _converged(stage, stages, left, states)}
+    # The guard has yet to pass their last restart.
+    idle = {name for name in idle if not runner.interrupted(name)}
     with_health = {stage.name for stage in stages if any(part.health for part in stage.parts)}
     deployed = {host for host, state in states.items() if state.deployed}
     done: dict[str, Done] = {}
@@ -194,14 +205,14 @@ def _run_stages(
                 emit(Event("note", name, "retrying the failed step, now that no other stage runs"))
                 running[pool.submit(rollouts[name].run)] = name
             for name in () if errors or deferred or retrying else order.get_ready():
-                stage = by_name[name]
+                stage = members[name].stage
                 # The first look is still valid if no dependency changed, or the stage has no health check.
                 if name in idle and not (name in with_health and any(done[before].acted for before in stage.after)):
                     done[name] = Done()
                     order.done(name)
                     continue
                 mine = [change for change in left if change.service == name]
-                rollout = rollouts[name] = Rollout(stage, mine, fleet, emit, causes.needed_by(stage, stages), deployed)
+                rollout = rollouts[name] = Rollout(members[name], mine, runner, deployed)
                 if name not in idle:
                     running[pool.submit(rollout.run)] = name
                     continue
@@ -220,7 +231,7 @@ def _run_stages(
                     order.done(name)
                 elif not isinstance(error, NinesError):
                     raise error
-                elif rollouts[name].retryable and (running or deferred) and not retrying:
+                elif members[name].retryable and (running or deferred) and not retrying:
                     deferred[name] = error
                 else:
                     errors.append(error)
@@ -229,16 +240,17 @@ def _run_stages(
     return list(done.values())
 
 
-def _recheck(stages: tuple[Stage, ...], fleet: Fleet, emit: Observer) -> None:
+def _recheck(members: Mapping[str, StageDriver], fleet: Fleet) -> None:
     """Catch daemons that passed their health check and crashed seconds later.
 
     One check at the end costs less than a delay after every start.
     """
+    stages = [each.stage for each in members.values()]
     found = causes.find(stages, lambda host, request: call(get_host(fleet, host), request, timeout=LOOK_TIMEOUT))
     looping = {(cause.stage, cause.host) for cause in found if cause.looping}
     for stage in stages:
         if parts := [part for part in stage.parts if (stage.name, part.host) in looping]:
-            Rollout(stage, (), fleet, emit, causes.needed_by(stage, stages)).await_health(parts)
+            on_each(parts, members[stage.name].await_health)
 
 
 def _still_converged(stages: tuple[Stage, ...], fleet: Fleet) -> set[str]:

@@ -105,6 +105,29 @@ def check_health(
     return _run_with_progress(tasks, AT_ONCE if cloud.fidelity == "metal" else 1, observer)
 
 
+def read_facts(cloud: Cloud, fleet: Fleet, hosts: Collection[str], services: Collection[str]) -> Mapping[str, HostView]:
+    """A light `inspect`: only the facts of these services. A host that has none is not contacted."""
+
+    def view(host: Host) -> HostView:
+        commands = {
+            name: catalogue()[name].facts(cloud, host) for name in services if host in cloud.services[name].hosts
+        }
+        checks = {
+            name: replace(it, timeout=it.timeout * _RETRY_FACTOR).as_data() for name, it in commands.items() if it
+        }
+        try:
+            seen = _evaluate(fleet, host, checks, _RETRY_S)[0] if checks else {}
+        except HostError as error:
+            return _unreachable(host, error)
+        return HostView(True, "", {name: _service_view(None, facts) for name, facts in seen.items()})
+
+    return run_parallel({name: partial(view, cloud.host(name)) for name in hosts})
+
+
+def _unreachable(host: Host, error: HostError) -> HostView:
+    return HostView(reachable=False, why=error.message.removeprefix(f"{host.name}: "), services={})
+
+
 def _run_with_progress(
     tasks: Mapping[str, Callable[[], HostView]], at_once: int, observer: Observer
 ) -> Mapping[str, HostView]:
@@ -133,6 +156,8 @@ def _health_view(cloud: Cloud, host: Host, fleet: Fleet) -> HostView:
 
 
 def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = False) -> HostView:
+    if host.name in cloud.away:
+        return HostView(reachable=False, why="skipped by --without", services={})
     checks: dict[str, Check] = {"host": _host_check(cloud, host)} if thorough else {}
     here: list[str] = []
     for name, placement in cloud.services.items():
@@ -159,7 +184,7 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = 
     try:
         seen, off = _evaluate(fleet, host, data, _CHECKS_S)
     except HostError as error:
-        return HostView(reachable=False, why=error.message.removeprefix(f"{host.name}: "), services={})
+        return _unreachable(host, error)
     if retry and (late := [key for key, result in seen.items() if _timed_out(result)]):
         # Only these, so that they no longer compete with the other checks. A hung daemon times out again.
         longer = {key: {**data[key], "timeout": data[key]["timeout"] * _RETRY_FACTOR} for key in late}

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from fournines.deploy.gather import Change, CheckResult, HostState, steps_of
+from fournines.deploy.impact import Impact, describe, impacts
 from fournines.deploy.preflight import BmcChecks, preflight
 from fournines.hosts import Fleet
 from fournines.model.steps import Stage
@@ -33,6 +34,7 @@ class Plan:
     """Host -> service -> result of its health check."""
     warnings: tuple[str, ...] = ()
     """Problems that do not stop an apply."""
+    impact: tuple[Impact, ...] = ()
 
     @property
     def empty(self) -> bool:
@@ -52,13 +54,14 @@ class Plan:
             lines.append(f"{','.join(hosts)}  {change.service}: {change.action} {change.kind} {change.subject}")
             lines += [f"    {line}" for line in change.diff.splitlines()]
         lines += [f"{step.host}  {step.service}: step: {step.name}" for step in self.steps]
+        lines += describe(self.impact)
         hosts = {change.host for change in self.changes} | {step.host for step in self.steps}
         counts = [_count(len(self.changes), "change"), _count(len(self.steps), "step")]
         lines.append(f"{' and '.join(counts)} on {_count(len(hosts), 'host')}.")
         return "\n".join(lines) + "\n"
 
     def as_json(self) -> dict[str, Any]:
-        """JSON-ready: {empty, healthy, changes: [...], steps: [...], health: {host: {service: ...}}, warnings}."""
+        """JSON-ready: {empty, healthy, changes, steps, impact, health: {host: {service: ...}}, warnings}."""
         return {
             "empty": self.empty,
             "healthy": self.healthy,
@@ -78,6 +81,7 @@ class Plan:
                 {"host": step.host, "service": step.service, "name": step.name, "seen": step.seen}
                 for step in self.steps
             ],
+            "impact": [asdict(each) for each in self.impact],
             "health": {
                 host: {
                     service: {"ok": seen.ok, "seen": seen.seen, "seconds": seen.seconds}
@@ -110,7 +114,8 @@ def plan_from(stages: tuple[Stage, ...], states: Mapping[str, HostState]) -> Pla
         for index, (stage, step) in enumerate(steps_of(stages))
         if not done[index].ok
     )
-    return Plan(tuple(changes), steps, {host: seen.health for host, seen in states.items()})
+    health = {host: seen.health for host, seen in states.items()}
+    return Plan(tuple(changes), steps, health, impact=impacts(stages, changes))
 
 
 def _group_identical(changes: Iterable[Change]) -> list[tuple[list[str], Change]]:

@@ -11,7 +11,7 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.derived import per_cloud
 from fournines.model.resources import File, Leftovers, Package, Resource, Unit
-from fournines.model.steps import DEFAULT_STEP_BOUND, HostPart, Stage, Step
+from fournines.model.steps import DEFAULT_STEP_BOUND, Disruption, HostPart, Stage, Step
 from fournines.services import Service, catalogue, overrides
 from fournines.services.pacemaker import managed
 from fournines.services.tls import authority_file
@@ -162,12 +162,22 @@ def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
         resources=tuple(resources),
         health=managed.health(cloud, service, host),
         spared=service.spared(cloud, host),
-        disruptions=tuple(service.disruptions(cloud, host, vault)),
+        disruptions=_disruptions(cloud, vault, service, host),
         # Restarting a virtual switch (fault class S) interrupts its guests.
         alone=host.compute_only
         and cloud.services[service.name].strategy.reach == "local"
         and service.fault_class(service.log_units[0]) != "S",
     )
+
+
+def _disruptions(cloud: Cloud, vault: Vault, service: Service, host: Host) -> tuple[Disruption, ...]:
+    """Unless the service says otherwise, a restart is an outage exactly if no other member serves meanwhile."""
+    declared, placement = tuple(service.disruptions(cloud, host, vault)), cloud.services[service.name]
+    if placement.strategy.reach == "local" or (len(placement.hosts) > 1 and not placement.strategy.moves):
+        return declared
+    covered = {*service.jobs, *service.helpers, *(unit for each in declared if each.impact for unit in each.units)}
+    units = tuple(unit for unit in service.log_units if unit not in covered)
+    return (*declared, Disruption(units=units, impact=f"{service.name} is unavailable until it has restarted"))
 
 
 def _refuse_conflicts(deployed: Iterable[Stage]) -> None:

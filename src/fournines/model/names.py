@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 DEMO: Final = "nines-demo"
@@ -14,3 +15,8 @@ PROBE_PREFIX: Final = "fournines-probe"
 """Name prefix of the resources that probes create in a drill."""
 WATCH_PREFIX: Final = "fournines-watch"
 """The same for `nines watch`. The prefixes differ so that drills and watches each remove only their own."""
+
+
+def some(names: Sequence[str], most: int = 5) -> str:
+    """The first few, and how many more there are."""
+    return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")

@@ -7,7 +7,9 @@ one service's part of a deployment.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import asdict, dataclass, replace
+from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Literal
 
 from fournines.model.resources import Resource, Unit
@@ -184,6 +186,10 @@ class HostPart:
     """A restart affects no other host and no guest. Once the first such member is back, the rest restart in batches of
     a tenth of the stage."""
     disruptions: tuple[Disruption, ...] = ()
+
+    def disrupted_by(self, units: Collection[str]) -> list[Disruption]:
+        """The cost of restarting these units."""
+        return [it for it in self.disruptions if any(fnmatchcase(unit, glob) for unit in units for glob in it.units)]
 
     @property
     def watched(self) -> tuple[tuple[str, ...], ...]:

@@ -66,19 +66,19 @@ def check(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> tuple[di
                 refused.append(host)
                 remedy = ": nines certs rotate" if "expired" in why[1] else ""
                 line = f"certificate {name} on {host} fails verification ({why[1]}){remedy}"
-                problems.append(Remark(line, trouble=True, code="CERT-VERIFY-FAILED"))
+                problems.append(Remark(line, trouble=True, code="CERT-VERIFY-FAILED", subject=name))
                 continue
             if served is None or (member is not None and member.health is not None and not member.health.ok):
                 continue
             if not served.ok:
                 line = f"{host} serves no valid certificate {name}: {' '.join(served.seen.split())[:160]}"
-                problems.append(Remark(line, trouble=True, code="CERT-NOT-SERVED"))
+                problems.append(Remark(line, trouble=True, code="CERT-NOT-SERVED", subject=name))
                 continue
             seen = json.loads(served.seen)
             ends.append(float(seen["not_after"]))
             if name not in issued or issued[name].serial_number != int(seen["serial"], 16):
                 line = f"certificate {name} on {host} differs from the vault's: nines apply"
-                problems.append(Remark(line, trouble=True, code="CERT-MISMATCH"))
+                problems.append(Remark(line, trouble=True, code="CERT-MISMATCH", subject=name))
         end = dt.datetime.fromtimestamp(min(ends), dt.UTC) if ends else None
         left = int((end - dt.datetime.now(dt.UTC)).total_seconds() // _DAY) if end else None
         # A certificate that expires with the CA cannot be renewed; the CA's own line reports it.
@@ -87,7 +87,9 @@ def check(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> tuple[di
             when = f"expires in {left} days" if left >= 0 else "has expired"
             remedy = "nines secrets rotate ca" if name == "ca" else "nines certs rotate"
             line = f"certificate {name} {when}: {remedy}"
-            problems.append(Remark(line, trouble=True, code="CERT-CA-EXPIRING" if name == "ca" else "CERT-EXPIRING"))
+            problems.append(
+                Remark(line, trouble=True, code="CERT-CA-EXPIRING" if name == "ca" else "CERT-EXPIRING", subject=name)
+            )
         found[name] = {
             "hosts": list(hosts),
             "not_after": end.isoformat(timespec="seconds") if end else None,

@@ -1,4 +1,4 @@
-"""Guards a rolling operation: it begins on an applied cloud, and stops once the probes or the status get worse."""
+"""The probes that watch the APIs during an update, upgrade or rotation, and the state that these begin from."""
 
 from __future__ import annotations
 
@@ -6,26 +6,21 @@ import contextlib
 import tempfile
 import threading
 from collections import Counter
-from collections.abc import Callable, Collection, Generator, Mapping
-from dataclasses import dataclass
+from collections.abc import Generator, Mapping
 from pathlib import Path
 
 from fournines.clients.prober.run import Beat, Plan
 from fournines.clients.prober.samples import Sample
 from fournines.deploy.gather import look
-from fournines.errors import DrillError, NinesError, WaitError
+from fournines.errors import DrillError, NinesError
 from fournines.model.cloud import Cloud
+from fournines.model.names import some
 from fournines.model.steps import Stage
-from fournines.ops import status
 from fournines.ops.maintain.site import Site
-from fournines.ops.update.pending import some
 from fournines.ops.watch.outcome import OUTCOMES, outcome
 from fournines.ops.watch.probers import ContinuousProbers
 from fournines.ops.watch.run import SPEED, api, watchable_probes
 from fournines.state import State
-
-SETTLE_S = 300.0
-"""How long the status and the probes may stay worse than before, after a step."""
 
 
 class Probes:
@@ -66,37 +61,6 @@ class Probes:
             return [name for name in self._deadlines if name not in self._latest or not self._latest[name].ok]
 
 
-@dataclass(slots=True)
-class Guard:
-    site: Site
-    probes: Probes
-    problems: Callable[[], Mapping[str, str]]
-    """Code -> text of the cloud's current problems."""
-    known: Collection[str]
-    tolerated: int
-    """Failed probe requests for each step."""
-
-    def judge(self, step: str) -> None:
-        """Raise NinesError if the cloud is worse than before this step."""
-        now: Mapping[str, str] = {}
-
-        def worse() -> str:
-            nonlocal now
-            now = self.problems()
-            new = [text for code, text in now.items() if code not in self.known]
-            return "; ".join([*new, *(f"the probe {name} fails" for name in self.probes.failing())])
-
-        remedy = "find the cause with nines status and nines logs; the same command then continues"
-        try:
-            self.site.wait("guard", SETTLE_S, lambda: (found := worse()) and f"the end of: {found}", remedy)
-        except WaitError:
-            raise NinesError(f"stopped after {step}: {worse()}", remedy, code="ROLLOUT-STOPPED") from None
-        if len(errors := self.probes.new_errors()) > self.tolerated:
-            message = f"stopped after {step}: {len(errors)} probe requests failed ({some(sorted({*errors}))})"
-            raise NinesError(message, f"{remedy}, and --tolerate allows some", code="ROLLOUT-STOPPED")
-        self.known = now
-
-
 def require_applied(site: Site, stages: tuple[Stage, ...]) -> None:
     """Raise NinesError if a host's files or packages differ from the stages."""
     states = look(stages, site.fleet)
@@ -111,20 +75,8 @@ def summary(requests: Mapping[str, int]) -> str:
 
 
 @contextlib.contextmanager
-def guarded(site: Site, state: State, tolerated: int, notes: Collection[str] = ()) -> Generator[Guard]:
-    """`notes`: codes of status lines that count as problems here. Raises DrillError if the probes cannot start."""
-
-    def problems() -> dict[str, str]:
-        lines = status.of(site.cloud, state, {}, site.look())["lines"]
-        return {line["code"]: line["text"] for line in lines if line["problem"] or line["code"] in notes}
-
-    known = problems()
-    with _probing(site.cloud, state) as probes:
-        yield Guard(site, probes, problems, known, tolerated)
-
-
-@contextlib.contextmanager
-def _probing(cloud: Cloud, state: State) -> Generator[Probes]:
+def probing(cloud: Cloud, state: State) -> Generator[Probes]:
+    """Raises DrillError if the probes cannot start."""
     probes = watchable_probes(cloud)
     seen, stopped = Probes({probe.name: probe.deadline_s for probe in probes}), threading.Event()
     beats = tuple(Beat.of(probe, SPEED) for probe in probes)

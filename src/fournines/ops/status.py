@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from threading import Timer
 from typing import Any
 
@@ -22,10 +24,11 @@ from fournines.ops.secrets import summary as secrets
 from fournines.ops.update import pending
 from fournines.parallel import parallel
 from fournines.services import Remark, catalogue
-from fournines.state import State
+from fournines.state import State, Vault
 
 Views = Mapping[str, HostView]
 _NOTICE_AFTER_S = 6.0
+_WORD = re.compile(r"[\w-]+(?:\.[\w-]+)*")
 
 
 def look(cloud: Cloud, state: State, fleet: Fleet) -> dict[str, Any]:
@@ -50,25 +53,12 @@ def of(
     `problems` and `remarks` are texts; `ok` means that there are no problems. `lines` has the same texts with their
     codes, problems first. `powers` maps each host that has a BMC to on, off or unknown.
     """
-    addresses = (cloud.vip, *(str(each.address) for each in cloud.public_vips))
-    vips = [{"address": address, "holders": vip_holders(views, cloud, address)[0]} for address in addresses]
+    vips = _vips(cloud, views)
     hosts = {host.name: _host(host, views[host.name], powers.get(host.name)) for host in cloud.hosts}
-    quorum = _quorum(cloud, views)
-    remarks = [*_remarks(cloud, views), *secrets.remarks(state.vault()), *more]
+    quorum = _quorum(cloud, views, cloud.services)
     certificates, certificate_problems = certs.check(cloud, state.vault(), views)
-    clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
-    # Cloud-wide problems come first.
-    problems = [
-        *_vip_problems(cloud, views, vips),
-        *_quorum_problems(quorum),
-        *_host_problems(hosts),
-        *_service_problems(hosts),
-        *(Remark(error.message, trouble=True, code=error.code) for error in clock_skew_errors(clock_off)),
-        *_proxy_problems(views),
-        *(remark for remark in remarks if remark.trouble),
-        *certificate_problems,
-    ]
-    notes = [remark for remark in remarks if not remark.trouble]
+    found = _lines(cloud, views, hosts, [*secrets.remarks(state.vault()), *more, *certificate_problems])
+    problems, notes = [each for each in found if each.trouble], [each for each in found if not each.trouble]
     return {
         "cloud": cloud.name,
         "ok": not problems,
@@ -83,6 +73,45 @@ def of(
         "certificates": certificates,
         "clouds_yaml": str(state.clouds_yaml) if state.clouds_yaml.exists() else None,
     }
+
+
+def lines(cloud: Cloud, vault: Vault, views: Views) -> list[Remark]:
+    """The lines that follow from an inspection, each with its subject and hosts."""
+    hosts = {host.name: _host(host, views[host.name], None) for host in cloud.hosts}
+    return _with_hosts(cloud, _lines(cloud, views, hosts, certs.check(cloud, vault, views)[1]))
+
+
+def service_lines(cloud: Cloud, views: Views, services: Collection[str]) -> list[Remark]:
+    """Like `lines`, from the facts of these services alone."""
+    hosts = {name: _host(cloud.host(name), view, None) for name, view in views.items()}
+    quorum = _quorum(cloud, views, services)
+    return _with_hosts(cloud, [*_quorum_problems(quorum), *_host_problems(hosts), *_remarks(cloud, views, services)])
+
+
+def _lines(cloud: Cloud, views: Views, hosts: Mapping[str, Mapping[str, Any]], more: Iterable[Remark]) -> list[Remark]:
+    """Cloud-wide problems come first."""
+    clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
+    return [
+        *_vip_problems(cloud, views, _vips(cloud, views)),
+        *_quorum_problems(_quorum(cloud, views, cloud.services)),
+        *_host_problems(hosts),
+        *_service_problems(hosts),
+        *(Remark(error.message, trouble=True, code=error.code) for error in clock_skew_errors(clock_off)),
+        *_proxy_problems(views),
+        *_remarks(cloud, views, cloud.services),
+        *more,
+    ]
+
+
+def _with_hosts(cloud: Cloud, found: Iterable[Remark]) -> list[Remark]:
+    """A line that declares no hosts is about those that its text names."""
+    names = {host.name for host in cloud.hosts}
+    return [replace(it, hosts=it.hosts or tuple(sorted(names.intersection(_WORD.findall(it.text))))) for it in found]
+
+
+def _vips(cloud: Cloud, views: Views) -> list[dict[str, Any]]:
+    addresses = (cloud.vip, *(str(each.address) for each in cloud.public_vips))
+    return [{"address": address, "holders": vip_holders(views, cloud, address)[0]} for address in addresses]
 
 
 def _powers(cloud: Cloud, fleet: Fleet) -> dict[str, str]:
@@ -128,15 +157,19 @@ def _vip_problems(cloud: Cloud, views: Views, vips: Iterable[Mapping[str, Any]])
         address, holders = vip["address"], vip["holders"]
         subject = f"the VIP {address}" if address == cloud.vip else f"the public VIP {address}"
         if not holders and not unknown:
-            yield Remark(f"{subject} is on no host", trouble=True, code="VIP-NOT-ACTIVE")
+            yield Remark(f"{subject} is on no host", trouble=True, code="VIP-NOT-ACTIVE", subject=address)
         elif len(holders) > 1:
-            yield Remark(f"{subject} is on {' and '.join(holders)}", trouble=True, code="VIP-DUPLICATE")
+            yield Remark(
+                f"{subject} is on {' and '.join(holders)}", trouble=True, code="VIP-DUPLICATE", subject=address
+            )
 
 
 def _quorum_problems(quorum: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
     for name, each in quorum.items():
         if not each["ok"]:
-            yield Remark(f"{name} has no quorum: {each['detail']}", trouble=True, code="SERVICE-NO-QUORUM")
+            yield Remark(
+                f"{name} has no quorum: {each['detail']}", trouble=True, code="SERVICE-NO-QUORUM", subject=name
+            )
 
 
 def _host_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
@@ -147,7 +180,9 @@ def _host_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
             subject = f"{name} and its BMC are" if host["power"] == "unknown" else f"{name} is"
             yield Remark(f"{subject} unreachable: {host['why']}", trouble=True, code="HOST-UNREACHABLE")
         for each in host["ails"]:
-            yield Remark(f"{name}: {_line(each)}", trouble=True, code="HOST-DEGRADED")
+            # Without its figures, which vary.
+            subject = "-".join(word for word in _WORD.findall(each.partition(":")[0]) if not word[0].isdigit())
+            yield Remark(f"{name}: {_line(each)}", trouble=True, code="HOST-DEGRADED", subject=subject, hosts=(name,))
 
 
 def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
@@ -159,25 +194,25 @@ def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark
                 failed.setdefault((service, _line(state["seen"])), []).append(name)
     for (service, output), names in failed.items():
         text = f"{service} on {', '.join(names)} is not healthy: {output}"
-        yield Remark(text, trouble=True, code="SERVICE-UNHEALTHY")
+        yield Remark(text, trouble=True, code="SERVICE-UNHEALTHY", subject=service, hosts=tuple(names))
 
 
-def _quorum(cloud: Cloud, views: Views) -> dict[str, dict[str, Any]]:
+def _quorum(cloud: Cloud, views: Views, services: Iterable[str]) -> dict[str, dict[str, Any]]:
     """The quorum of each service that has one, as reported by its members."""
     return {
         name: {"ok": not found.lost, "members": found.serving, "of": found.of, "detail": found.detail}
-        for name in cloud.services
+        for name in services
         if (found := quorum_of(cloud, views, name))
     }
 
 
-def _remarks(cloud: Cloud, views: Views) -> Iterable[Remark]:
+def _remarks(cloud: Cloud, views: Views, services: Iterable[str]) -> Iterable[Remark]:
     facts = {
         name: {host.name: _facts(views, host.name, name) for host in placement.hosts}
         for name, placement in cloud.services.items()
     }
-    for name in cloud.services:
-        yield from catalogue()[name].remarks(cloud, facts)
+    for name in services:
+        yield from (replace(it, subject=it.subject or name) for it in catalogue()[name].remarks(cloud, facts))
 
 
 def _proxy_problems(views: Views) -> Iterable[Remark]:
@@ -189,11 +224,11 @@ def _proxy_problems(views: Views) -> Iterable[Remark]:
                 cut.setdefault(service, []).append(host)
     for service, hosts in cut.items():
         text = f"{', '.join(hosts)}: haproxy-local has no {service} backend available"
-        yield Remark(text, trouble=True, code="SERVICE-NO-BACKEND")
+        yield Remark(text, trouble=True, code="SERVICE-NO-BACKEND", subject=service)
 
 
 def _facts(views: Views, host: str, service: str) -> Mapping[str, Any]:
-    view = views[host].services.get(service)
+    view = views[host].services.get(service) if host in views else None
     return (view.facts if view else None) or {}
 
 

@@ -63,9 +63,9 @@ class Remark:
     code: str = ""
     """See `fournines.codes`."""
     subject: str = ""
-    """Tells problems with one code apart, such as the name of a Ceph health check. Holds no figure that varies."""
+    """Tells problems with one code apart, such as the name of a Ceph health check; by default the service."""
     hosts: tuple[str, ...] = ()
-    """The hosts that have the problem; empty if the whole service has it."""
+    """The hosts that have the problem; by default those that the text names."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,11 +20,15 @@ import pytest
 from deploy_support import NOWHERE, LocalHost, call_here, execute_doubles
 
 from fournines.deploy import apply as apply_module
+from fournines.deploy import driver as driver_module
 from fournines.deploy import gather as gather_module
-from fournines.deploy import rollout as rollout_module
+from fournines.deploy import rollout
 from fournines.deploy.agent import programs
 from fournines.deploy.apply import Outcome, apply
+from fournines.deploy.gather import Change
 from fournines.deploy.plan import plan
+from fournines.deploy.rolling.guard import Guard
+from fournines.deploy.rolling.runner import Runner
 from fournines.errors import HostError, NinesError, WaitError
 from fournines.events import Event, silent
 from fournines.model.resources import File, Leftovers, Unit
@@ -95,7 +99,7 @@ def piped(make_host: Callable[[str], LocalHost], tmp_path: Path) -> Lab:
 def lab(piped: Lab, monkeypatch: pytest.MonkeyPatch) -> Lab:
     """Hosts whose agents run in this process, which is faster."""
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply_module, gather_module, rollout_module):
+    for module in (apply_module, gather_module, driver_module):
         monkeypatch.setattr(module, "call", call_here)
     return piped
 
@@ -171,12 +175,16 @@ def test_rolling_restart_one_at_a_time_in_the_stages_order_with_health_between(l
     assert seen == [f"{name} {what}" for name in ("c3", "c1", "c2") for what in ("restart db.service", "healthy")]
 
 
-def test_independent_members_restart_in_batches(lab: Lab) -> None:
+def test_independent_members_restart_in_batches(monkeypatch: pytest.MonkeyPatch) -> None:
     """Batches follow one canary. One at a time, 200 compute hosts would take hours."""
     parts = [HostPart(host=f"g{number}", resources=(), health=None, alone=True) for number in range(1, 31)]
     parts.insert(7, HostPart(host="c1", resources=(), health=None))
-    rollout = rollout_module.Rollout(Stage(name="agent", after=(), parts=tuple(parts)), (), lab.hosts, silent)
-    batches = [[part.host for part in batch] for batch in rollout.batches(parts)]
+    monkeypatch.setattr(driver_module, "call", lambda *_, **__: {"failed": [], "did": {"a": "restart"}})
+    fleet, batches = {part.host: part.host for part in parts}, []
+    driver = driver_module.StageDriver(Stage(name="agent", after=(), parts=tuple(parts)), fleet, silent)
+    guard = Guard(lambda _, hosts: batches.extend([hosts] if hosts else []) or [])
+    changes = [Change(host, "agent", "unit", "a", "restart", "") for host in fleet]
+    rollout.Rollout(driver, changes, Runner("apply", silent, guard=guard), fleet).run()
     assert batches[:3] == [["c1"], ["g1"], ["g2", "g3", "g4"]]
     assert [len(batch) for batch in batches[2:]] == [3] * 9 + [2]
     assert sorted(host for batch in batches for host in batch) == sorted(part.host for part in parts)
@@ -221,7 +229,7 @@ def with_restart_gate(lab: Lab, stage: Stage, must: bool) -> Stage:
 def test_a_restart_waits_for_its_gate(lab: Lab, monkeypatch: pytest.MonkeyPatch, must: bool) -> None:
     lab.apply(with_restart_gate(lab, lab.stage("db"), must))
     lab.calls()
-    monkeypatch.setattr(rollout_module, "RESTART_GATE_S", 3)
+    monkeypatch.setattr(driver_module, "RESTART_GATE_S", 3)
     for name in ("c1", "c3"):
         lab.flag(f"spared-{name}").touch()
     changed = with_restart_gate(lab, lab.stage("db", content="a = 2\n"), must)
@@ -250,7 +258,7 @@ def test_a_reload_ignores_the_restart_gate(lab: Lab, monkeypatch: pytest.MonkeyP
 
     lab.apply(with_certificate("old"))
     lab.calls()
-    monkeypatch.setattr(rollout_module, "RESTART_GATE_S", 0.3)
+    monkeypatch.setattr(driver_module, "RESTART_GATE_S", 0.3)
     lab.apply(with_certificate("new"))
     assert lab.calls() == [f"{name} reload db.service" for name in NAMES]
 
@@ -288,7 +296,7 @@ def test_dependents_of_a_restarted_service_are_rechecked_and_awaited_only_if_unh
         requests.append(f"{host.name} {request['op']}")
         return call_here(host, request, **options)
 
-    for module in (apply_module, gather_module, rollout_module):
+    for module in (apply_module, gather_module, driver_module):
         monkeypatch.setattr(module, "call", call)
     lab.apply(*stages("a = 2\n"))
     # Once at the start, and once after db has restarted.
@@ -339,7 +347,7 @@ def test_unhealthy_stale_members_restart_first(lab: Lab) -> None:
 
 def test_all_members_restart_together_if_none_is_healthy(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     """A database member restarted alone would wait in vain for its peers, and clients are already down."""
-    monkeypatch.setattr(rollout_module, "DOWN_S", 0.5)
+    monkeypatch.setattr(rollout, "DOWN_S", 0.5)
     lab.apply(lab.stage("db"))
     lab.calls()
     for name in NAMES:

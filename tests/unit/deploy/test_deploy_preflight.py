@@ -17,8 +17,8 @@ import pytest
 from deploy_support import LocalHost, call_here, execute_doubles
 
 from fournines.deploy import apply as apply_module
+from fournines.deploy import driver as driver_module
 from fournines.deploy import gather as gather_module
-from fournines.deploy import rollout as rollout_module
 from fournines.deploy.agent import packages, programs
 from fournines.deploy.agent.ports import endpoints_in_journal, listening
 from fournines.deploy.apply import apply
@@ -79,7 +79,7 @@ def cloud(make_host: Callable[[str], LocalHost], tmp_path: Path, monkeypatch: py
         host.put("/packages", "db\n")
         host.put("/index", "")
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply_module, gather_module, rollout_module):
+    for module in (apply_module, gather_module, driver_module):
         monkeypatch.setattr(module, "call", made.call)
     return made
 

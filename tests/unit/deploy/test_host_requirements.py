@@ -7,8 +7,8 @@ import pytest
 from deploy_support import NOWHERE, call_here, execute_doubles
 
 from fournines.deploy import apply as apply_module
+from fournines.deploy import driver as driver_module
 from fournines.deploy import gather as gather_module
-from fournines.deploy import rollout as rollout_module
 from fournines.deploy.agent import programs
 from fournines.deploy.apply import apply
 from fournines.deploy.plan import plan
@@ -28,7 +28,7 @@ UNSYNCHRONIZED = Obstacle(host="c2", found=Command(awaits="", argv=("echo", "no 
 @pytest.fixture
 def hosts(make_host, monkeypatch):
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply_module, gather_module, rollout_module):
+    for module in (apply_module, gather_module, driver_module):
         monkeypatch.setattr(module, "call", call_here)
     made = {name: make_host(name) for name in ("c1", "c2", "c3")}
     for name, host in made.items():

@@ -10,7 +10,7 @@ import pytest
 from deploy_support import LocalHost, call_here, execute_doubles
 
 from fournines.cli.clouds import load
-from fournines.deploy import apply, gather, rollout
+from fournines.deploy import apply, driver, gather
 from fournines.deploy.agent import programs
 from fournines.deploy.limit import limited, select
 from fournines.errors import NinesError
@@ -58,7 +58,7 @@ def fleet(make_host: Callable[[str], LocalHost]) -> dict[str, LocalHost]:
 def run(fleet: dict[str, LocalHost], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Apply:
     """Deploys all hosts but n1. The result applies a stage to some, and returns the hosts that changed."""
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply, gather, rollout):
+    for module in (apply, driver, gather):
         monkeypatch.setattr(module, "call", call_here)
 
     def limited_apply(wanted: Stage, *names: str) -> set[str]:

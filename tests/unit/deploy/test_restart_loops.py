@@ -8,9 +8,9 @@ import pytest
 from deploy_support import call_here, execute_doubles
 
 from fournines.deploy import apply as apply_module
+from fournines.deploy import driver as driver_module
 from fournines.deploy import gather as gather_module
 from fournines.deploy import inspect as inspect_module
-from fournines.deploy import rollout as rollout_module
 from fournines.deploy.agent import programs, restarts
 from fournines.deploy.agent.diagnose import meaningful
 from fournines.deploy.agent.restarts import Run, looping, runs_of
@@ -106,7 +106,7 @@ def test_the_cause_is_found_among_tracebacks():
 @pytest.fixture
 def hosts(make_host, monkeypatch):
     monkeypatch.setattr(programs, "execute", execute_doubles)
-    for module in (apply_module, gather_module, rollout_module):
+    for module in (apply_module, gather_module, driver_module):
         monkeypatch.setattr(module, "call", call_here)
     return {name: make_host(name) for name in ("c1", "g1", "g2")}
 

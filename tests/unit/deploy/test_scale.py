@@ -18,8 +18,10 @@ import pytest
 from sized_cloud import sized
 
 from fournines.cli.clouds import load
-from fournines.deploy import connectivity, rollout, transport
+from fournines.deploy import connectivity, driver, rollout, transport
 from fournines.deploy.gather import Change, desired_state
+from fournines.deploy.rolling import preconditions
+from fournines.deploy.rolling.runner import Runner
 from fournines.deploy.stages import stages
 from fournines.events import silent
 from fournines.hosts import fleet
@@ -146,12 +148,13 @@ def test_a_rolling_restart_checks_a_bounded_number_of_members(monkeypatch: pytes
         calls.append((request["op"], host))
         return {"ok": True, "failed": [], "did": {"a": "restart"}}
 
-    monkeypatch.setattr(rollout, "call", agent)
-    monkeypatch.setattr(rollout, "GATE_MEMBERS", 4)
+    monkeypatch.setattr(driver, "call", agent)
+    monkeypatch.setattr(preconditions, "GATE_MEMBERS", 4)
     names = [f"g{number}" for number in range(40)]
     parts = tuple(HostPart(host=name, resources=(), health=Command(awaits="", argv=())) for name in names)
     changes = [Change(name, "a", "unit", "a", "restart", "") for name in names]
-    rollout.Rollout(Stage(name="a", after=(), parts=parts), changes, {name: name for name in names}, silent).run()
+    members = driver.StageDriver(Stage(name="a", after=(), parts=parts), {name: name for name in names}, silent)
+    rollout.Rollout(members, changes, Runner("apply", silent)).run()
     assert [host for op, host in calls if op == "units"] == names
     assert {host for _, host in calls[: calls.index(("units", "g0"))]} == {*names}
     assert len(calls) <= 9 * len(names)

@@ -4,7 +4,16 @@ import json
 
 import typer
 
-from fournines.cli.options import CloudArgument, CloudOption, JsonOption, LimitOption, WipeOption, WithoutOption, either
+from fournines.cli.options import (
+    AcceptProblemOption,
+    CloudArgument,
+    CloudOption,
+    JsonOption,
+    LimitOption,
+    WipeOption,
+    WithoutOption,
+    either,
+)
 
 
 def apply(
@@ -14,6 +23,7 @@ def apply(
     without: WithoutOption = None,
     as_json: JsonOption = False,
     limit: LimitOption = None,
+    accept: AcceptProblemOption = None,
 ) -> None:
     """Change the hosts to match the cloud file.
 
@@ -27,5 +37,14 @@ def apply(
     resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True, limit=limit)
     only = selected(resolved, limit)
     with cloud_lock(resolved, state, fleet, "apply"), watch(f"apply {resolved.name}") as observer:
-        built = build(resolved, state, fleet, observer, always_verify=False, without=without or (), only=only)
+        built = build(
+            resolved,
+            state,
+            fleet,
+            observer,
+            always_verify=False,
+            without=without or (),
+            only=only,
+            accepted=accept or (),
+        )
     typer.echo(json.dumps(built.as_json()) if as_json else built.text())

@@ -9,7 +9,7 @@ from typing import Annotated, Any
 
 import typer
 
-from fournines.cli.options import CloudOption, JsonOption, TolerateOption
+from fournines.cli.options import AcceptProblemOption, CloudOption, JsonOption, TolerateOption, WithoutOption
 
 
 class Action(StrEnum):
@@ -30,6 +30,8 @@ def secrets(
     tolerate: TolerateOption = 0,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
+    without: WithoutOption = None,
+    accept: AcceptProblemOption = None,
 ) -> None:
     """Show the age of the services' secrets, or rotate them.
 
@@ -44,6 +46,7 @@ def secrets(
     from fournines.events import silent
     from fournines.ops import guard
     from fournines.ops.maintain.site import Site
+    from fournines.ops.rolling import Tolerance
     from fournines.ops.secrets import held, summary
     from fournines.ops.secrets.run import Rotator
     from fournines.state.rotation import KINDS, Kind
@@ -55,19 +58,19 @@ def secrets(
     vault, done = state.vault(), None
     if action:
         with cloud_lock(resolved, state, fleet, f"secrets {action}"), watch(f"secrets {resolved.name}") as observer:
-            converge = partial(build, resolved, state, fleet, observer, always_verify=False)
+            converge = partial(build, resolved, state, fleet, observer, always_verify=False, without=without or ())
             rotator = Rotator(
-                Site(resolved, fleet, vault, observer),
+                Site(resolved, fleet, vault, observer).without(without),
                 state,
                 converge,
-                tolerate,
+                Tolerance(tolerate, accept or ()),
                 lambda: [load(str(file)) for file in regions.files(resolved, cloud)],
             )
             done = rotator.rotate(chosen, ca_trusted=yes) if action is Action.ROTATE else rotator.retire()
         if not done.finished:
             remedy = f"give clients {vault.ca_file}, which has both CAs; then: nines secrets rotate --yes"
             raise NinesError("paused: the APIs present the new CA next", remedy, code="SECRETS-CA-UNCONFIRMED")
-    guests = done.held if done else held.holders(Site(resolved, fleet, vault, silent))
+    guests = done.held if done else held.holders(Site(resolved, fleet, vault, silent).without(without))
     data = {
         "cloud": resolved.name,
         "rotated": summary.rotated(resolved, vault),

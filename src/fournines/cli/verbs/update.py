@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption, TolerateOption
+from fournines.cli.options import AcceptProblemOption, CloudOption, JsonOption, TolerateOption, WithoutOption
 
 if TYPE_CHECKING:
     from fournines.ops.update.pending import Pending, Update
-    from fournines.ops.update.run import Updated
+    from fournines.ops.update.run import Result, Updated
 
 
 def update(
@@ -29,6 +29,16 @@ def update(
     tolerate: TolerateOption = 0,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
+    without: WithoutOption = None,
+    accept: AcceptProblemOption = None,
+    allow_outage: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="HOST",
+            autocompletion=completion.hosts,
+            help="Restart this sole controller or network host, with the outage that --dry-run states. Repeatable.",
+        ),
+    ] = None,
 ) -> None:
     """Install Debian's updates on all hosts, without an outage.
 
@@ -48,16 +58,19 @@ def update(
     names = [find_host(fleet, name).name for name in hosts or fleet]
     if dry_run:
         with watch(f"update {resolved.name}") as observer:
-            found = run.survey(Site(resolved, fleet, state.vault(), observer), names)
-        data = {"cloud": resolved.name, "pending": {name: asdict(each) for name, each in found.items()}}
-        typer.echo(json.dumps(data) if as_json else listing(found))
+            site = Site(resolved, fleet, state.vault(), observer).without(without)
+            found = run.survey(site, names)
+        outages = {name: text for name in found if (text := run.outage_of(site, name))}
+        data = {"pending": {name: asdict(each) for name, each in found.items()}, "outages": outages}
+        notes = [textwrap.fill(f"Outage if {name} restarts: {text}", 80) for name, text in outages.items()]
+        typer.echo(json.dumps({"cloud": resolved.name, **data}) if as_json else "\n".join([listing(found), *notes]))
         return
+    limits = run.Limits(batch, tolerate, accept or (), [find_host(fleet, name).name for name in allow_outage or ()])
     with cloud_lock(resolved, state, fleet, "update"), watch(f"update {resolved.name}") as observer:
-        site = Site(resolved, fleet, state.vault(), observer)
-        converge = partial(build, resolved, state, fleet, observer, always_verify=True)
-        done, requests = run.update(site, state, names, run.Limits(batch, tolerate), converge)
-    data = {"cloud": resolved.name, "updated": [asdict(each) for each in done], "requests": requests}
-    typer.echo(json.dumps(data) if as_json else summary(done, requests))
+        site = Site(resolved, fleet, state.vault(), observer).without(without)
+        converge = partial(build, resolved, state, fleet, observer, always_verify=True, without=without or ())
+        result = run.update(site, state, names, limits, converge)
+    typer.echo(json.dumps({"cloud": resolved.name, **asdict(result)}) if as_json else summary(result))
 
 
 def packages(found: Mapping[str, Sequence[Update]]) -> list[str]:
@@ -84,13 +97,15 @@ def listing(found: Mapping[str, Pending]) -> str:
     return "\n".join(lines) or "Nothing to update."
 
 
-def summary(done: Sequence[Updated], requests: Mapping[str, int]) -> str:
+def summary(result: Result) -> str:
     from fournines.ops import guard
 
     def line(each: Updated) -> str:
         how = "rebooted" if each.rebooted else f"units restarted: {len(each.restarted)}"
         return f"{each.host}: packages: {each.packages}, {'drained, ' * each.drained}{how} ({each.seconds:.0f} s)"
 
-    if not done:
-        return "Nothing to update."
-    return "\n".join([*map(line, done), guard.summary(requests)])
+    lines = [*map(line, result.updated)]
+    for host, reasons in result.skipped.items():
+        lines.append(f"{host}: NOT updated: it needs a reboot, and these guests cannot leave it")
+        lines += [textwrap.fill(each, 80, initial_indent="  ", subsequent_indent="    ") for each in reasons]
+    return "\n".join([*lines, guard.summary(result.requests)]) if lines else "Nothing to update."

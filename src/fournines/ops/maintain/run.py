@@ -14,6 +14,7 @@ from dataclasses import dataclass
 
 from fournines.errors import NinesError
 from fournines.events import Event
+from fournines.model.cloud import Cloud
 from fournines.ops.maintain import Duty, Views, duties, in_maintenance, unknown
 from fournines.ops.maintain.plan import refusal
 from fournines.ops.maintain.site import ANSWER_S, Site
@@ -31,28 +32,31 @@ class Done:
     seconds: float
 
 
-def require_drainable(site: Site, host: str, batch: Collection[str] = ()) -> None:
+def require_drainable(
+    site: Site, host: str, batch: Collection[str] = (), *, outage: bool = False, views: Views | None = None
+) -> None:
     """Raise NinesError if `enter` would be refused. Changes nothing."""
     began = time.monotonic()
     site.observer(Event("start", "look", "checking that the host can be drained"))
-    views = site.look()
+    views, own = views or site.look(_informants(site.cloud, host)), _drainable(site.cloud, host, outage)
     present = in_maintenance(site.cloud, views)
-    if refused := refusal(site.cloud, views, present, host, batch):
+    if refused := refusal(site.cloud, views, present, host, batch, outage=outage):
         raise refused
-    if unreadable := unknown(site.cloud, views):
+    if unreadable := [duty.name for duty in own if duty.name in unknown(site.cloud, views)]:
         raise _state_unknown("another host", unreadable)
-    for duty in duties(site.cloud, host):
+    for duty in own:
         duty.possible(site, host, views)
     site.observer(Event("done", "look", "the host can be drained", seconds=time.monotonic() - began))
 
 
-def enter(site: Site, host: str, batch: Collection[str] = ()) -> Done:
-    """Drain the host. `batch`: compute hosts that may be in maintenance along with it.
+def enter(site: Site, host: str, batch: Collection[str] = (), *, outage: bool = False) -> Done:
+    """Drain the host. `batch`: compute hosts that may be in maintenance along with it. `outage`: work that no other
+    host can take stays.
 
     Raises NinesError when refused, with nothing changed; or midway, with a remedy that says how to resume or undo.
     """
-    began, own = time.monotonic(), duties(site.cloud, host)
-    require_drainable(site, host, batch)
+    began, own = time.monotonic(), _drainable(site.cloud, host, outage)
+    require_drainable(site, host, batch, outage=outage)
     left: list[str] = []
     for duty in own:
         site.observer(Event("start", duty.name, "draining", host=host))
@@ -70,7 +74,7 @@ def leave(site: Site, host: str) -> Done:
     """Restore a host that is in maintenance. Raises NinesError; duties that were not restored keep their marks."""
     began = time.monotonic()
     site.observer(Event("start", "look", "reading the maintenance state"))
-    views = site.look()
+    views = site.look(_informants(site.cloud, host))
     # Only the host's own duties matter: a compute host can be restored while Ceph is down.
     if unreadable := [duty.name for duty in duties(site.cloud, host) if duty.name in unknown(site.cloud, views)]:
         raise _state_unknown(host, unreadable)
@@ -85,6 +89,15 @@ def leave(site: Site, host: str) -> Done:
         duty.give(site, host)
         site.observer(Event("done", duty.name, "restored", host=host, seconds=time.monotonic() - begun))
     return Done(host, tuple(duty.name for duty in wanted), (), time.monotonic() - began)
+
+
+def _informants(cloud: Cloud, host: str) -> list[str]:
+    """The hosts whose state matters. Inspecting a dead compute host would only add its timeout."""
+    return [it.name for it in cloud.hosts if not it.compute_only or "compute" in cloud.host(host).roles]
+
+
+def _drainable(cloud: Cloud, host: str, outage: bool) -> list[Duty]:
+    return [duty for duty in duties(cloud, host) if not outage or (duty.mark and len(duty.hosts(cloud)) > 1)]
 
 
 def _to_restore(site: Site, host: str, views: Views) -> list[Duty]:

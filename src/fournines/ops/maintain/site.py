@@ -5,18 +5,20 @@ from __future__ import annotations
 import contextlib
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import IO, Any, Literal, TypeVar
 
 from fournines.clients.verify.client import Client, clients, failures
 from fournines.deploy.inspect import HostView, inspect
+from fournines.deploy.skip_hosts import require_skippable, stages_without
+from fournines.deploy.stages import stages
 from fournines.deploy.transport import call, get_host
 from fournines.errors import HostError, NinesError, WaitError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet, run
 from fournines.hosts.streams import stream
 from fournines.model.cloud import Cloud
-from fournines.model.steps import Command
+from fournines.model.steps import Command, Stage
 from fournines.ops.facts import HealthProblem, health_problems
 from fournines.state import Vault
 
@@ -38,6 +40,15 @@ class Site:
     fleet: Fleet
     vault: Vault
     observer: Observer
+
+    def without(self, hosts: Collection[str] | None) -> Site:
+        """The site for `--without`: these dead hosts are neither contacted nor waited for. Raises NinesError."""
+        require_skippable(self.cloud, hosts or ())
+        return replace(self, cloud=replace(self.cloud, away=frozenset(hosts))) if hosts else self
+
+    def stages(self) -> tuple[Stage, ...]:
+        """The desired state of the hosts that are not skipped."""
+        return stages_without(stages(self.cloud, self.vault), self.cloud.away)
 
     def look(self, hosts: Collection[str] | None = None) -> Mapping[str, HostView]:
         """See `deploy.inspect.inspect`."""

@@ -24,14 +24,21 @@ _ATTACHED = (
 
 
 def holders(site: Site) -> dict[str, list[str]]:
-    """Old Ceph user -> the IDs of its guests. Raises HostError unless every compute host responds."""
+    """Old Ceph user -> the IDs of its guests. Raises HostError if a compute host does not respond.
+
+    A guest on a skipped host may still run, with any of the old keys.
+    """
     cloud = site.cloud
     users = {key.uuid: key.user for key in guest_keys.outdated(cloud, site.vault)}
     if not users or "nova" not in cloud.services:
         return {}
     running = Command(awaits="", argv=("sh", "-ec", _RUNNING), timeout=60)
-    attached = Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=_ATTACHED, timeout=120)
-    outputs = run_parallel({host: lambda h=host: site.run(h, running) for host in members(cloud, "libvirt")})
+    unread = [
+        f"SELECT uuid, '{' '.join(users)}' FROM nova.instances WHERE NOT deleted AND host = '{it}'" for it in cloud.away
+    ]
+    attached = Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=";".join([_ATTACHED, *unread]), timeout=120)
+    hosts = [host for host in members(cloud, "libvirt") if host not in cloud.away]
+    outputs = run_parallel({host: lambda h=host: site.run(h, running) for host in hosts})
     found: dict[str, set[str]] = {}
     recorded = [site.run(database.hosts(cloud, cell)[0].name, attached) for cell in (None, *cloud.cells)]
     for output in (*outputs.values(), *recorded):

@@ -1,7 +1,7 @@
 """Takes a cloud through the phases of a rotation.
 
-The desired state follows from the phase in the vault, so each phase is one apply. A killed run resumes in its phase,
-and a plain `nines apply` in between is safe.
+The desired state follows from the phase in the vault, so each phase is one apply by the rotation's runner. A killed run
+resumes in its phase, and a plain `nines apply` in between is safe.
 """
 
 from __future__ import annotations
@@ -12,18 +12,19 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.deploy import shared_state
-from fournines.deploy import stages as deploy
 from fournines.deploy.gather import look
+from fournines.deploy.rolling.runner import Runner
 from fournines.errors import NinesError
 from fournines.events import Event
 from fournines.model.cloud import Cloud
-from fournines.ops.guard import Guard, guarded, require_applied
+from fournines.model.names import some
+from fournines.ops.guard import Probes, require_applied
 from fournines.ops.maintain.site import Site
 from fournines.ops.moved import restart_moved
 from fournines.ops.regions import require_trusted
+from fournines.ops.rolling import Converge, Tolerance, guarded, runner_for
 from fournines.ops.secrets.held import holders
 from fournines.ops.secrets.summary import rotatable
-from fournines.ops.update.pending import some
 from fournines.state import State
 from fournines.state.rotation import Kind, Rotation
 
@@ -52,9 +53,8 @@ class Rotator:
 
     site: Site
     state: State
-    converge: Callable[[], object]
-    """Applies the cloud file, and verifies the APIs."""
-    tolerated: int = 0
+    converge: Converge
+    tolerance: Tolerance
     regions: Callable[[], Iterable[Cloud]] = tuple
     """Loads the other regions that call this one's APIs."""
 
@@ -67,18 +67,18 @@ class Rotator:
         rotation = self._begun(kinds)
         # Before the probes start, since they must trust the new CA.
         vault.rotate(rotation)
-        with guarded(self.site, self.state, self.tolerated) as guard:
+        with guarded(runner_for(self.site, _STAGE), self.site, self.state, self.tolerance) as (runner, probes):
             if rotation.phase == "add":
-                self._enter(rotation, guard)
+                self._enter(rotation, runner)
                 if "ca" in rotation.kinds and not ca_trusted:
-                    return Rotated(rotation.kinds, False, {}, guard.probes.counts())
+                    return Rotated(rotation.kinds, False, {}, probes.counts())
                 if "ca" in rotation.kinds:
                     require_trusted(vault, self.regions())
                 rotation = rotation.switched()
             if rotation.phase == "switch":
-                self._enter(rotation, guard)
+                self._enter(rotation, runner)
                 restart_moved(self.site)
-            return self._retire(rotation, guard)
+            return self._retire(rotation, runner, probes)
 
     def retire(self) -> Rotated:
         """Delete the old Ceph keys that guests no longer use."""
@@ -86,9 +86,9 @@ class Rotator:
         if rotation.phase in ("add", "switch"):
             raise _unfinished(rotation)
         if rotation.phase is None:
-            require_applied(self.site, deploy.stages(self.site.cloud, self.site.vault))
-        with guarded(self.site, self.state, self.tolerated) as guard:
-            return self._retire(rotation, guard)
+            require_applied(self.site, self.site.stages())
+        with guarded(runner_for(self.site, _STAGE), self.site, self.state, self.tolerance) as (runner, probes):
+            return self._retire(rotation, runner, probes)
 
     def _begun(self, kinds: Collection[Kind]) -> Rotation:
         cloud, vault = self.site.cloud, self.site.vault
@@ -100,28 +100,29 @@ class Rotator:
         if foreign := [kind for kind in kinds if kind not in possible]:
             message, remedy = f"{cloud.name} has no secrets of the kind {foreign[0]}", f"choose from {some(possible)}"
             raise NinesError(message, remedy, code="SECRETS-NOT-OURS")
-        require_applied(self.site, deploy.stages(cloud, vault))
+        require_applied(self.site, self.site.stages())
         return rotation.added(kinds or possible, dt.datetime.now(dt.UTC))
 
-    def _retire(self, rotation: Rotation, guard: Guard) -> Rotated:
+    def _retire(self, rotation: Rotation, runner: Runner, probes: Probes) -> Rotated:
         # This also recreates a deleted key that a restored database names.
         held = holders(self.site)
-        self._enter(rotation := rotation.retired(held), guard)
+        self._enter(rotation := rotation.retired(held), runner)
         self.site.vault.rotate(rotation.finished())
-        shared_state.publish(self.site.cloud, self.state, self.site.fleet)
-        return Rotated(rotation.kinds, True, held, guard.probes.counts())
+        shared_state.publish(self.site.cloud, self.state, self.site.fleet, self.site.cloud.away)
+        return Rotated(rotation.kinds, True, held, probes.counts())
 
-    def _enter(self, rotation: Rotation, guard: Guard) -> None:
+    def _enter(self, rotation: Rotation, runner: Runner) -> None:
         site, began, text = self.site, time.monotonic(), _PHASES[str(rotation.phase)]
         site.observer(Event("start", _STAGE, text))
+        runner.baseline()
         site.vault.rotate(rotation)
-        self.converge()
+        self.converge(runner=runner)
         # An apply leaves a member stale if the others cannot do without it.
-        states = look(deploy.stages(site.cloud, site.vault), site.fleet)
+        states = look(site.stages(), site.fleet)
         if stale := [f"{each.subject} on {host}" for host, state in states.items() for each in state.changes]:
             remedy = "see nines plan, then run it again"
             raise NinesError(f"not converged: {some(stale)}", remedy, code="SECRETS-NOT-CONVERGED")
-        guard.judge(f"the phase {rotation.phase}")
+        runner.judge(f"the phase {rotation.phase}")
         site.observer(Event("done", _STAGE, text, seconds=time.monotonic() - began))
 
 

@@ -2,7 +2,7 @@
 
 pending.py   what each host lacks
 order.py     which hosts go next
-run.py       the procedure
-host.py      its phases on one host
-guard.py     the probes that run meanwhile
+rooms.py     the capacity of compute hosts
+run.py       the phase for the rolling runner
+host.py      its steps on one host
 """

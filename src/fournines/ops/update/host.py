@@ -1,6 +1,7 @@
 """The update of one host. The host records each phase that it has completed, so a killed run resumes there.
 
 prepared    the packages are downloaded
+installing  dpkg may have begun
 upgraded    they are installed, and the cloud's files are rewritten; nothing was restarted
 restarted   no process uses a replaced file any more
 """
@@ -15,12 +16,11 @@ from functools import partial
 
 from fournines.deploy.apply import WRITE_TIMEOUT
 from fournines.deploy.gather import desired_state
-from fournines.deploy.rollout import RESTART_GATE_S
-from fournines.errors import HostError, WaitError
+from fournines.errors import HostError
 from fournines.events import Event
 from fournines.hosts import Power
 from fournines.model.resources import Unit
-from fournines.model.steps import Check, Command, Stage
+from fournines.model.steps import Command, Stage
 from fournines.ops.maintain.site import ANSWER_S, Site
 from fournines.ops.update.pending import ask
 
@@ -73,31 +73,35 @@ class HostUpdate:
         self.site.observer(Event("start", STAGE, "downloading", self.host))
         return Stale(**ask(self.site.fleet, self.host, "prepare"))
 
-    def await_spared(self) -> None:
-        """Wait until the clusters can do without this host's members. Raises WaitError."""
-        for part in (part for stage in self.stages for part in stage.parts if part.host == self.host):
-            if part.spared and (seen := self._await(part.spared.host, part.spared.check)) is not None:
-                message = f"{self.host}: timed out waiting for {part.spared.check.awaits}; last seen: {seen}"
-                raise WaitError(message, "see nines status, then run it again", code="TIMEOUT")
+    def forget(self) -> None:
+        """Drop the record of a host on which nothing was installed."""
+        if self.stale().phase == "prepared":
+            self.completed("done")
 
-    def _await(self, host: str, check: Check) -> str | None:
-        request = {"op": "wait", "check": check.as_data(), "bound": RESTART_GATE_S}
-        response = self.site.call(STAGE, host, request, 2 * RESTART_GATE_S, check.awaits)
-        return None if response["ok"] else " ".join(str(response["seen"]).split())[:300]
+    def finish(self) -> None:
+        """Once the host is healthy again, its old kernels and the downloads can go."""
+        try:
+            ask(self.site.fleet, self.host, "clean")
+        except HostError as error:
+            self.site.note(STAGE, f"warning: cannot remove old kernels: {error.message}", self.host)
+        self.completed("done")
+
+    def reboots(self, stale: Stale) -> bool:
+        return stale.reboot or restart_groups(self.stages, self.host, stale.units) is None
 
     def upgrade(self) -> None:
         """Debian's maintainer scripts edit some of the cloud's files, so those are written again."""
         began = time.monotonic()
         self.site.observer(Event("start", STAGE, "installing", self.host))
+        self.completed("installing")
         self.site.call(STAGE, self.host, {"op": "upgrade"}, WRITE_TIMEOUT)
         resources = desired_state(self.stages)[self.host].data()
         self.site.call(STAGE, self.host, {"op": "write", "resources": resources}, WRITE_TIMEOUT)
         self.completed("upgraded")
         self.site.observer(Event("done", STAGE, "installed", self.host, time.monotonic() - began))
 
-    def restart(self) -> tuple[bool, Sequence[str]]:
+    def restart(self, stale: Stale) -> tuple[bool, Sequence[str]]:
         """Returns whether the host rebooted, and the units that were restarted instead."""
-        stale = self.stale()
         groups = None if stale.reboot else restart_groups(self.stages, self.host, stale.units)
         if groups is None:
             self._reboot(stale.boot)

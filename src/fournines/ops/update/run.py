@@ -1,31 +1,34 @@
-"""The update of a cloud, one host or one batch of compute hosts at a time.
-
-    download -> drain -> install -> restart or reboot -> return to service -> compare status and probes with before
+"""The update of a cloud: one phase of the rolling runner, over one host or one batch of compute hosts at a time.
 
 A host on which nothing running uses the updated packages is not drained.
 """
 
 from __future__ import annotations
 
-import json
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
-from fournines.deploy import stages as deploy
-from fournines.deploy.transport import run_parallel
+from fournines.deploy.driver import drivers
+from fournines.deploy.rolling.phase import Phase, Restart, SkipHost
 from fournines.errors import NinesError
 from fournines.events import Event
-from fournines.ops.guard import guarded, require_applied
+from fournines.model.names import some
+from fournines.model.resources import Unit
+from fournines.model.steps import Stage
+from fournines.ops.facts import members
+from fournines.ops.guard import require_applied
 from fournines.ops.maintain import compute, in_maintenance
-from fournines.ops.maintain.run import enter, leave
-from fournines.ops.maintain.site import Site, api_read
-from fournines.ops.update.host import STAGE, HostUpdate
-from fournines.ops.update.order import Room, batch, order
-from fournines.ops.update.pending import Pending, pending, refuse_new_releases, some
+from fournines.ops.maintain.plan import related, sole_services
+from fournines.ops.maintain.run import enter, leave, require_drainable
+from fournines.ops.maintain.site import Site
+from fournines.ops.rolling import Converge, Tolerance, guarded, runner_for
+from fournines.ops.update.host import STAGE, HostUpdate, Stale
+from fournines.ops.update.order import batch, order
+from fournines.ops.update.pending import Pending, pending, refuse_new_releases
+from fournines.ops.update.rooms import rooms
 from fournines.parallel import parallel
-from fournines.state import State, write_private
+from fournines.state import State
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +36,10 @@ class Limits:
     batch: int | None = None
     """Compute hosts at a time. None: a tenth of them."""
     errors: int = 0
-    """Failed probe requests that are tolerated for each host or batch."""
+    accepted: Collection[str] = ()
+    """This and `errors`: see `Tolerance`."""
+    outage: Collection[str] = ()
+    """Hosts whose outage the operator has confirmed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,101 +52,202 @@ class Updated:
     seconds: float
 
 
+@dataclass(frozen=True, slots=True)
+class Result:
+    updated: Sequence[Updated] = ()
+    skipped: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    """Host -> the guests that cannot leave it."""
+    requests: Mapping[str, int] = field(default_factory=dict[str, int])
+    """The probes' requests by outcome."""
+
+
 def survey(site: Site, hosts: Iterable[str]) -> dict[str, Pending]:
     """The hosts that have something to do, in the order of the update. Raises NinesError."""
     site.observer(Event("start", "look", "refreshing the package lists"))
-    found = pending(site.fleet, order(site.cloud, [*hosts]))
+    found = pending(site.fleet, order(site.cloud, {*hosts} - site.cloud.away))
     site.observer(Event("done", "look", "package lists"))
     return {host: each for host, each in found.items() if each}
 
 
-def update(
-    site: Site, state: State, hosts: Sequence[str], limits: Limits, converge: Callable[[], object]
-) -> tuple[list[Updated], dict[str, int]]:
-    """Returns the updated hosts, and the probes' requests by outcome. The caller holds the lock. Raises NinesError.
+def update(site: Site, state: State, hosts: Sequence[str], limits: Limits, converge: Converge) -> Result:
+    """The caller holds the lock. Raises NinesError.
 
-    `converge` applies the cloud file at the end, which runs the schema migrations of new package versions.
+    `converge` runs at the end, for the schema migrations of new package versions.
     """
-    stages, working = deploy.stages(site.cloud, site.vault), state.folder / "update.json"
+    stages, runner = site.stages(), runner_for(site, STAGE)
     # A killed run may have left these in the middle of a reboot.
-    interrupted = [name for name in json.loads(working.read_text()) if name in site.fleet] if working.exists() else []
+    interrupted = [name for name in runner.interrupted(STAGE) if name in site.fleet and name not in site.cloud.away]
     parallel(lambda name: HostUpdate(site, stages, name).await_boot(), interrupted)
     waiting = survey(site, {*hosts, *interrupted})
     refuse_new_releases(site.cloud, waiting)
-    done: list[Updated] = []
-    if not waiting and not working.exists():
-        return done, {}
-    unfinished = [name for name, each in waiting.items() if each.phase]
-    if not unfinished:
+    # Earlier releases marked an unfinished update with this file.
+    legacy = state.folder / "update.json"
+    if not (waiting or runner.unfinished or legacy.exists()):
+        return Result()
+    if not any(each.phase for each in waiting.values()):
         require_applied(site, stages)
-    with guarded(site, state, limits.errors, ["PATCH-CODE-CHANGED"]) as guard:
-        while waiting:
-            names = unfinished or _next(site, [*waiting], done, limits)
-            write_private(working, json.dumps(names))
-            done += _update(site, [HostUpdate(site, stages, name) for name in names], waiting)
-            waiting, unfinished = {name: each for name, each in waiting.items() if name not in names}, []
-            write_private(working, "[]")
-            guard.judge(some(names))
-        converge()
-        working.unlink()
-        return done, guard.probes.counts()
+    drained = _drained(site, waiting)
+    for name in {*waiting} - {*hosts, *drained}:
+        # Its drain was refused or undone, which must not hold up other hosts.
+        if waiting[name].phase in ("", "prepared"):
+            HostUpdate(site, stages, name).forget()
+            del waiting[name]
+    work = _Update(site, stages, waiting, drained, limits)
+    tolerance = Tolerance(limits.errors, limits.accepted)
+    with guarded(runner, site, state, tolerance, ["PATCH-CODE-CHANGED"]) as (runner, probes):
+        skipped = runner.run(work.phase())
+        converge(runner=runner)
+        legacy.unlink(missing_ok=True)
+        return Result(work.updated, skipped, probes.counts())
 
 
-def _next(site: Site, waiting: Sequence[str], done: Sequence[Updated], limits: Limits) -> list[str]:
-    """The first compute host goes alone, so that a bad update stops there."""
-    cloud = site.cloud
-    most = limits.batch or max(1, len(cloud.having("compute")) // 10)
-    if most == 1 or not cloud.host(waiting[0]).compute_only or not any(cloud.host(it.host).compute_only for it in done):
-        return [waiting[0]]
-    return batch(waiting, _rooms(site), most)
+def _drained(site: Site, waiting: Mapping[str, Pending]) -> set[str]:
+    """The hosts that an interrupted update has drained. Raises NinesError if the operator has drained one."""
+    marked = in_maintenance(site.cloud, site.look()).keys() - site.cloud.away
+    if foreign := sorted(name for name in marked if name not in waiting or not waiting[name].phase):
+        remedy = f"nines maintain {foreign[0]} --done; or skip a compute or network host with --without"
+        raise NinesError(f"{some(foreign)} is in maintenance", remedy, code="MAINTAIN-IN-PROGRESS")
+    return marked
 
 
-def _rooms(site: Site) -> dict[str, Room]:
-    sdk = site.client().sdk
-
-    def get(path: str, key: str) -> Any:
-        return api_read(lambda: sdk.placement.get(f"/resource_providers{path}", raise_exc=True).json()[key])
-
-    def room(provider: Mapping[str, str]) -> Room:
-        inventories = get(f"/{provider['uuid']}/inventories", "inventories")
-        # Disks are in Ceph, which every host reports in full.
-        used = {kind: n for kind, n in get(f"/{provider['uuid']}/usages", "usages").items() if kind != "DISK_GB"}
-        capacity = {kind: (it["total"] - it["reserved"]) * it["allocation_ratio"] for kind, it in inventories.items()}
-        return Room(zones[provider["name"]], capacity, used, cells.get(provider["name"]))
-
-    services = api_read(lambda: list(sdk.compute.services(binary=compute.SERVICE)))
-    cells = {host.name: host.cell for host in site.cloud.hosts}
-    zones = {each.host: each.availability_zone for each in services if (each.status, each.state) == ("enabled", "up")}
-    return {each["name"]: room(each) for each in get("", "resource_providers") if each["name"] in zones}
+def outage_of(site: Site, host: str) -> str:
+    """What customers lose while the host restarts; empty if other hosts take over."""
+    sole = sole_services(site.cloud, host)
+    apis = [name for name in sole if site.cloud.services[name].endpoints]
+    losses = [f"the APIs of {', '.join(apis)} are down"] if apis else []
+    if [each.name for each in site.cloud.having("network")] == [host]:
+        losses.append("guests lose routing, floating IPs and DHCP")
+    if "ceph" in sole or "ceph-osd" in sole:
+        losses.append("guests' disks stall")
+    return "; ".join(losses) or (f"{', '.join(sole)} will be down" if sole else "")
 
 
-def _update(site: Site, hosts: Sequence[HostUpdate], waiting: Mapping[str, Pending]) -> list[Updated]:
-    began, names = time.monotonic(), [each.host for each in hosts]
-    marked = in_maintenance(site.cloud, site.look())
-    if foreign := [name for name in marked if name not in names or not waiting[name].phase]:
-        message, remedy = f"{some(foreign)} is in maintenance", f"nines maintain {foreign[0]} --done"
-        raise NinesError(message, remedy, code="MAINTAIN-IN-PROGRESS")
-    fresh = [each for each in hosts if waiting[each.host].phase in ("", "prepared")]
-    stale = parallel(HostUpdate.prepare, fresh)
-    drain = [each for each, found in zip(fresh, stale, strict=True) if found.needs_drain or each.host in marked]
-    for each in drain if len(drain) > 1 else ():
-        # Or guests would move to the next host of the batch.
-        compute.disable(site, each.host)
-    for each in drain:
-        each.await_spared()
-        for line in enter(site, each.host, names).left:
-            site.note(STAGE, line, each.host)
+class _Update:
+    """The callbacks of the phase."""
 
-    def install(each: HostUpdate) -> tuple[bool, Sequence[str]]:
-        if each in fresh:
-            each.upgrade()
-        return each.restart() if waiting[each.host].phase != "restarted" else (False, ())
+    def __init__(
+        self, site: Site, stages: Sequence[Stage], waiting: Mapping[str, Pending], drained: set[str], limits: Limits
+    ) -> None:
+        self._site, self._waiting, self._limits = site, waiting, limits
+        self._drivers = drivers(stages, site.fleet, site.observer)
+        self._hosts = {name: HostUpdate(site, stages, name) for name in waiting}
+        self._outage = {name for name in waiting if sole_services(site.cloud, name)}
+        self._computes = {*members(site.cloud, compute.SERVICE)}
+        self._drained = drained
+        self._stale: dict[str, Stale] = {}
+        self._skipped: set[str] = set()
+        self._began: dict[str, float] = {}
+        self._results: dict[str, tuple[bool, Sequence[str]]] = {}
+        self.updated: list[Updated] = []
 
-    results = run_parallel({each.host: lambda one=each: install(one) for each in hosts})
-    drained = {each.host for each in drain} | marked.keys()
-    for each in hosts:
-        if each.host in drained:
-            leave(site, each.host)
-        each.completed("done")
-    seconds = time.monotonic() - began
-    return [Updated(name, len(waiting[name].packages), name in drained, *results[name], seconds) for name in names]
+    def phase(self) -> Phase:
+        cloud = self._site.cloud
+        computes = {host.name for host in cloud.hosts if host.compute_only}
+        return Phase(
+            name=STAGE,
+            hosts=sorted(self._waiting, key=lambda name: name not in self._drained and self._fresh(name)),
+            prepare=self._prepare,
+            restarts=self._restarts,
+            drain=self,
+            install=lambda host: self._fresh(host) and self._hosts[host].upgrade(),
+            work=self._restart,
+            finish=self._finish,
+            batchable=computes,
+            batch_size=self._limits.batch or len(self._computes) // 10,
+            choose=lambda candidates, size: batch(candidates, rooms(self._site), size),
+            peers=lambda host: related(cloud, host),
+            outage=self._outage.intersection(self._limits.outage),
+            recorded=False,
+        )
+
+    def _fresh(self, host: str) -> bool:
+        """Whether its packages are still to be installed."""
+        return self._waiting[host].phase in ("", "prepared", "installing")
+
+    def _prepare(self, host: str) -> None:
+        self._began[host], own = time.monotonic(), self._hosts[host]
+        self._stale[host] = stale = own.prepare() if self._fresh(host) else own.stale()
+        if host in self._drained or not self._needs_drain(host):
+            return
+        try:
+            if host in self._outage and host not in self._limits.outage:
+                raise NinesError(
+                    f"no host can take over from {host}: while it {'reboots' if own.reboots(stale) else 'restarts'}, "
+                    f"{outage_of(self._site, host)}",
+                    f"announce the outage, then run it again with --allow-outage {host}",
+                    code="UPDATE-OUTAGE-UNCONFIRMED",
+                )
+            if self._kills_guests(host) and (guests := compute.immovable(self._site, host)):
+                raise SkipHost(*guests)
+        except (NinesError, SkipHost):
+            own.forget()
+            raise
+
+    def _needs_drain(self, host: str) -> bool:
+        return self._waiting[host].phase != "restarted" and self._stale[host].needs_drain
+
+    def _kills_guests(self, host: str) -> bool:
+        """Guests outlive a restart of the host's daemons."""
+        return host in self._computes and self._hosts[host].reboots(self._stale[host])
+
+    def _restarts(self, host: str) -> list[Restart]:
+        found: list[Restart] = []
+        stale, sole = self._stale[host], sole_services(self._site.cloud, host)
+        reboots = self._hosts[host].reboots(stale)
+        for name, driver in self._drivers.items() if self._needs_drain(host) else ():
+            if part := driver.parts.get(host):
+                units = [
+                    it.name for it in part.resources if isinstance(it, Unit) and (reboots or it.name in stale.units)
+                ]
+                found.append(Restart(driver, replace(part, spared=None) if name in sole else part, units))
+        return found
+
+    def drain(self, host: str, batch: Sequence[str]) -> bool:
+        site, outage = self._site, host in self._outage
+        if not self._needs_drain(host) or (host in self._drained and not self._fresh(host)):
+            return host in self._drained
+        others = [name for name in batch if name not in self._drained and self._needs_drain(name)]
+        if len(others) > 1:
+            views = site.look()
+            for name in others:
+                require_drainable(site, name, self._drained & self._computes, views=views)
+            # Or guests would move to the next host of the batch.
+            for name in others:
+                compute.disable(site, name)
+        self._drained.update(others)
+        left = enter(site, host, self._drained & self._computes, outage=outage).left
+        if self._kills_guests(host) and (guests := compute.running_guests(site, host)):
+            self._skipped.add(host)
+            raise SkipHost(*(left or guests))
+        for line in left:
+            site.note(STAGE, line, host)
+        return not outage
+
+    def undrain(self, host: str) -> None:
+        if host in self._outage:
+            # The marks cannot be read before its services are back.
+            self._site.wait_healthy(STAGE, host)
+        if host in self._drained:
+            leave(self._site, host)
+        if host in self._skipped:
+            self._hosts[host].forget()
+
+    def _restart(self, host: str) -> None:
+        if self._waiting[host].phase == "restarted":
+            return
+        # Only the installation shows for certain what it takes.
+        self._stale[host] = stale = self._hosts[host].stale()
+        if stale.needs_drain and host not in self._drained:
+            message = f"{host} needs a restart that its packages did not announce, and is not drained"
+            raise NinesError(message, "run it again, which drains it first", code="ROLLOUT-STOPPED")
+        if self._kills_guests(host) and (guests := compute.running_guests(self._site, host)):
+            message = f"{host} needs a reboot, but guests still run there: {some(guests)}"
+            raise NinesError(message, "stop them, then run it again", code="ROLLOUT-STOPPED")
+        self._results[host] = self._hosts[host].restart(stale)
+
+    def _finish(self, host: str) -> None:
+        self._hosts[host].finish()
+        packages, seconds = len(self._waiting[host].packages), time.monotonic() - self._began[host]
+        self.updated.append(
+            Updated(host, packages, host in self._drained, *self._results.get(host, (False, ())), seconds)
+        )

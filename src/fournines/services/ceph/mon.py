@@ -135,7 +135,8 @@ class Ceph(Service):
         for warning in status["warnings"]:
             # A host in maintenance has noout set on purpose, and is reported as being in maintenance.
             expected = bool(status.get("noout")) and warning.startswith("OSD_FLAGS:")
-            yield Remark(f"ceph: {warning}", trouble=not expected, code="CEPH-HEALTH-CHECK")
+            check = warning.partition(":")[0]
+            yield Remark(f"ceph: {warning}", trouble=not expected, code="CEPH-HEALTH-CHECK", subject=check)
         if status["bytes"]:
             kind, fits = ceph.options(cloud).failure_domain, status["fits"]
             # By default monitors never mark a whole rack out (mon_osd_down_out_subtree_limit).
@@ -151,7 +152,10 @@ class Ceph(Service):
             for number, path in sorted(reports.get("dead", {}).items()):
                 remedy = "in the cloud file, replace it with a disk under a new name, or remove it"
                 yield Remark(
-                    f"ceph: {host}: {path} of osd.{number} is dead: {remedy}", trouble=True, code="CEPH-DISK-DEAD"
+                    f"ceph: {host}: {path} of osd.{number} is dead: {remedy}",
+                    trouble=True,
+                    code="CEPH-DISK-DEAD",
+                    subject=f"osd.{number}",
                 )
         # Each monitor knows only its own sessions.
         clients = {

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 
 import pytest
 from maintenance_views import GONE, cloud, healthy, with_unhealthy
 
+from fournines.cli.clouds import load
 from fournines.model import Cloud
 from fournines.ops.maintain import REASON, duties, in_maintenance, unknown
 from fournines.ops.maintain.api import servers
@@ -64,8 +66,8 @@ def test_one_host_at_a_time(small: Cloud) -> None:
     assert refusal(small, healthy(small), {"g1": ("compute",)}, "g1") is None, "a drain can resume"
 
 
-def test_the_other_hosts_must_be_healthy(small: Cloud) -> None:
-    why = refusal(small, with_unhealthy(healthy(small), "n2", "keystone"), {}, "g1")
+def test_the_peers_must_be_healthy(small: Cloud) -> None:
+    why = refusal(small, with_unhealthy(healthy(small), "n2", "keystone"), {}, "n1")
     assert why is not None
     assert why.code == "MAINTAIN-CLOUD-UNHEALTHY"
     assert "keystone on n2: broken" in why.message
@@ -76,9 +78,22 @@ def test_the_other_hosts_must_be_healthy(small: Cloud) -> None:
     assert why.code == "MAINTAIN-CLOUD-UNHEALTHY"
     assert "n3 is unreachable: is off" in why.message
     assert "cloud file" not in why.remedy, "n3 holds replicas and votes"
-    why = refusal(small, {**healthy(small), "g2": GONE}, {}, "g1")
-    assert why is not None
-    assert all(word in why.remedy for word in ("g2", "cloud file", "nines apply"))
+
+
+@pytest.mark.parametrize("example", ["lab", "cells"])
+def test_a_dead_host_blocks_only_hosts_that_share_its_votes_or_replicas(example: str) -> None:
+    lab = load(example)
+    for dead, host in itertools.permutations(lab.hosts, 2):
+        peers = dead.roles == host.roles and bool(dead.roles & {"control", "storage", "cell"})
+        for marks in ({}, {dead.name: ("any",)}):
+            why = refusal(lab, {**healthy(lab), dead.name: GONE}, marks, host.name)
+            assert bool(why and why.code != "MAINTAIN-NO-QUORUM") == peers, (dead.name, host.name)
+
+
+def test_a_sole_controller_is_drained_only_for_a_confirmed_outage() -> None:
+    cells = load("cells")
+    assert refusal(cells, healthy(cells), {}, "c1").code == "MAINTAIN-NO-QUORUM"
+    assert refusal(cells, healthy(cells), {}, "c1", outage=True) is None
 
 
 def test_the_host_itself_may_be_unhealthy_but_must_be_reachable(small: Cloud) -> None:
