@@ -23,9 +23,10 @@ from fournines.deploy.lock import cloud_lock
 from fournines.errors import NinesError
 from fournines.ops import backups
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import differences, guests, workstation
+from fournines.ops.restore import differences, workstation
 from fournines.ops.restore.archive import Archive, opened
 from fournines.ops.restore.run import Restored, Situation, examine, restore
+from fournines.ops.restore.sql import Repair
 from fournines.services.backup.options import recipients
 from fournines.state import State, age, state_root
 
@@ -60,6 +61,10 @@ class Result:
             "lost": self.situation.lost,
             "replaced": self.restored and self.restored.replaced,
             "corrections": [asdict(each) for each in self.restored.corrections] if self.restored else [],
+            "repairs": [
+                {"kind": each.kind, "id": each.id, "detail": each.detail, "needs_operator": each.needs_operator}
+                for each in (self.restored.repairs if self.restored else ())
+            ],
             "differences": [asdict(each) for each in self.found],
             "seconds": round(self.seconds, 3),
         }
@@ -68,18 +73,23 @@ class Result:
         if self.restored is None:
             return f"{self.archive.name} is intact.\n{_consequences(self.cloud, self.archive, self.situation)}"
         lines = [f"{self.cloud} is restored to {self.archive.time} UTC, after {self.seconds:.0f} s."]
+        done = [_line(each) for each in self.restored.repairs if not each.needs_operator]
+        left = [_line(each) for each in self.restored.repairs if each.needs_operator]
         sections = {
             "The replaced databases are in": filter(None, [self.restored.replaced]),
-            "Corrected in the databases": self.restored.corrections,
+            "Corrected in the databases": [*self.restored.corrections, *done],
+            "These need an operator": left,
             "These exist, but the databases do not know them": (_line(each) for each in self.found if each.exists),
             "The databases have these, but they are gone": (_line(each) for each in self.found if not each.exists),
         }
         for title, items in sections.items():
             lines += [f"{title}:", *body] if (body := [f"  {each}" for each in items]) else []
-        return "\n".join([*lines, "See docs/restore.md for each." if self.found else "Databases and hosts agree."])
+        return "\n".join(
+            [*lines, "See docs/restore.md for each." if self.found or left else "Databases and hosts agree."]
+        )
 
 
-def _line(each: differences.Difference) -> str:
+def _line(each: differences.Difference | Repair) -> str:
     return f"{each.kind} {each.id} {each.detail if each.detail.isprintable() else repr(each.detail)}".rstrip()
 
 
@@ -128,8 +138,7 @@ def _restore(request: Request, given: str | None, archive: Archive, readers: Seq
                     filter(None, (error.remedy, "the databases are restored: nines apply resumes"))
                 )
                 raise
-            found = differences.find(site, guests.domains(site, fleet))
-    return Result(cloud.name, archive, situation, restored, found, time.monotonic() - began)
+    return Result(cloud.name, archive, situation, restored, restored.differences, time.monotonic() - began)
 
 
 @contextlib.contextmanager

@@ -9,7 +9,7 @@ from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import differences, guests
+from fournines.ops.restore import guests, sql
 from fournines.ops.restore.archive import Archive
 from fournines.services.backup.onhost.database_backup import STAMP
 from fournines.services.backup.service import TIMEOUT_S
@@ -34,7 +34,7 @@ def require_declared(cloud: Cloud, archive: Archive) -> None:
 def with_data(site: Site) -> dict[str, str]:
     """Cell -> a member, for the cells whose hosts are not newly installed."""
     first = {cell: members[0] for cell, members in hosts(site.cloud).items()}
-    return {cell: host for cell, host in first.items() if differences.select(site, host, "SHOW DATABASES LIKE 'nova'")}
+    return {cell: host for cell, host in first.items() if sql.select(site, host, "SHOW DATABASES LIKE 'nova'")}
 
 
 def save_in_place(site: Site, folder: str) -> None:
@@ -47,10 +47,10 @@ def save_in_place(site: Site, folder: str) -> None:
 
 def correct_guests(site: Site, controller: str, host: str, found: list[guests.Domain]) -> list[guests.Correction]:
     """Corrects the guests of the cell on `host`, and their allocations and ports on `controller`."""
-    rows = {guest: (on, state) for guest, on, state in differences.select(site, host, guests.ROWS)}
-    nodes = {row[0]: row[1] for row in differences.select(site, host, guests.NODES)}
+    rows = {guest: (on, state) for guest, on, state in sql.select(site, host, guests.ROWS)}
+    nodes = {row[0]: row[1] for row in sql.select(site, host, guests.NODES)}
     corrections = guests.corrections(rows, found)
     both = [guests.statements_in_cell(each, rows[each.guest][0], nodes) for each in corrections]
-    differences.select(site, controller, "".join(shared for shared, _ in both))
-    differences.select(site, host, "".join(own for _, own in both))
+    sql.select(site, controller, "".join(shared for shared, _ in both))
+    sql.select(site, host, "".join(own for _, own in both))
     return corrections

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import json
-import re
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.model.steps import Command
 from fournines.ops.maintain.site import Site
+from fournines.ops.restore import cells, rbd, volumes
 from fournines.ops.restore.guests import Domain
-from fournines.services.ceph import cluster as ceph
+from fournines.ops.restore.sql import literal, select
+from fournines.services.ceph.cluster import pool_name
 from fournines.services.openstack import cinder_backends
 from fournines.services.openstack.common import database
 
@@ -19,6 +19,7 @@ _CREATED = {
     "guests": "nova.instances WHERE deleted = 0",
     "volumes": "cinder.volumes WHERE deleted = 0",
     "snapshots": "cinder.snapshots WHERE deleted = 0",
+    "volume backups": "cinder.backups WHERE deleted = 0",
     "images": "glance.images WHERE deleted = 0",
     "networks": f"{_NEUTRON} 'networks'",
     "routers": f"{_NEUTRON} 'routers'",
@@ -29,23 +30,16 @@ _CREATED = {
     "DNS zones": "designate.zones WHERE deleted = '0'",
     "stacks": "heat.stack WHERE deleted_at IS NULL",
 }
-_UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 
 
 @dataclass(frozen=True, slots=True)
 class Difference:
     kind: str
-    """guest, port, attachment, volume or image."""
+    """guest, port, attachment, volume, snapshot, backup or image."""
     id: str
     exists: bool
     """True: it exists, and the database does not know it. False: the reverse."""
     detail: str
-
-
-def select(site: Site, host: str, query: str) -> list[list[str]]:
-    """Raises HostError."""
-    command = Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=600)
-    return [line.split("\t") for line in site.run(host, command).split("\n")[:-1]]
 
 
 def created_since(site: Site, host: str, time: str) -> dict[str, int]:
@@ -65,58 +59,67 @@ def compare(
     return unknown + [Difference(kind, key, False, known[key]) for key in missing]
 
 
-def find(site: Site, domains: Sequence[Domain]) -> list[Difference]:
-    """Raises HostError."""
+def find(site: Site, domains: Sequence[Domain], ceph: rbd.Inventory, loaded: Collection[str]) -> list[Difference]:
+    """`loaded`: the databases that exist. Raises HostError."""
     cloud = site.cloud
 
-    def against(kind: str, actual: Mapping[str, str], query: str, *cells: str) -> list[Difference]:
+    def against(kind: str, actual: Mapping[str, str], query: str, *further: str) -> list[Difference]:
         """The query's columns: ID, description, whether it must exist."""
-        rows = [row for cell in (None, *cells) for row in select(site, database.hosts(cloud, cell)[0].name, query)]
+        rows = [row for cell in (None, *further) for row in select(site, database.hosts(cloud, cell)[0].name, query)]
         return compare(kind, actual, {row[0]: row[1] for row in rows}, {row[0] for row in rows if row[2] != "1"})
 
     found: list[Difference] = []
-    if "nova" in cloud.services:
+    if "nova" in loaded:
         placed = "host IS NOT NULL AND vm_state != 'error'"
         guests = f"SELECT uuid, display_name, {placed} FROM nova.instances WHERE deleted = 0"
-        found += against("guest", {each.id: f"on {each.host}" for each in domains}, guests, *cloud.cells)
+        found += against("guest", {each.id: f"on {each.host}" for each in domains}, guests, *cells.with_data(site))
         ports = (
             "SELECT p.mac_address, CONCAT(p.id, ' of guest ', p.device_id), b.vif_type != 'unbound'"
             " FROM neutron.ports p JOIN neutron.ml2_port_bindings b ON b.port_id = p.id AND b.status = 'ACTIVE'"
             " WHERE p.device_owner LIKE 'compute:%' AND b.vnic_type = 'normal'"
         )
         found += against("port", {mac: f"of guest {each.id}" for each in domains for mac in each.macs}, ports)
-    if "cinder" in cloud.services:
+    if "cinder" in loaded:
         attached = {f"{volume}:{each.id}": "volume:guest" for each in domains for volume in each.volumes}
         attachments = (
             "SELECT CONCAT(volume_id, ':', instance_uuid), 'volume:guest', attach_status = 'attached'"
             " FROM cinder.volume_attachment WHERE deleted = 0 AND instance_uuid IS NOT NULL"
         )
         found += against("attachment", attached, attachments)
-    if "cinder" in cloud.services and (backends := cinder_backends.in_own_ceph(cloud)):
-        pools = {each.pool: each.user for each in backends.values()}
-        own = f"SUBSTRING_INDEX(SUBSTRING_INDEX(host, '#', 1), '@', -1) IN ({', '.join(map(repr, backends))})"
-        volumes = (
-            f"SELECT COALESCE(_name_id, id), COALESCE(display_name, ''), {own} AND status != 'error'"
-            " FROM cinder.volumes WHERE deleted = 0"
-        )
-        found += against("volume", dict(_rbd_images(site, "cinder", pools, "volume-")), volumes)
-    if "glance" in cloud.services and ceph.used(cloud):
-        images = "SELECT id, COALESCE(name, ''), status = 'active' FROM glance.images WHERE deleted = 0"
+    pools = {name: pool for name, pool in ceph.volumes.items() if pool is not None}
+    if pools and "cinder" in loaded:
+        own = f"SUBSTRING_INDEX(SUBSTRING_INDEX(v.host, '#', 1), '@', -1) IN ({', '.join(map(literal, pools))})"
+        places = {name: f"in the pool {each.pool}" for name, each in cinder_backends.in_own_ceph(cloud).items()}
         found += against(
-            "image", dict(_rbd_images(site, "glance", {ceph.pool_name(cloud, "images"): "glance"})), images
+            "volume",
+            {
+                key: places.get(name, f"in the backend {name}")
+                for name in pools
+                for key in rbd.ids(pools[name], "volume-")
+            },
+            f"SELECT COALESCE(_name_id, id), COALESCE(display_name, ''), {own} AND status != 'error'"
+            " FROM cinder.volumes v WHERE deleted = 0",
+        )
+        images = (each for pool in pools.values() for each in pool.items())
+        found += against(
+            "snapshot",
+            {key: f"of {name}" for name, image in images for key in rbd.ids(image.snapshots, "snapshot-")},
+            f"SELECT s.id, COALESCE(s.display_name, ''), {own} FROM cinder.snapshots s"
+            " JOIN cinder.volumes v ON v.id = s.volume_id WHERE s.deleted = 0",
+        )
+    if ceph.backups is not None and "cinder" in loaded:
+        found += against(
+            "backup",
+            {key: f"in the image {name}" for key, name in volumes.backups_in(ceph.backups).items()},
+            f"SELECT id, COALESCE(display_name, ''), container = {literal(pool_name(cloud, 'backups'))}"
+            " FROM cinder.backups WHERE deleted = 0",
+        )
+    if ceph.images is not None and "glance" in loaded:
+        # An image whose upload had not finished has no location.
+        found += against(
+            "image",
+            dict.fromkeys(rbd.ids(ceph.images), f"in the pool {pool_name(cloud, 'images')}"),
+            "SELECT id, COALESCE(name, ''), TRUE FROM glance.images"
+            " WHERE deleted = 0 AND status IN ('active', 'deactivated')",
         )
     return found
-
-
-def _rbd_images(site: Site, service: str, pools: Mapping[str, str], prefix: str = "") -> Iterable[tuple[str, str]]:
-    """(ID, place) of the images in these pools, each listed with its Ceph user."""
-    for pool, user in pools.items():
-        command = Command(awaits="", argv=_rbd_ls(site, pool, user), timeout=300)
-        for name in json.loads(site.run(site.cloud.services[service].hosts[0].name, command)):
-            if found := re.fullmatch(f"{prefix}({_UUID})", name):
-                yield found[1], f"in the pool {pool}"
-
-
-def _rbd_ls(site: Site, pool: str, user: str) -> tuple[str, ...]:
-    login = (f"--id={ceph.login(site.cloud, site.vault, user)}", f"--keyring={ceph.keyring_of(site.vault, user)}")
-    return ("rbd", *login, "ls", "--format=json", f"--pool={pool}")

@@ -28,8 +28,9 @@ from fournines.model.steps import Command, Stage
 from fournines.ops import backups
 from fournines.ops.facts import GALERA, MON, OSD, members
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import cells, differences, guests
+from fournines.ops.restore import cells, differences, guests, rbd, sql, volumes
 from fournines.ops.restore.archive import Archive
+from fournines.ops.restore.differences import Difference
 from fournines.parallel import parallel
 from fournines.programs import on_host
 from fournines.services import catalogue
@@ -62,6 +63,8 @@ class Restored:
     replaced: str | None
     """HOST:PATH of the archive of the replaced databases."""
     corrections: Sequence[guests.Correction]
+    repairs: Sequence[sql.Repair] = ()
+    differences: Sequence[Difference] = ()
 
 
 def examine(site: Site, archive: Archive) -> Situation:
@@ -89,6 +92,7 @@ def examine(site: Site, archive: Archive) -> Situation:
             site.note("look", f"the archive lacks {cell}, whose database stays as it is; see docs/cells.md")
     # The restore needs libvirt to respond on every host.
     guests.domains(site, states.keys() - {*new})
+    rbd.read(site, None)
     site.observer(Event("done", "look", seconds=time.monotonic() - began))
     return Situation(stages, new, all_up, dict(lost))
 
@@ -113,7 +117,7 @@ def restore(site: Site, archive: Archive, found: Situation, journal: Path, reade
     _load(site, first, archive.dump, archive.manifest.sha256[DUMP], archive.manifest.databases)
     for each in databases:
         if each.after_restore and {*each.schemas} <= {*archive.manifest.databases}:
-            differences.select(site, first, each.after_restore)
+            sql.select(site, first, each.after_restore)
     corrections = _correct_guests(site, first, found) if "nova" in archive.manifest.databases else []
     for cell, dump in archive.cells.items():
         member = cells.hosts(site.cloud)[cell][0]
@@ -122,13 +126,19 @@ def restore(site: Site, archive: Archive, found: Situation, journal: Path, reade
         _shell(site, member, 'rm "$1"', MARKER)
         own = {host.name for host in site.cloud.hosts if host.cell == cell} - {*found.new_hosts}
         corrections += cells.correct_guests(site, first, member, guests.domains(site, own))
+    loaded = {*archive.manifest.databases} & {*site.cloud.services}
+    domains = guests.domains(site, site.fleet.keys() - {*found.new_hosts})
+    ceph = rbd.read(site, archive.manifest.time.timestamp())
+    repairs = [*volumes.repairs(site, ceph, domains)] if "cinder" in loaded else []
+    sql.execute(site, repairs, *([None, *cells.with_data(site)] if "nova" in loaded else []))
+    left = differences.find(site, domains, ceph, loaded)
     site.observer(Event("done", _STAGE, "loaded", first, time.monotonic() - began))
 
     _lock_accounts(site, hosts, users, "UNLOCK")
     caches = [name for name in members(site.cloud, "memcached") if name not in found.new_hosts]
     parallel(lambda host: _shell(site, host, "systemctl try-restart memcached.service"), caches)
     parallel(lambda host: _shell(site, host, 'rm -f "$1" && sync "$(dirname "$1")"', MARKER), hosts)
-    return Restored(None if replaced == "-" else replaced, corrections)
+    return Restored(None if replaced == "-" else replaced, corrections, repairs, left)
 
 
 def _load(site: Site, host: str, dump: IO[bytes], digest: str, databases: Sequence[str]) -> None:
@@ -161,7 +171,7 @@ def _lock_on(site: Site, hosts: Sequence[str], services: Sequence[str], how: str
 def _save(site: Site, hosts: Sequence[str], users: Sequence[str], readers: Iterable[str]) -> str:
     """Archive the current databases; `-` if there are none. After a failure the cloud serves as before."""
     settings = backup.settings(site.cloud, hosts[0], readers, REPLACED)
-    existing = {row[0] for row in differences.select(site, hosts[0], "SHOW DATABASES")}
+    existing = {row[0] for row in sql.select(site, hosts[0], "SHOW DATABASES")}
     if not existing & {*settings["databases"]} - {"fournines"}:
         cells.save_in_place(site, REPLACED)
         return "-"
@@ -195,8 +205,8 @@ def _stop_daemons(site: Site, services: Iterable[str]) -> None:
 
 
 def _correct_guests(site: Site, host: str, found: Situation) -> list[guests.Correction]:
-    rows = {guest: (on, state) for guest, on, state in differences.select(site, host, guests.ROWS)}
+    rows = {guest: (on, state) for guest, on, state in sql.select(site, host, guests.ROWS)}
     corrections = guests.corrections(rows, guests.domains(site, site.fleet.keys() - {*found.new_hosts}))
     if corrections:
-        differences.select(site, host, "".join(map(guests.statements, corrections)))
+        sql.select(site, host, "".join(map(guests.statements, corrections)))
     return corrections
