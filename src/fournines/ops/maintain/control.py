@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fournines.errors import WaitError
+from fournines.errors import NinesError, WaitError
 from fournines.model.cloud import Cloud
 from fournines.ops.facts import PACEMAKER, facts
-from fournines.ops.maintain import Duty
+from fournines.ops.maintain import Duty, Views
 from fournines.ops.maintain.site import Site
+from fournines.services.failover import drbd
+from fournines.services.failover.onhost.drbd_takeover import takeover_blocker
 from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.service import standby
 
@@ -22,7 +24,19 @@ class Control(Duty):
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
         return tuple(host.name for host in cloud.services[PACEMAKER].hosts) if PACEMAKER in cloud.services else ()
 
+    def possible(self, site: Site, host: str, views: Views) -> None:
+        for disk, peer in drbd.peer_copies(site.cloud, host):
+            if why := takeover_blocker((facts(views, peer, disk.service) or {}).get("drbd")):
+                raise NinesError(
+                    f"cannot drain {host}: the DRBD copy of {disk.service} on {peer} {why}",
+                    f"wait until it is Connected and UpToDate: nines ssh {peer} -- cat /proc/drbd",
+                    code="DRBD-PEER-NOT-READY",
+                )
+
     def take(self, site: Site, host: str) -> Sequence[str]:
+        # Draining the other duties may have taken hours.
+        if peers := {peer for _, peer in drbd.peer_copies(site.cloud, host)}:
+            self.possible(site, host, site.look(peers))
         site.run(host, standby(on=True))
         reported = facts(site.look([host]), host, PACEMAKER) or {}
         if reported.get("vip") is not False or reported.get("public_vips"):

@@ -17,7 +17,7 @@ from fournines.model.disks import shared_db_devices
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, Disk, File, Resource, Sysctl, Unit
 from fournines.model.spec.model import MIN_DISK_GIGABYTES
-from fournines.model.steps import Check, Command, Obstacle, Spared, Step
+from fournines.model.steps import Check, Command, Disruption, Obstacle, Spared, Step
 from fournines.model.strategies import EXTERNAL, REPLICATED
 from fournines.programs import on_host
 from fournines.services import Service
@@ -104,6 +104,13 @@ class CephOsd(Service):
         argv = ("python3", "-c", source, "spared", host.name)
         check = Command(awaits="enough replicas on other hosts (osd ok-to-stop)", argv=argv, timeout=20)
         return Spared(host=cloud.services["ceph"].hosts[0].name, check=check, must=True)
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """A stopping OSD tells the monitors, so its placement groups peer without waiting for heartbeats."""
+        impact = "disk and object I/O pauses while placement groups peer"
+        if not self.spread(cloud).spare:
+            impact = "outage: disk and object I/O blocks until the OSDs are back"
+        yield Disruption(units=self.log_units, impact=impact, exclusive=True)
 
     def spread(self, cloud: Cloud) -> Spread:
         """Some PGs block once more than `size - min_size` failure domains are down at the same time."""

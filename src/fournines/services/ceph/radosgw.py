@@ -14,7 +14,7 @@ from pydantic import Field
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.resources import Absent, File, Resource, Unit
-from fournines.model.steps import Check, Command, Http, Step
+from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.programs import on_host
 from fournines.services import Options, Service
@@ -104,6 +104,13 @@ class Radosgw(Service):
         # Keystone is slow with few cores, and RGW times out a hung connection to it after 10 s.
         awaits = "the gateway to reach Keystone and Ceph"
         return Http(awaits=awaits, url=url, status=(403,), says="InvalidAccessKeyId", timeout=15)
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """The unit's `ExecStop` drains the gateway."""
+        impact = "long S3 and Swift transfers through this gateway are cut"
+        if len(cloud.services[self.name].hosts) == 1:
+            impact = "outage: S3 and Swift requests fail until the gateway is back"
+        yield Disruption(units=(UNIT,), impact=impact)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(

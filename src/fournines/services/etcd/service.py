@@ -21,7 +21,7 @@ from pydantic import PositiveInt
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port, Proxy
 from fournines.model.resources import Absent, Directory, File, Resource, Unit, User
-from fournines.model.steps import Check, Command, Http, Step
+from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import QUORUM_PROXIED
 from fournines.programs import on_host
 from fournines.services import Certificate, Options, Said, Service, Trial
@@ -107,6 +107,11 @@ class Etcd(Service):
     def health(self, cloud: Cloud, host: Host) -> Check:
         # The endpoint does a linearizable read, so a member without quorum is unhealthy.
         return Http(awaits="etcd to be healthy", url=f"http://{host.management}:{HEALTH_PORT}/health", timeout=8)
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """A leader hands over by itself when it is stopped."""
+        outage = "outage: operations that take a lock, such as attaching a volume, fail until etcd is back"
+        yield Disruption(units=self.log_units, impact="" if self.spread(cloud).spare else outage)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(

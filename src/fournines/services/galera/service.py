@@ -19,7 +19,7 @@ from fournines.model.columns import Letter
 from fournines.model.offers import Complaint
 from fournines.model.ports import Port, Proxy
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Http, Obstacle, Step
+from fournines.model.steps import Check, Command, Disruption, Http, Obstacle, Step
 from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
 from fournines.model.timers import Timers
 from fournines.programs import on_host
@@ -175,6 +175,14 @@ class Galera(DiskService):
             return standalone.HEALTH
         return Http(awaits="the Galera member to be synced", url=f"http://{host.management}:{HEALTH_PORT}/synced")
 
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """The unit's `ExecStop` moves the clients to another member. One that fails over is restarted in place."""
+        alone = len(cloud.services[self.name].hosts) == 1 or disk_of(cloud, self.name)
+        impact = "outage: API requests fail until the database is back" if alone else ""
+        yield Disruption(units=("mariadb.service",), impact=impact, exclusive=True)
+        if not disk_of(cloud, self.name):
+            yield Disruption(units=self.helpers, impact="")
+
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         if is_external(cloud, self.name):
             return None
@@ -242,7 +250,7 @@ class Galera(DiskService):
                 name, default = option.partition("=")[0], "NONE" if "queries" in option else "OFF"
                 remedy = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {default}"'
                 text = f"the database on {host} rejects clients: {option}: {remedy}"
-                yield Remark(text, trouble=True, code="GALERA-REJECTS-CLIENTS")
+                yield Remark(text, trouble=True, code="GALERA-REJECTS-CLIENTS", subject=name, hosts=(host,))
         if disk := disk_of(cloud, self.name):
             yield from drbd.remarks(disk, members)
             return
@@ -253,6 +261,8 @@ class Galera(DiskService):
                 f"latest commits: power it on, or if it is dead: nines lost {' '.join(down)}",
                 trouble=True,
                 code="GALERA-AWAITS-MEMBER",
+                subject=self.name,
+                hosts=tuple(down),
             )
 
     def rolling_order(self, placement: Placement) -> tuple[Host, ...]:

@@ -18,10 +18,11 @@ from fournines.model.columns import Letter
 from fournines.model.offers import Complaint
 from fournines.model.ports import Port, Pulse
 from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
-from fournines.model.steps import Check, Http
+from fournines.model.steps import Check, Disruption, Http
 from fournines.model.strategies import ADDRESS
 from fournines.services import Certificate, Options, Remark, Said, Service, catalogue, public_name
 from fournines.services.haproxy import public_vip
+from fournines.services.pacemaker import restart
 from fournines.services.render import REQUEST_PATH_PRIORITY, template
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
@@ -117,6 +118,16 @@ class Haproxy(Service):
     def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
         if (public := _public_with_certificate(cloud)) and (problem := public_name.problem(public)):
             yield problem
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """A soft stop closes the listeners at once. The VIP's monitor would notice that only seconds later."""
+        if len(cloud.services[self.name].hosts) == 1:
+            yield Disruption(
+                units=self.log_units, impact="outage: no API responds until HAProxy is back", exclusive=True
+            )
+            return
+        impact = "open consoles and long transfers are cut; API requests that this controller serves may fail"
+        yield Disruption(units=self.log_units, impact=impact, exclusive=True, before=(restart.move_vip(cloud, host),))
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Http(awaits="the API load balancer to respond", url=f"http://127.0.0.1:{HEALTH_PORT}/")

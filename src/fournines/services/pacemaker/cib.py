@@ -253,7 +253,19 @@ def configuration(
         "rsc-options",
         {"resource-stickiness": "100", "migration-threshold": "3", "failure-timeout": "60s"},
     )
+    _ignore_failed_fence_stops(SubElement(root, "op_defaults"))
     return root
+
+
+def _ignore_failed_fence_stops(defaults: Element) -> None:
+    """Stopping a fence device only ends its monitor, so a failure is no reason to fence the host. As a default this
+    also covers a removed device. The score puts it before the guard of `onhost/cib_transition.py`."""
+    name = "fournines-fence-stop"
+    values = SubElement(defaults, "meta_attributes", id=name, score="2")
+    rule = SubElement(values, "rule", id=f"{name}-rule")
+    SubElement(rule, "rsc_expression", {"id": f"{name}-class", "class": "stonith"})
+    SubElement(rule, "op_expression", id=f"{name}-op", name="stop")
+    _nvpairs(values, name, {"on-fail": "ignore"})
 
 
 def cib(configuration: Element) -> str:

@@ -17,11 +17,12 @@ from fournines.model.cloud import Cloud, Host, Spread
 from fournines.model.columns import Letter
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Step
+from fournines.model.steps import Check, Command, Disruption, Spared, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
 from fournines.services import Certificate, Remark, Said, Service, VoterOptions
-from fournines.services.pacemaker import tie_breaker
+from fournines.services.failover import drbd
+from fournines.services.pacemaker import restart, tie_breaker
 from fournines.services.render import template
 from fournines.state import Vault
 
@@ -115,6 +116,16 @@ class Corosync(Service):
             ),
         )
 
+    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
+        return drbd.ok_to_stop(cloud, host.name)
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """systemd restarts Pacemaker along with Corosync."""
+        if "pacemaker" in cloud.services:
+            yield restart.disruption(cloud, host, "corosync.service")
+        if cloud.services[self.name].tie_breaker:
+            yield Disruption(units=self.helpers, impact="", exclusive=True)
+
     def facts(self, cloud: Cloud, host: Host) -> Command:
         links = len(knet_networks(cloud, cloud.services[self.name].hosts))
         argv = ("python3", "-IS", "-", host.name, str(links))
@@ -132,6 +143,8 @@ class Corosync(Service):
                 "if the other link fails too, a host is fenced",
                 trouble=True,
                 code="COROSYNC-LINK-DOWN",
+                subject=networks[link],
+                hosts=tuple(sorted({host for pair in pairs for host in pair.split(" and ")})),
             )
 
 

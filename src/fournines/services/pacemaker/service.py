@@ -16,11 +16,12 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Bmc, Cloud, Host, Needs
 from fournines.model.offers import Complaint
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Step
+from fournines.model.steps import Check, Command, Disruption, Spared, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP, QUORUM
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Service, Trial, catalogue
-from fournines.services.pacemaker import cib, ipmi, managed
+from fournines.services.failover import drbd
+from fournines.services.pacemaker import cib, ipmi, managed, restart
 from fournines.state import Vault
 
 _DROP_IN = "/etc/systemd/system/pacemaker.service.d/fournines.conf"
@@ -122,6 +123,12 @@ class Pacemaker(Service):
             stdin=on_host("pacemaker_facts.py"),
         )
 
+    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
+        return drbd.ok_to_stop(cloud, host.name)
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield restart.disruption(cloud, host, "pacemaker.service")
+
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
             awaits="Pacemaker's status",
@@ -155,11 +162,12 @@ class Pacemaker(Service):
                 f"the host; if such a host dies, its guests stay down. See nines power status {unfenced[0]}",
                 trouble=True,
                 code="PACEMAKER-CANNOT-FENCE",
+                hosts=tuple(unfenced),
             )
         for option in sorted({option for member in members for option in member.get("idle", ())}):
             remedy = f"run on a controller: crm_attribute --name {option.partition('=')[0]} --delete"
             text = f"pacemaker has {option} and will not recover from failures; {remedy}"
-            yield Remark(text, trouble=True, code="PACEMAKER-RECOVERY-DISABLED")
+            yield Remark(text, trouble=True, code="PACEMAKER-RECOVERY-DISABLED", subject=option)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         hosts = cloud.services[self.name].hosts
@@ -173,8 +181,9 @@ class Pacemaker(Service):
                 stdin=desired,
                 timeout=20,
             ),
-            run=Command(awaits="", argv=("python3", _CIB_PROGRAM, "replace"), stdin=desired, timeout=60),
+            run=Command(awaits="", argv=("python3", _CIB_PROGRAM, "replace"), stdin=desired, timeout=restart.TIMEOUT_S),
             bound=90,
+            exclusive=True,
         )
         names = ("nines", *(host.name for host in hosts))
         remove = f'for name in $({_REMOVED_NODES}); do crm_node --force --remove "$name"; done'
@@ -221,7 +230,8 @@ def start_step(cloud: Cloud, unit: str) -> Step:
 def standby(on: bool) -> Command:
     """A command that puts its host into standby or takes it out, and waits until all resources have moved.
     Idempotent. Does nothing on a host that is not a cluster member."""
-    change = "--update on" if on else "--delete"
+    # A killed restart may have left a transient standby.
+    change = "--update on" if on else f"--delete; {_STANDBY} --lifetime reboot --delete"
     return Command(
         awaits="Pacemaker to finish moving resources",
         argv=("sh", "-ec", f"{_STANDBY} {change}; crm_resource --wait --timeout 300s"),

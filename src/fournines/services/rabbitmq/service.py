@@ -15,7 +15,7 @@ from fournines.model.columns import Letter
 from fournines.model.offers import Complaint
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Obstacle, Spared, Step
+from fournines.model.steps import Check, Command, Disruption, Obstacle, Spared, Step
 from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
 from fournines.services import Certificate, Remark, Said, Trial
@@ -243,6 +243,13 @@ class Rabbitmq(DiskService):
         check = Command(awaits="each queue to have a replica on every broker", argv=argv, timeout=30)
         return Spared(host=host.name, check=check)
 
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """No `rabbitmq-upgrade drain`: it also cuts the clients, and the queues elect new leaders either way."""
+        impact = "operations on guests, volumes and networks pause while the daemons reconnect"
+        if disk_of(cloud, self.name) or not self.spread(cloud).spare:
+            impact = "outage: operations on guests, volumes and networks wait or fail until the broker is back"
+        yield Disruption(units=(*self.log_units, "epmd.socket"), impact=impact, exclusive=True)
+
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         if is_external(cloud, self.name):
             return None
@@ -281,7 +288,12 @@ class Rabbitmq(DiskService):
         for host, kind in sorted(alarms):
             remedy = "free up disk space there" if kind == "disk" else "raise services.rabbitmq.memory_megabytes"
             text = f"{self.name}: {kind} alarm on {host}; all brokers block publishers until it clears: {remedy}"
-            yield Remark(text, trouble=True, code="RABBITMQ-DISK-ALARM" if kind == "disk" else "RABBITMQ-MEMORY-ALARM")
+            yield Remark(
+                text,
+                trouble=True,
+                code="RABBITMQ-DISK-ALARM" if kind == "disk" else "RABBITMQ-MEMORY-ALARM",
+                hosts=(host,),
+            )
 
 
 def settings(cloud: Cloud, cell: str | None = None) -> RabbitmqOptions:

@@ -7,8 +7,12 @@ import sys
 from pathlib import Path
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 from fournines.programs import on_host
+from fournines.services.pacemaker.onhost import cib, cib_transition
+from fournines.services.pacemaker.onhost.cib_transition import is_guarded, parse
 
 DRBD_FENCE = '<rsc_location id="drbd-fence-by-handler-galera" rsc="vip"/>'
 CURRENT = f"""<configuration><crm_config/><nodes/><resources><primitive id="vip"/><primitive id="fence-c4"/></resources>
@@ -22,29 +26,83 @@ if [ "$1" = --query ]; then cat "$(dirname "$0")/there"; else echo "$*" >>"$(dir
 """
 
 
-@pytest.mark.parametrize(
-    ("wanted", "done"),
-    [
-        (
-            WANTED,
-            [
-                '--delete --xml-text <rsc_location id="fence-c4-elsewhere"/>',
-                "--replace --scope resources --xml-pipe",
-                "--replace --scope constraints --xml-pipe",
-            ],
-        ),
-        (CURRENT.replace(DRBD_FENCE, ""), []),
-    ],
-    ids=["removed controller", "no difference besides DRBD's constraint"],
-)
-def test_constraints_of_removed_resources_are_deleted_first(tmp_path: Path, wanted: str, done: list[str]) -> None:
-    (tmp_path / "there").write_text(CURRENT)
-    (tmp_path / "done").touch()
-    (tmp_path / "cibadmin").write_text(CIBADMIN)
-    (tmp_path / "cibadmin").chmod(0o755)
-    program = [sys.executable, "-c", on_host("cib.py"), "replace"]
-    subprocess.run(program, input=wanted, text=True, check=True, env={"PATH": f"{tmp_path}:/usr/bin:/bin"})
-    assert (tmp_path / "done").read_text().splitlines() == done
+def test_a_change_keeps_what_others_maintain() -> None:
+    others = '<op_defaults><meta_attributes id="site"/></op_defaults></configuration>'
+    new = cib.merged(parse(f"<cib>{CURRENT.replace('</configuration>', others)}</cib>"), parse(WANTED))
+    assert [each.get("id") for each in new.iterfind(".//*[@id]")] == [
+        "vip",
+        "vip-fit",
+        "drbd-fence-by-handler-galera",
+        "site",
+    ]
+    assert cib.differences(new[0], parse(WANTED)) == []
+
+
+class Cluster:
+    """Records the writes. `fences` tells from a CIB whether the scheduler would fence c3."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.versions = [parse(f"<cib>{CURRENT}</cib>")]
+        self.fences = lambda _: False
+        for module in (cib, cib_transition):
+            monkeypatch.setattr(module, "query", lambda: self.versions[-1])
+        monkeypatch.setattr(cib_transition, "push", lambda _, new: self.versions.append(new))
+        monkeypatch.setattr(cib_transition, "transition", lambda it: graph([], self.fences(it)))
+        monkeypatch.setattr(cib_transition, "SETTLE_S", -1)
+
+    def writes(self) -> list[tuple[bool, list[str]]]:
+        return [(is_guarded(each), cib.differences(each[0], parse(WANTED))) for each in self.versions[1:]]
+
+
+def graph(actions, fence: bool):
+    found = [f'<rsc_op operation="{what}" on_node="c1"><primitive id="{name}"/></rsc_op>' for what, name in actions]
+    found += ['<crm_event operation="stonith" on_node="c3"/>'] * fence
+    return parse(f"<graph>{''.join(f'<synapse><action_set>{it}</action_set></synapse>' for it in found)}</graph>")
+
+
+@pytest.mark.parametrize("dead_host", [False, True])
+def test_a_change_and_its_guard_are_one_write(monkeypatch: pytest.MonkeyPatch, dead_host: bool) -> None:
+    cluster = Cluster(monkeypatch)
+    cluster.fences = lambda _: dead_host
+    for _ in range(2):
+        cib.replace(parse(WANTED))
+        assert cluster.writes() == [(True, []), (False, [])]
+
+
+def test_the_guard_stays_after_a_failed_stop_and_the_next_run_resumes(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = Cluster(monkeypatch)
+    cluster.fences = lambda it: not is_guarded(it)
+    with pytest.raises(SystemExit, match="a failed stop on c3"):
+        cib.replace(parse(WANTED))
+    assert cluster.writes() == [(True, [])]
+    cluster.fences = lambda _: False
+    cib.replace(parse(WANTED))
+    assert cluster.writes()[-1] == (False, [])
+
+
+def test_a_configuration_that_would_fence_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = Cluster(monkeypatch)
+    cluster.fences = lambda it: not cib.differences(it[0], parse(WANTED))
+    with pytest.raises(SystemExit, match="would fence c3"):
+        cib.replace(parse(WANTED))
+    assert cluster.writes() == []
+
+
+NAMES = st.sampled_from(["vip", "fence-c2"])
+ACTIONS = st.tuples(st.sampled_from(["stop", "demote", "start", "monitor"]), NAMES)
+
+
+@given(st.lists(ACTIONS), ACTIONS, st.sets(NAMES), st.booleans())
+def test_stops_are_awaited_and_hopeless_starts_are_not(scheduled, running, failing, fence) -> None:
+    history = f'<lrm_resource id="{running[1]}"><lrm_rsc_op operation="{running[0]}" op-status="-1"/></lrm_resource>'
+    nodes = (
+        f'<node_state uname="c1" crmd="17">{history}</node_state><node_state uname="c3" crmd="0">{history}</node_state>'
+    )
+    left = cib_transition.outstanding(parse(f"<cib><status>{nodes}</status></cib>"), graph(scheduled, fence), failing)
+    assert not any("c3" in each for each in left)
+    for what, name in (*scheduled, running):
+        hopeless = what in ("start", "monitor") and (fence or name in failing)
+        assert (f"{what} of {name} on c1" in left) != hopeless
 
 
 FENCED = """<configuration><crm_config/><resources><primitive id="vip" class="ocf"/>

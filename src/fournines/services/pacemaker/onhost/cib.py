@@ -2,15 +2,19 @@
 
     cib.py check|replace < configuration.xml
 
-Leaves alone the sections `nodes` and `status`, and the properties that Pacemaker maintains. `check` exits 0 if nothing
-differs, the VIP is running, and at least one fence device is: a single dead BMC must not block changes to the cloud.
+Leaves alone the sections `nodes` and `status`, and what others maintain. `replace` waits until the change has taken
+effect; see `cib_transition.py`. `check` exits 0 if nothing differs, no change is unfinished, the VIP is running, and at
+least one fence device is: a single dead BMC must not block changes to the cloud.
 """
 
+import copy
 import subprocess
 import sys
 import xml.etree.ElementTree as ElementTree
 
-SECTIONS = ("crm_config", "resources", "constraints", "rsc_defaults")
+from fournines.services.pacemaker.onhost.cib_transition import begin, child, finish, is_guarded, parse, program, query
+
+SECTIONS = ("crm_config", "resources", "constraints", "rsc_defaults", "op_defaults")
 
 
 def canonical(element: ElementTree.Element) -> str:
@@ -21,22 +25,30 @@ def canonical(element: ElementTree.Element) -> str:
     return f"<{element.tag} {attributes}>{''.join(children)}"
 
 
-def section(configuration: ElementTree.Element, name: str) -> ElementTree.Element:
-    found = configuration.find(name)
-    if found is None:
-        return ElementTree.Element(name)
-    if name == "crm_config":
-        for child in list(found):
-            if child.get("id") != "fournines":
-                found.remove(child)
-    return found
+def is_ours(section: str, element: ElementTree.Element) -> bool:
+    if section in ("crm_config", "op_defaults"):
+        return element.get("id") in ("fournines", "fournines-fence-stop")
+    # By these constraints DRBD keeps an outdated copy from being promoted. Only DRBD may remove them.
+    return not element.get("id", "").startswith("drbd-fence-by-")
 
 
-def program(*argv: str, stdin: str = "") -> str:
-    done = subprocess.run(argv, input=stdin, capture_output=True, text=True, timeout=20, check=False)
-    if done.returncode:
-        sys.exit(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-500:]}")
-    return done.stdout
+def differences(actual: ElementTree.Element, desired: ElementTree.Element) -> "list[str]":
+    """The sections in which two configurations differ."""
+
+    def ours(configuration: ElementTree.Element, name: str) -> "list[str]":
+        return sorted(canonical(each) for each in configuration.iterfind(f"{name}/*") if is_ours(name, each))
+
+    return [name for name in SECTIONS if ours(actual, name) != ours(desired, name)]
+
+
+def merged(cib: ElementTree.Element, desired: ElementTree.Element) -> ElementTree.Element:
+    """The CIB with the desired configuration."""
+    result = copy.deepcopy(cib)
+    configuration = child(result, "configuration")
+    for name in differences(configuration, desired):
+        section = child(configuration, name)
+        section[:] = [*desired.iterfind(f"{name}/*"), *(each for each in section if not is_ours(name, each))]
+    return result
 
 
 def failure_reason(device: ElementTree.Element) -> str:
@@ -59,44 +71,34 @@ def failure_reason(device: ElementTree.Element) -> str:
     return f"{device.get('id')}: {' '.join(error.rpartition('(Caused by ')[2].split())[:200]}; "
 
 
-def drbd_fences(configuration: ElementTree.Element) -> "list[ElementTree.Element]":
-    """The constraints by which DRBD keeps an outdated copy from being promoted. Only DRBD may remove them."""
-    return [each for each in section(configuration, "constraints") if each.get("id", "").startswith("drbd-fence-by-")]
+def replace(desired: ElementTree.Element) -> int:
+    cib = query()
+    if differences(child(cib, "configuration"), desired) or is_guarded(cib):
+        begin(cib, merged(cib, desired))
+        finish()
+    return 0
 
 
-desired = ElementTree.fromstring(sys.stdin.read())  # noqa: S314 - our own text
-actual = ElementTree.fromstring(program("cibadmin", "--query", "--scope", "configuration"))  # noqa: S314
-section(desired, "constraints").extend(drbd_fences(actual))
-different = [name for name in SECTIONS if canonical(section(desired, name)) != canonical(section(actual, name))]
-if sys.argv[1] == "replace":
-    # A constraint must refer to an existing resource, so first delete those of removed resources, such as the fence
-    # device of a removed controller.
-    removed = {each.get("id") for each in section(actual, "resources")} - {
-        each.get("id") for each in section(desired, "resources")
+def check(desired: ElementTree.Element) -> int:
+    actual = parse(program("cibadmin", "--query", "--scope", "configuration"))
+    if (different := differences(actual, desired)) or is_guarded(actual):
+        print(f"differs: {', '.join(different)}" if different else "the last change is unfinished")
+        return 1
+    status = parse(program("crm_mon", "--one-shot", "--output-as=xml"))
+    running = {
+        resource.get("id", "").split(":")[0]
+        for resource in status.iter("resource")
+        if resource.get("role") == "Started" and resource.get("failed") == "false"
     }
-    for each in section(actual, "constraints"):
-        if removed & {each.get(key) for key in ("rsc", "with-rsc", "first", "then")}:
-            program("cibadmin", "--delete", "--xml-text", f'<{each.tag} id="{each.get("id")}"/>')
-    for name in different:
-        text = ElementTree.tostring(section(desired, name), encoding="unicode")
-        verb = ("--modify", "--allow-create") if name == "crm_config" else ("--replace",)
-        program("cibadmin", *verb, "--scope", name, "--xml-pipe", stdin=text)
-        print(f"replaced {name}")
-    sys.exit(0)
-if different:
-    print("differs:", ", ".join(different))
-    sys.exit(1)
-status = ElementTree.fromstring(program("crm_mon", "--one-shot", "--output-as=xml"))  # noqa: S314
-running = {
-    resource.get("id", "").split(":")[0]
-    for resource in status.iter("resource")
-    if resource.get("role") == "Started" and resource.get("failed") == "false"
-}
-# Other resources are not deployed yet at this point; their own stages wait for them.
-devices = {each.get("id", ""): each for each in desired.iter("primitive") if each.get("class") == "stonith"}
-wanted = {*devices, *(name for each in desired.iter("primitive") if (name := each.get("id", "")).startswith("vip"))}
-missing = wanted - running
-failed = {each.get("op_key", "").rsplit("_", 2)[0] for each in status.iter("failure")}
-why = next((failure_reason(devices[name]) for name in sorted(missing & devices.keys() & failed)), "")
-print(why + "not started:" if missing else "up to date", ", ".join(sorted(missing)))
-sys.exit(1 if missing - devices.keys() or (devices and devices.keys() <= missing) else 0)
+    # Other resources are not deployed yet at this point; their own stages wait for them.
+    devices = {each.get("id", ""): each for each in desired.iter("primitive") if each.get("class") == "stonith"}
+    wanted = {*devices, *(name for each in desired.iter("primitive") if (name := each.get("id", "")).startswith("vip"))}
+    missing = wanted - running
+    failed = {each.get("op_key", "").rsplit("_", 2)[0] for each in status.iter("failure")}
+    why = next((failure_reason(devices[name]) for name in sorted(missing & devices.keys() & failed)), "")
+    print(why + "not started:" if missing else "up to date", ", ".join(sorted(missing)))
+    return 1 if missing - devices.keys() or (devices and devices.keys() <= missing) else 0
+
+
+if __name__ == "__main__":
+    sys.exit({"check": check, "replace": replace}[sys.argv[1]](parse(sys.stdin.read())))

@@ -1,0 +1,102 @@
+"""Moves resources off this node before a restart.
+
+    pacemaker_drain.py drain|drained NODE        put it into standby, or check that
+                       undrain|undrained NODE    wait until it has rejoined and undo that, or check that
+                       move-vip NODE             move only the VIPs, if another node can take them
+
+A shutdown of Pacemaker would move them too, but the node is fenced if that outlasts systemd's stop timeout. The standby
+is transient: it ends with the restart, and leaves that of `nines maintain` alone.
+"""
+
+import copy
+import sys
+import time
+from xml.etree.ElementTree import Element, SubElement
+
+from fournines.services.pacemaker.onhost.cib_transition import (
+    SETTLE_S,
+    begin,
+    child,
+    finish,
+    is_guarded,
+    parse,
+    program,
+    query,
+    settle,
+)
+
+MOVE = "vip-move"
+NOT_CONNECTED = 102
+
+
+def is_stopped() -> bool:
+    state = program("systemctl", "show", "--value", "--property=ActiveState,Job", "pacemaker.service")
+    return state.split() in (["inactive"], ["failed"])
+
+
+def online() -> "dict[str, Element]":
+    """The online nodes by name; none while Pacemaker is starting."""
+    status = parse(program("crm_mon", "--one-shot", "--output-as=xml", good=(0, NOT_CONNECTED)))
+    nodes = status.iterfind("nodes/node[@online='true'][@pending='false']")
+    return {each.get("name", ""): each for each in nodes}
+
+
+def in_standby(cib: Element, node: str) -> bool:
+    return cib.find(f"status/node_state[@uname='{node}']/transient_attributes//nvpair[@name='standby']") is not None
+
+
+def set_standby(node: str, on: bool) -> None:
+    change = ("--update", "on") if on else ("--delete",)
+    program("crm_attribute", "--node", node, "--name", "standby", "--lifetime", "reboot", *change)
+    # The attribute manager writes to the CIB later.
+    end = time.monotonic() + 60
+    while in_standby(query(), node) != on:
+        if time.monotonic() > end:
+            sys.exit(f"Pacemaker has not recorded the standby attribute of {node}")
+        time.sleep(0.5)
+
+
+def drained(node: str) -> bool:
+    own = online().get(node)
+    return own is not None and own.get("standby") == "true" and own.get("resources_running") == "0"
+
+
+def drain(node: str) -> None:
+    if not any(each.get("standby") == "false" for name, each in online().items() if name != node):
+        sys.exit(f"refused: no other node can take over from {node}; all are offline or in standby")
+    begin(cib := query(), cib)
+    set_standby(node, True)
+    finish()
+
+
+def undrained(node: str) -> bool:
+    return node in online() and not in_standby(cib := query(), node) and not is_guarded(cib)
+
+
+def undrain(node: str) -> None:
+    end = time.monotonic() + SETTLE_S
+    while node not in online():
+        if time.monotonic() > end:
+            sys.exit(f"{node} has not rejoined the Pacemaker cluster in {SETTLE_S} s")
+        time.sleep(1)
+    set_standby(node, False)
+    finish()
+
+
+def move_vip(node: str) -> None:
+    new = copy.deepcopy(old := query())
+    constraints = child(child(new, "configuration"), "constraints")
+    constraints[:] = [each for each in constraints if each.get("id") != MOVE]
+    # Outweighs stickiness, but not another node's being unfit. Unlike a ban it never stops the VIP.
+    SubElement(constraints, "rsc_location", id=MOVE, rsc="vip", node=node, score="-500")
+    begin(old, new)
+    try:
+        settle()
+    finally:
+        program("cibadmin", "--delete", "--xml-text", f'<rsc_location id="{MOVE}"/>')
+    finish()
+
+
+if __name__ == "__main__":
+    verbs = {"drain": drain, "drained": drained, "undrain": undrain, "undrained": undrained, "move-vip": move_vip}
+    sys.exit(not is_stopped() and verbs[sys.argv[1]](sys.argv[2]) is False)
