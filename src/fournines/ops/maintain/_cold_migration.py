@@ -5,75 +5,63 @@ Best effort: a stopped guest loses nothing by staying, so a failure is reported 
 
 from __future__ import annotations
 
-import contextlib
 import time
-from collections.abc import Sequence
-from typing import Any
 
-from fournines.clients.verify.client import failures
 from fournines.events import Event
 from fournines.ops.maintain._guests import Guest
-from fournines.ops.maintain.site import Site, api_read
+from fournines.ops.maintain._nova import HOST, Nova
 
 MIGRATION_S = 1800.0
-"""The timeout of one migration. Without Ceph it copies the guest's disk."""
+DISK_S = 100.0
+"""Added to the timeout for each GB of the flavor's disks, which are copied in a cloud without Ceph."""
 _POLL_S = 1.0
-_SHUT_DOWN = 4
-"""Nova's power state of a stopped guest."""
 _UNFINISHED = ("pre-migrating", "migrating", "post-migrating", "finished")
 
 
-def migrate_stopped(site: Site, sdk: Any, host: str, guests: Sequence[Guest]) -> dict[str, str]:
+def migrate_stopped(nova: Nova) -> dict[str, str]:
     """Migrate the guests one at a time, and return the ID of each that stays with the reason.
 
     First completes the migrations of a killed run, which Nova cannot confirm once the host is down.
     """
-    unfinished = api_read(lambda: list(sdk.compute.migrations(source_compute=host, migration_type="migration")))
-    for server in dict.fromkeys(each.server_id for each in unfinished if each.status in _UNFINISHED):
-        _complete(site, sdk, host, server)
+    for each in nova.migrations(f"source_compute={nova.host}&migration_type=migration"):
+        # After an older record, the guest's present resize is its owner's.
+        guest = each["instance_uuid"]
+        if each["status"] in _UNFINISHED and nova.migrations(f"instance_uuid={guest}&limit=1")[0]["id"] == each["id"]:
+            _complete(nova, guest)
     staying: dict[str, str] = {}
-    failure = ""
-    for guest in guests:
-        if guest.status != "SHUTOFF":
-            staying[guest.id] = "Nova migrates only running and stopped guests"
-        elif failure:
-            # The others would most likely fail too, and a failure can leave a guest in ERROR.
-            staying[guest.id] = "an earlier cold migration failed"
-        elif failure := _start(sdk, guest) or _complete(site, sdk, host, guest.id):
-            staying[guest.id] = failure
+    guests, harmed = nova.guests(), False
+    for guest in (each for each in guests if each.kind == "cold"):
+        if harmed:
+            staying[guest.id] = "an earlier cold migration ended in ERROR or timed out"
+        elif why := nova.move(guest, guests, nova.destinations()).why or _start(nova, guest):
+            staying[guest.id] = why
+        elif why := _complete(nova, guest.id):
+            staying[guest.id] = why
+            harmed = nova.server(guest.id).get("status") in ("ERROR", "RESIZE")
     return staying
 
 
-def _start(sdk: Any, guest: Guest) -> str:
+def _start(nova: Nova, guest: Guest) -> str:
     """Returns the reason if Nova refuses."""
-    try:
-        sdk.compute.migrate_server(guest.id)
-    except failures() as error:
-        return f"cold migration refused: {' '.join(str(error).split())[:200]}"
-    return ""
+    status, error = nova.send("POST", f"/servers/{guest.id}/action", {"migrate": None})
+    return f"cold migration refused: {error}" if 400 <= status < 500 else ""
 
 
-def _complete(site: Site, sdk: Any, host: str, server: str) -> str:
-    """Wait for the migration and confirm it. Returns the reason if the guest has not left the host."""
-    began = time.monotonic()
-    while (seconds := time.monotonic() - began) < MIGRATION_S:
-        found = api_read(lambda: sdk.compute.find_server(server, all_projects=True))
-        if found is None:
-            return ""
-        if not found.task_state and found.status != "VERIFY_RESIZE":
-            failed = found.compute_host == host or found.status == "ERROR"
-            return f"cold migration failed; see nines logs {host} nova-compute" if failed else ""
-        if found.status == "VERIFY_RESIZE" and not found.task_state:
-            if found.power_state != _SHUT_DOWN:
+def _complete(nova: Nova, server: str) -> str:
+    """Wait for the migration and confirm it. Returns the reason if it failed."""
+    began, confirmed = time.monotonic(), False
+    while found := nova.server(server):
+        guest, seconds = Guest.parse(found), time.monotonic() - began
+        if guest.status not in ("RESIZE", "VERIFY_RESIZE") or (confirmed and guest.status == "RESIZE"):
+            failed = found[HOST] == nova.host or guest.status == "ERROR"
+            return f"cold migration failed; see openstack server event list {server}" if failed else ""
+        if guest.status == "VERIFY_RESIZE" and not guest.task and not confirmed:
+            if guest.running:
                 # Somebody else has migrated a running guest, and may want to revert that.
                 return ""
-            _confirm(sdk, server)
-        site.observer(Event("wait", "compute", f"{found.name or server} (stopped) to migrate", host, seconds))
+            confirmed = not nova.send("POST", f"/servers/{server}/action", {"confirmResize": None})[1]
+        if seconds > MIGRATION_S + DISK_S * (found["flavor"]["disk"] + found["flavor"]["ephemeral"]):
+            return f"cold migration timed out after {seconds:.0f} s"
+        nova.site.observer(Event("wait", "compute", f"{guest.name} (stopped) to migrate", nova.host, seconds))
         time.sleep(_POLL_S)
-    return f"cold migration timed out after {MIGRATION_S:.0f} s"
-
-
-def _confirm(sdk: Any, server: str) -> None:
-    """Nova has no task state for this, and refuses a repeated request; the next poll shows the result."""
-    with contextlib.suppress(*failures()):
-        sdk.compute.confirm_server_resize(server)
+    return ""

@@ -1,12 +1,20 @@
-"""Decides which guests to live-migrate next. Pure."""
+"""How a guest can leave its host, by its state. Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any, Literal
 
 _RUNNING, _PAUSED = 1, 3
-"""Nova power states. In any other state the guest is not running."""
+"""Nova power states. In any other state the guest has no process."""
+_REASONS = {
+    "RESCUE": "Nova cannot migrate it until its owner unrescues it",
+    "SUSPENDED": "its memory is saved on this host, and Nova cannot migrate it until its owner resumes it",
+    "VERIFY_RESIZE": "Nova cannot migrate it until its resize is confirmed or reverted",
+    "ERROR": "Nova cannot migrate it until it is hard-rebooted or rebuilt",
+    "SHELVED": "Nova has not offloaded it yet",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,66 +30,42 @@ class Guest:
     pci: bool = False
     """Its flavor asks for a PCI device."""
 
-    @property
-    def moving(self) -> bool:
-        return self.status == "MIGRATING" or self.task == "migrating"
+    @classmethod
+    def parse(cls, server: Mapping[str, Any]) -> Guest:
+        return cls(
+            server["id"],
+            server["name"] or server["id"],
+            server["status"],
+            server["OS-EXT-STS:task_state"],
+            int(server["OS-EXT-STS:power_state"] or 0),
+            "pci_passthrough:alias" in server["flavor"].get("extra_specs", ()),
+        )
 
     @property
-    def movable(self) -> bool:
-        """Whether it can be live-migrated. A paused guest migrates too, and stays paused."""
-        return self.status in ("ACTIVE", "PAUSED") and self.task is None and not self.pci
+    def running(self) -> bool:
+        return self.power in (_RUNNING, _PAUSED)
+
+    @property
+    def kind(self) -> Literal["live", "cold", "busy", "immovable"]:
+        """Invariants: no guest with a task is migrated, and only a stopped guest without a process migrates cold.
+
+        A paused guest migrates live and stays paused. A lock does not bind administrators, and stays too.
+        """
+        if self.task or self.status == "BUILD":
+            return "busy"
+        if self.status in ("ACTIVE", "PAUSED") and self.running and not self.pci:
+            return "live"
+        return "cold" if self.status == "SHUTOFF" and not self.running else "immovable"
+
+    @property
+    def reason(self) -> str:
+        """Why it is immovable."""
+        if self.status in _REASONS:
+            return _REASONS[self.status]
+        if self.pci and self.running:
+            return "it has a PCI device, and can migrate only when stopped"
+        return "its power state contradicts its status"
 
     @property
     def text(self) -> str:
-        return (
-            f"{self.name} ({self.id}, {self.status}{f', {self.task}' if self.task else ''}{', PCI device' * self.pci})"
-        )
-
-
-@dataclass(frozen=True, slots=True)
-class Guests:
-    """The guests of a host, classified for a drain."""
-
-    moving: tuple[Guest, ...]
-    """Already migrating."""
-    movable: tuple[Guest, ...]
-    cold: tuple[Guest, ...]
-    """Not running. Those that are stopped migrate afterwards."""
-    stuck: tuple[Guest, ...]
-    """Running or about to, and unable to migrate: building, rescued, resized, in error, or with a PCI device."""
-
-
-def sort(guests: Iterable[Guest]) -> Guests:
-    moving: list[Guest] = []
-    movable: list[Guest] = []
-    cold: list[Guest] = []
-    stuck: list[Guest] = []
-    for guest in sorted(guests, key=lambda each: (each.name, each.id)):
-        if guest.moving:
-            moving.append(guest)
-        elif guest.movable:
-            movable.append(guest)
-        elif guest.task is None and guest.status != "BUILD" and guest.power not in (_RUNNING, _PAUSED):
-            cold.append(guest)
-        else:
-            stuck.append(guest)
-    return Guests(tuple(moving), tuple(movable), tuple(cold), tuple(stuck))
-
-
-@dataclass(frozen=True, slots=True)
-class Next:
-    """The next step of a drain."""
-
-    start: tuple[Guest, ...]
-    failed: tuple[Guest, ...]
-    """Still on the host after their migration was requested."""
-
-
-def next_step(now: Guests, tried: Iterable[str], at_once: int) -> Next:
-    """`tried` has the ids whose migration was requested. At most `at_once` migrations run at a time."""
-    before = set(tried)
-    failed = tuple(guest for guest in (*now.movable, *now.stuck, *now.cold) if guest.id in before)
-    fresh = [guest for guest in now.movable if guest.id not in before]
-    room = max(0, at_once - len(now.moving))
-    # Start no more after a failure: the remaining guests would most likely fail too.
-    return Next(() if failed else tuple(fresh[:room]), failed)
+        return f"{self.name} ({self.id}, {self.status}{f', {self.task}' if self.task else ''})"

@@ -1,34 +1,28 @@
-"""Compute: disables nova-compute and migrates the guests, running ones live, to hosts that Nova's scheduler picks.
+"""Compute: disables nova-compute and migrates the guests, running ones live.
 
-The same mark stops instance HA from fencing the host during its reboot, once no guest runs there.
+A drain changes nothing that a guest's owner chose. A guest that cannot move as it is stays, and is listed.
+The mark also stops instance HA from fencing the host during its reboot, once the drain is complete.
 """
 
 from __future__ import annotations
 
-import time
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from fournines.clients.verify.client import failures
-from fournines.errors import NinesError, WaitError
-from fournines.events import Event
+from fournines.errors import HostError, NinesError
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.ops.maintain import REASON, Duty, Views
 from fournines.ops.maintain._cold_migration import migrate_stopped
-from fournines.ops.maintain._guests import Guest, Guests, next_step, sort
-from fournines.ops.maintain.site import Site, api_read, api_write
+from fournines.ops.maintain._guests import Guest
+from fournines.ops.maintain._live_migration import LiveMigration
+from fournines.ops.maintain._nova import HOST, Nova
+from fournines.ops.maintain.site import Site
+from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN
 from fournines.services.openstack.common import database
 
 SERVICE = "nova-compute"
-AT_ONCE = 2
-"""Nova migrates one guest at a time (`max_concurrent_live_migrations`); the second is queued and ready."""
-MIGRATION_S = 1800.0
-"""The timeout of one migration. Nova also aborts a migration eventually, by its own timeouts."""
-CLEANUP_S = 120.0
-_POLL_S = 1.0
-_ASYNCHRONOUS = "2.34"
-"""From this microversion on, Nova responds at once and runs its pre-checks asynchronously."""
+_DOMAINS = Command(awaits="", argv=("virsh", "-q", "list", "--uuid"), timeout=60)
 
 
 class Compute(Duty):
@@ -39,189 +33,158 @@ class Compute(Duty):
         return tuple(host.name for host in cloud.services[SERVICE].hosts) if SERVICE in cloud.services else ()
 
     def possible(self, site: Site, host: str, views: Views) -> None:
-        sdk = site.client().sdk
-        found = api_read(lambda: list(sdk.compute.services(binary=SERVICE)))
-        own = next((each for each in found if each.host == host), None)
-        if own is None:
-            raise _not_registered(host)
-        if own.status != "enabled" and not (own.disabled_reason or "").startswith(REASON):
-            why = own.disabled_reason or "no reason given"
+        nova = Nova(site, host)
+        if why := _disabled_by_operator(_service(nova)):
             remedy = f"openstack compute service set --enable {host} {SERVICE}, then run it again"
             raise NinesError(
                 f"{SERVICE} on {host} is already disabled: {why}", remedy, code="MAINTAIN-ALREADY-DISABLED"
             )
-        guests = api_read(lambda: _guests(sdk, host))
-        if guests.stuck:
-            names = "; ".join(guest.text for guest in guests.stuck)
+        if not nova.destinations() and (count := sum(each.running for each in nova.guests())):
+            where = " of its cell" if site.cloud.cells else ""
             raise NinesError(
-                f"guests on {host} cannot be live-migrated in their current state: {names}",
-                "wait for running tasks; confirm the resize of, unrescue, stop or delete the other guests",
-                code="MAINTAIN-GUEST-STUCK",
-            )
-        if not _destinations(site.cloud, found, host) and (guests.movable or guests.moving):
-            raise NinesError(
-                f"cannot migrate {len(guests.movable)} guests from {host}: {_no_destination(site.cloud)}",
+                f"cannot migrate {count} guests from {host}: no other compute host{where} is enabled and up",
                 "add a compute host to the cloud file and apply it, or stop the guests",
                 code="MAINTAIN-NO-COMPUTE-HOST",
             )
 
     def take(self, site: Site, host: str) -> Sequence[str]:
-        sdk = site.client().sdk
-        _enable(sdk, host, reason=REASON)
-        cold = _Drain(site, sdk, host).all()
-        _await_cleanup(site, sdk, host)
+        nova = Nova(site, host)
+        # A repeated run must not get a host fenced that is already off.
+        if _service(nova)["disabled_reason"] != GUESTS_REMAIN:
+            _mark(nova, REASON)
+        live = LiveMigration(nova)
+        live.run()
+        if cold := migrate_stopped(nova):
+            # Owners may have started some of these meanwhile.
+            live.run()
+        guests = nova.guests()
+        if failed := [f"{each.text}: {live.reasons[each.id]}" for each in guests if each.id in live.failed]:
+            raise NinesError(
+                f"live migration from {host} failed: {'; '.join(failed)}",
+                "see openstack server event list ID, and check the capacity of the other hosts",
+                code="MAINTAIN-MIGRATION-FAILED",
+            )
         if site.cloud.cells:
-            _require_drained(site, host)
-        if cold and not _destinations(site.cloud, api_read(lambda: list(sdk.compute.services(binary=SERVICE))), host):
-            staying = {guest.id: _no_destination(site.cloud) for guest in cold}
-        else:
-            staying = migrate_stopped(site, sdk, host, cold)
-        return [f"{guest.text} stays on the host: {staying[guest.id]}" for guest in cold if guest.id in staying]
+            _require_listed(site, host, {each.id for each in guests})
+        _mark(nova, GUESTS_REMAIN if guests else REASON)
+        return [*_remaining(nova, guests, live.reasons, cold), *_unconfirmed(nova)]
 
     def give(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
-        sdk = site.client().sdk
+        nova = Nova(site, host)
 
         def down() -> str:
-            return "" if api_read(lambda: _service(sdk, host)).state == "up" else f"Nova to report {SERVICE} up"
+            return "" if _service(nova)["state"] == "up" else f"Nova to report {SERVICE} up"
 
         site.wait(self.name, 120, down, f"nines logs {host} {SERVICE}")
-        _enable(sdk, host, reason=None)
+        _mark(nova, None)
 
 
 def disable(site: Site, host: str) -> None:
     """Set the mark alone, so that the scheduler avoids the host."""
-    _enable(site.client().sdk, host, reason=REASON)
+    _mark(Nova(site, host), REASON)
 
 
-class _Drain:
-    """The live migration of all guests from one host."""
-
-    def __init__(self, site: Site, sdk: Any, host: str) -> None:
-        self.site, self.sdk, self.host = site, sdk, host
-        self.tried: dict[str, float] = {}
-        self.refused: dict[str, str] = {}
-
-    def all(self) -> tuple[Guest, ...]:
-        """Returns the guests that are not running. Raises NinesError naming the guests that failed to migrate."""
-        while True:
-            now = api_read(lambda: _guests(self.sdk, self.host))
-            step = next_step(now, self.tried, AT_ONCE)
-            for guest in step.start:
-                self._start(guest)
-            self._report(now)
-            if not now.moving and not step.start:
-                break
-            time.sleep(_POLL_S)
-        if step.failed or now.stuck:
-            names = "; ".join(f"{each.text}: {self._why(each)}" for each in dict.fromkeys((*step.failed, *now.stuck)))
-            raise NinesError(
-                f"live migration from {self.host} failed: {names}",
-                f"see nines logs {self.host} {SERVICE}, and check the capacity of the other hosts",
-                code="MAINTAIN-MIGRATION-FAILED",
-            )
-        return now.cold
-
-    def _start(self, guest: Guest) -> None:
-        self.tried[guest.id] = time.monotonic()
-        body = {"os-migrateLive": {"host": None, "block_migration": "auto"}}
-        try:
-            answer = self.sdk.compute.post(f"/servers/{guest.id}/action", json=body, microversion=_ASYNCHRONOUS)
-            if answer.status_code >= 400:
-                self.refused[guest.id] = " ".join(answer.text.split())[:200]
-        except failures() as error:
-            # Nova may have accepted the request anyway; the next poll shows that.
-            self.refused[guest.id] = " ".join(str(error).split())[:200]
-
-    def _report(self, now: Guests) -> None:
-        for guest in now.moving:
-            # A migration that an earlier run started is timed from now.
-            seconds = time.monotonic() - self.tried.setdefault(guest.id, time.monotonic())
-            self.site.observer(Event("wait", "compute", f"{guest.name} to migrate", self.host, seconds))
-            if seconds > MIGRATION_S:
-                raise WaitError(
-                    f"{guest.text} is still migrating after {seconds:.0f} s",
-                    f"abort or force-complete it: openstack server migration list --server {guest.id}",
-                    code="MAINTAIN-MIGRATION-TIMEOUT",
-                )
-
-    def _why(self, guest: Guest) -> str:
-        if guest.id in self.refused:
-            return self.refused[guest.id]
-        try:
-            found = [each for each in self.sdk.compute.migrations() if each.server_id == guest.id]
-        except failures():
-            found = []
-        return f"migration status {found[0].status}" if found else "Nova gave no reason"
+def immovable(site: Site, host: str) -> list[str]:
+    """A line for each running guest that a drain is known to leave behind. Changes nothing. Raises NinesError."""
+    if host not in Compute().hosts(site.cloud):
+        return []
+    nova = Nova(site, host)
+    guests, zones = nova.guests(), nova.destinations()
+    moves = ((each, nova.move(each, guests, zones)) for each in guests if each.running)
+    return [f"{guest.text}: {move.why}" for guest, move in moves if move.verb == "stay"]
 
 
-def _await_cleanup(site: Site, sdk: Any, host: str) -> None:
-    """A guest has its new host before the source has released its resources. A shutdown in between would leave the
-    migration running and its allocation in Placement."""
+def running_guests(site: Site, host: str) -> list[str]:
+    """The guests that have a process on the host, according to libvirt. Raises NinesError if that is unknown."""
+    if host not in Compute().hosts(site.cloud) or not (domains := site.run(host, _DOMAINS).split()):
+        return []
+    names = {each.id: each.text for each in Nova(site, host).guests()}
+    return sorted(names.get(each, f"{each} (not on this host in Nova)") for each in domains)
 
-    def left() -> str:
-        found = api_read(lambda: list(sdk.compute.migrations(source_compute=host, status="running")))
-        return f"{host} to finish migrations: {len(found)}" if found else ""
 
+def require_removable(site: Site, host: str) -> None:
+    """Raises NinesError if a drain is known not to empty the host. Changes nothing."""
+    if host not in Compute().hosts(site.cloud):
+        return
+    nova = Nova(site, host)
+    stopped = [f"{each.text}: {each.reason}" for each in nova.guests() if each.kind == "immovable" and not each.running]
+    if lines := [*immovable(site, host), *stopped, *_unconfirmed(nova, "&migration_type=resize")]:
+        raise NinesError(
+            f"guests depend on {host}: {'; '.join(lines)}",
+            "resolve that with their owners, then run it again",
+            code="MAINTAIN-GUEST-STUCK",
+        )
+
+
+def _remaining(nova: Nova, guests: Sequence[Guest], live: Mapping[str, str], cold: Mapping[str, str]) -> list[str]:
+    """A line for each guest that is left, the running ones first."""
+    lines: list[str] = []
     try:
-        site.wait("compute", CLEANUP_S, left, "")
-    except WaitError as error:
-        # An earlier crash leaves such a record for good.
-        site.note("compute", error.message, host)
+        running = set(nova.site.run(nova.host, _DOMAINS).split())
+    except HostError as error:
+        running = {each.id for each in guests if each.running}
+        lines.append(f"libvirt did not list its guests, so only Nova's records say which run: {error.message}")
+    own = {each.id for each in guests}
+    lines += [f"{each} STILL RUNS on the host: Nova does not list it there" for each in sorted(running - own)]
+    for guest in sorted(guests, key=lambda each: each.id not in running):
+        first, second = (live, cold) if guest.running else (cold, live)
+        why = first.get(guest.id) or second.get(guest.id) or "it arrived or changed during the drain; run it again"
+        state = "STILL RUNS on the host" if guest.id in running else "stays on the host, not running"
+        lines.append(f"{guest.text} {state}: {why}")
+    for name in sorted(cold.keys() - own):
+        if (server := nova.server(name)) and server["status"] == "ERROR":
+            lines.append(f"{Guest.parse(server).text} is on {server[HOST]}: {cold[name]}")
+    return lines
 
 
-def _require_drained(site: Site, host: str) -> None:
+def _unconfirmed(nova: Nova, query: str = "") -> list[str]:
+    """Resizes away from the host. Confirming one would take the choice to revert from its owner."""
+    records = nova.migrations(f"source_compute={nova.host}&status=finished{query}")
+    return [
+        f"{Guest.parse(server).text} is on {server[HOST]}, but its resize can be neither confirmed nor reverted while"
+        f" {nova.host} is down"
+        for server in map(nova.server, dict.fromkeys(each["instance_uuid"] for each in records))
+        if server and server["status"] == "VERIFY_RESIZE" and server[HOST] != nova.host
+    ]
+
+
+def _require_listed(site: Site, host: str, listed: Collection[str]) -> None:
     """With several cells, Nova's lists silently omit one that fails to answer."""
     query = (
-        f"SET wsrep_sync_wait = 1; SELECT count(*) FROM nova.instances WHERE host = '{host}' AND NOT deleted"
+        f"SET wsrep_sync_wait = 1; SELECT uuid FROM nova.instances WHERE host = '{host}' AND NOT deleted"
         " AND vm_state IN ('active', 'paused')"
     )
-    member = database.hosts(site.cloud, site.cloud.host(host).cell)[0].name
-    if count := int(site.run(member, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
-        message = f"{count} guests still run on {host}, which Nova did not list"
-        raise NinesError(message, "see nines status for its cell, then run it again", code="MAINTAIN-MIGRATION-FAILED")
+    message = f"no database server of its cell says whether guests still run on {host}"
+    for member in database.hosts(site.cloud, site.cloud.host(host).cell):
+        try:
+            rows = site.run(member.name, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))
+        except HostError:
+            continue
+        if not (missing := {*rows.split()} - {*listed}):
+            return
+        message = f"{len(missing)} guests still run on {host}, which Nova did not list"
+        break
+    raise NinesError(message, "see nines status for its cell, then run it again", code="MAINTAIN-MIGRATION-FAILED")
 
 
-def _destinations(cloud: Cloud, services: Sequence[Any], host: str) -> list[Any]:
-    """No guest migrates to another cell."""
-    cell = cloud.host(host).cell
-    excluded = {host, *(each.name for each in cloud.hosts if each.cell != cell)}
-    return [each for each in services if each.host not in excluded and each.status == "enabled" and each.state == "up"]
+def _service(nova: Nova) -> dict[str, Any]:
+    if found := nova.services().get(nova.host):
+        return found
+    message = f"{SERVICE} on {nova.host} is not registered in Nova"
+    raise NinesError(message, "nines apply", code="MAINTAIN-NOT-REGISTERED")
 
 
-def _no_destination(cloud: Cloud) -> str:
-    return f"no other compute host{' of its cell' if cloud.cells else ''} is enabled and up"
+def _disabled_by_operator(service: Mapping[str, Any]) -> str:
+    reason = service["disabled_reason"] or "no reason given"
+    return "" if service["status"] == "enabled" or reason.startswith(REASON) else reason
 
 
-def _service(sdk: Any, host: str) -> Any:
-    """Raises NinesError if the service is not registered."""
-    for each in sdk.compute.services(binary=SERVICE, host=host):
-        return each
-    raise _not_registered(host)
-
-
-def _not_registered(host: str) -> NinesError:
-    return NinesError(f"{SERVICE} on {host} is not registered in Nova", "nines apply", code="MAINTAIN-NOT-REGISTERED")
-
-
-def _enable(sdk: Any, host: str, *, reason: str | None) -> None:
-    """Enable the service, or disable it if a reason is given."""
-    found = api_read(lambda: _service(sdk, host))
-    if reason is None:
-        api_write(lambda: sdk.compute.enable_service(found))
-    elif found.status == "enabled":
-        api_write(lambda: sdk.compute.disable_service(found, disabled_reason=reason))
-
-
-def _has_pci(server: Any) -> bool:
-    return "pci_passthrough:alias" in (server.flavor.extra_specs or ())
-
-
-def _guests(sdk: Any, host: str) -> Guests:
-    listed = sdk.compute.servers(all_projects=True, compute_host=host)
-    return sort(
-        Guest(each.id, each.name or each.id, each.status, each.task_state, int(each.power_state or 0), _has_pci(each))
-        for each in listed
-        # Nova may still list a guest that has just migrated away.
-        if each.compute_host == host
-    )
+def _mark(nova: Nova, reason: str | None) -> None:
+    """Disable the service with that reason, or enable it."""
+    found = _service(nova)
+    if reason and (_disabled_by_operator(found) or (found["status"], found["disabled_reason"]) == ("disabled", reason)):
+        return
+    body = {"status": "disabled", "disabled_reason": reason} if reason else {"status": "enabled"}
+    if error := nova.send("PUT", f"/os-services/{found['id']}", body)[1]:
+        raise NinesError(error, "nines status; then run it again", code="MAINTAIN-API-FAILED")

@@ -147,6 +147,7 @@ class InstanceHa(Service):
         config: dict[str, object] = {
             "keystone": login["auth_url"],
             "nova": cloud.url(_NOVA),
+            "placement": cloud.url("placement"),
             "masakari": cloud.url("masakari") if "masakari" in cloud.services else None,
             "user": login["username"],
             "password": login["password"],

@@ -2,102 +2,42 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from maintenance_views import cloud, healthy
+from fake_migrations import FakeNova
+from maintenance_views import cloud
 
-from fournines.errors import NinesError
+from fournines.errors import HostError, NinesError
 from fournines.events import Event
 from fournines.model import Cloud
-from fournines.ops.maintain import _cold_migration, compute
+from fournines.model.steps import Command
+from fournines.ops.maintain import _cold_migration, _live_migration, compute
 from fournines.ops.maintain.site import Site
+from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN
 from fournines.state import Vault
 
-
-@dataclass
-class Nova:
-    """Two compute hosts; a migration takes two polls."""
-
-    guests: dict[str, Any] = field(default_factory=dict[str, Any])
-    other: str = "up"
-    full: bool = False
-    status: str = "enabled"
-    reason: str | None = None
-    most: int = 0
-    """The peak number of concurrent migrations."""
-    cold: list[str] = field(default_factory=list[str])
-    """The guests whose cold migration was requested."""
-    cleaning: int = 0
-    """The number of polls until the source has finished its migrations."""
-
-    def guest(self, name: str, status: str = "ACTIVE", power: int = 1) -> None:
-        self.guests[name] = SimpleNamespace(
-            id=name, name=name, status=status, task_state=None, power_state=power, compute_host="g1", polls=0
-        )
-        self.guests[name].flavor = SimpleNamespace(extra_specs={})
-
-    def services(self, **query: str) -> Iterator[Any]:
-        own = SimpleNamespace(host="g1", status=self.status, state="up", disabled_reason=self.reason)
-        yield own
-        if "host" not in query:
-            yield SimpleNamespace(host="g2", status="enabled", state=self.other, disabled_reason=None)
-
-    def servers(self, *, all_projects: bool, compute_host: str) -> list[Any]:
-        assert all_projects
-        moving = [guest for guest in self.guests.values() if guest.status == "MIGRATING"]
-        self.most = max(self.most, len(moving))
-        for guest in moving:
-            guest.polls += 1
-            if guest.polls == 2:
-                guest.status, guest.task_state = "ACTIVE", None
-                guest.compute_host = "g1" if self.full else "g2"
-        return [guest for guest in self.guests.values() if guest.compute_host == compute_host]
-
-    def post(self, path: str, *, json: dict[str, Any], microversion: str) -> Any:
-        assert json == {"os-migrateLive": {"host": None, "block_migration": "auto"}}
-        guest = self.guests[path.split("/")[2]]
-        guest.status, guest.task_state, guest.polls = "MIGRATING", "migrating", 0
-        return SimpleNamespace(status_code=202, text="")
-
-    def migrate_server(self, name: str) -> None:
-        self.cold.append(name)
-        self.guests[name].status, self.guests[name].task_state = "RESIZE", "resize_prep"
-
-    def find_server(self, name: str, *, all_projects: bool) -> Any:
-        guest = self.guests[name]
-        shown = SimpleNamespace(**vars(guest))
-        if guest.status == "RESIZE":
-            guest.task_state = None
-            guest.status, guest.compute_host = ("SHUTOFF", "g1") if self.full else ("VERIFY_RESIZE", "g2")
-        return shown
-
-    def confirm_server_resize(self, name: str) -> None:
-        self.guests[name].status = "SHUTOFF"
-
-    def migrations(self, **query: str) -> list[Any]:
-        if query == {"source_compute": "g1", "status": "running"}:
-            self.cleaning = max(0, self.cleaning - 1)
-            return [SimpleNamespace(status="running")] * self.cleaning
-        if query:
-            waiting = (name for name, guest in self.guests.items() if guest.status == "VERIFY_RESIZE")
-            return [SimpleNamespace(server_id=name, status="finished") for name in waiting]
-        return [SimpleNamespace(server_id=name, status="error") for name in self.guests]
-
-    def disable_service(self, found: Any, *, disabled_reason: str) -> None:
-        self.status, self.reason = "disabled", disabled_reason
+GPU = {"pci_passthrough:alias": "a100:1"}
 
 
 @dataclass(frozen=True)
 class FakeSite(Site):
-    nova: Nova
+    nova: FakeNova
+    failing: set[str] = field(default_factory=set)
+    """Hosts on which commands fail."""
+    strays: list[str] = field(default_factory=list)
 
     def client(self) -> Any:
-        return SimpleNamespace(sdk=SimpleNamespace(compute=self.nova))
+        return SimpleNamespace(sdk=SimpleNamespace(compute=self.nova, placement=self.nova))
+
+    def run(self, host: str, command: Command) -> str:
+        if host in self.failing:
+            raise HostError(host, "failed", code="HOST-UNREACHABLE")
+        own = [each.id for each in self.nova.servers.values() if each.host == host and each.power in (1, 3)]
+        return "\n".join(own + self.strays)
 
 
 @pytest.fixture(scope="module")
@@ -112,99 +52,151 @@ def seen() -> list[Event]:
 
 @pytest.fixture
 def at(small: Cloud, tmp_path: Path, seen: list[Event], monkeypatch: pytest.MonkeyPatch) -> FakeSite:
-    monkeypatch.setattr(compute, "_POLL_S", 0)
-    monkeypatch.setattr(_cold_migration, "_POLL_S", 0)
-    return FakeSite(small, {}, Vault(tmp_path), seen.append, Nova())
+    nova = FakeNova(g1=20, g2=20)
+    monkeypatch.setattr(_live_migration, "time", nova)
+    monkeypatch.setattr(_cold_migration, "time", nova)
+    return FakeSite(small, {}, Vault(tmp_path), seen.append, nova)
 
 
-def possible(at: FakeSite) -> None:
-    compute.Compute().possible(at, "g1", healthy(at.cloud))
+def drain(at: FakeSite) -> dict[str, str]:
+    compute.Compute().possible(at, "g1", {})
+    return {line.split()[0]: line for line in compute.Compute().take(at, "g1")}
 
 
-def test_running_guests_migrate_a_few_at_a_time_and_suspended_ones_stay(at: FakeSite, seen: list[Event]) -> None:
-    for name in "abcde":
-        at.nova.guest(name)
-    at.nova.guest("cold", "SUSPENDED", 4)
-    possible(at)
-    left = compute.Compute().take(at, "g1")
-    (note,) = left
-    assert "cold (cold, SUSPENDED)" in note
-    assert {guest.compute_host for name, guest in at.nova.guests.items() if name != "cold"} == {"g2"}
-    assert at.nova.most == compute.AT_ONCE
-    assert (at.nova.status, at.nova.reason) == ("disabled", "nines maintain")
-    assert {event.text.split()[0] for event in seen} == set("abcde")
+def fails(at: FakeSite, match: str) -> str:
+    with pytest.raises(NinesError, match=match) as caught:
+        drain(at)
+    return caught.value.code
+
+
+def test_running_guests_migrate_a_few_at_a_time(at: FakeSite, seen: list[Event]) -> None:
+    at.nova.add("a b c d e")
+    assert drain(at) == {}
+    assert at.nova.hosts() == dict.fromkeys("abcde", "g2")
+    assert {each["status"] for each in at.nova.records} == {"completed"}, "the source has cleaned up"
+    assert at.nova.peak == _live_migration.AT_ONCE + 1, "one more is being cleaned up"
+    assert at.nova.services["g1"]["disabled_reason"] == "nines maintain"
+    assert {event.text.split()[0] for event in seen} >= set("abcde")
     assert all(event.kind == "wait" and event.seconds is not None for event in seen)
-    assert list(compute.Compute().take(at, "g1")) == list(left), "idempotent"
 
 
-def test_the_drain_ends_only_when_the_source_has_cleaned_up(at: FakeSite) -> None:
-    at.nova.guest("a")
-    at.nova.cleaning = 2
-    compute.Compute().take(at, "g1")
-    assert at.nova.cleaning == 0
+def test_guests_in_every_state_move_unchanged_or_are_listed(at: FakeSite) -> None:
+    add = at.nova.add
+    add("paused", "PAUSED", 3)
+    add("stopped", "SHUTOFF", 4, specs=GPU)
+    add("snapshot", task="image_uploading", seconds=100)
+    add("suspended", "SUSPENDED", 4)
+    add("rescued", "RESCUE")
+    add("error", "ERROR")
+    add("resized", "VERIFY_RESIZE")
+    add("gpu", specs=GPU)
+    add("zoned", zone="z-g1")
+    add("apart", group="anti-affinity")
+    add("peer", group="anti-affinity", host="g2")
+    add("stuck", task="rebooting", seconds=1e9)
+    add("vtpm", outcome="refused")
+    add("dirty", outcome="cancelled")
+    known = {"rescued": "unrescue", "error": "hard-reboot", "resized": "confirmed", "gpu": "PCI", "zoned": "z-g1"}
+    known |= {"apart": "anti-affinity"}
+    assert {line.split()[0] for line in compute.immovable(at, "g1")} == known.keys()
+    assert (at.nova.actions, at.nova.services["g1"]["status"]) == ([], "enabled")
+    before = [(each.status, each.power) for each in at.nova.servers.values()]
+    left = drain(at)
+    assert drain(at) == left, "idempotent"
+    assert "not running" in left.pop("suspended")
+    running = known | {"stuck": "rebooting", "vtpm": "refused", "dirty": "aborted"}
+    assert left.keys() == running.keys() == {line.split()[0] for line in compute.running_guests(at, "g1")}
+    assert all(why in left[name].partition("STILL RUNS")[2] for name, why in running.items()), left
+    assert [(each.status, each.power) for each in at.nova.servers.values()] == before
+    assert at.nova.services["g1"]["disabled_reason"] == GUESTS_REMAIN
 
 
-def states(at: FakeSite) -> dict[str, tuple[str, str]]:
-    return {name: (guest.compute_host, guest.status) for name, guest in at.nova.guests.items()}
+def test_an_affinity_group_moves_whole(at: FakeSite) -> None:
+    at.nova.add("a", "SHUTOFF", 4, group="affinity")
+    at.nova.add("b c", group="affinity")
+    assert drain(at) == {}
+    assert [name for name, body in at.nova.actions if "force" in str(body)] == ["b"]
 
 
-def test_stopped_guests_migrate_and_stay_stopped(at: FakeSite) -> None:
-    for name in "ab":
-        at.nova.guest(name, "SHUTOFF", 4)
-    assert list(compute.Compute().take(at, "g1")) == []
-    assert states(at) == dict.fromkeys("ab", ("g2", "SHUTOFF"))
+@pytest.mark.parametrize("why", ["RESCUE", "room", "nines apply"])
+def test_or_stays_whole(at: FakeSite, why: str) -> None:
+    at.nova.add("a", group="affinity")
+    at.nova.add("b", "RESCUE" if why == "RESCUE" else "ACTIVE", group="affinity")
+    at.nova.room["g2"] = 1 if why == "room" else 9
+    at.failing.update(["g2"] * (why == "nines apply"))
+    assert why in drain(at)["a"]
+    assert at.nova.actions == []
 
 
-def test_the_cold_migration_of_a_killed_run_is_confirmed_but_not_that_of_a_running_guest(at: FakeSite) -> None:
-    for name, power in (("stopped", 4), ("running", 1)):
-        at.nova.guest(name, "VERIFY_RESIZE", power)
-        at.nova.guests[name].compute_host = "g2"
-    assert list(compute.Compute().take(at, "g1")) == []
-    assert states(at) == {"stopped": ("g2", "SHUTOFF"), "running": ("g2", "VERIFY_RESIZE")}
+def test_migrations_that_progress_have_no_time_limit(at: FakeSite) -> None:
+    at.nova.add("a b", seconds=2200)
+    assert drain(at) == {}
 
 
-@pytest.mark.parametrize(("obstacle", "tried"), [({"full": True}, ["a"]), ({"other": "down"}, [])])
-def test_stopped_guests_that_cannot_migrate_are_listed(at: FakeSite, obstacle: dict, tried: list[str]) -> None:
-    vars(at.nova).update(obstacle)
-    for name in "ab":
-        at.nova.guest(name, "SHUTOFF", 4)
-    possible(at)
-    assert [note.split()[0] for note in compute.Compute().take(at, "g1")] == ["a", "b"]
-    assert at.nova.cold == tried
+def test_a_migration_of_an_earlier_run_is_awaited(at: FakeSite) -> None:
+    at.nova.add("a", task="migrating", seconds=1000)
+    at.nova.record("a", "live-migration", "running", "g1", "g2")
+    assert (drain(at), at.nova.actions) == ({}, [])
 
 
-def test_a_failed_migration_is_named_and_leaves_the_host_disabled(at: FakeSite) -> None:
-    at.nova.full = True
-    for name in "abc":
-        at.nova.guest(name)
-    with pytest.raises(NinesError, match=r"a \(a, ACTIVE\): [^;]*error; b ") as caught:
-        compute.Compute().take(at, "g1")
-    assert caught.value.code == "MAINTAIN-MIGRATION-FAILED"
-    assert "c (c" not in caught.value.message, "no migration starts after a failure"
-    assert at.nova.status == "disabled"
+def test_a_guest_that_is_arriving_leaves_again(at: FakeSite) -> None:
+    at.nova.add("a", task="migrating", host="g2")
+    at.nova.record("a", "live-migration", "running", "g2", "g1")
+    assert (drain(at), len(at.nova.actions)) == ({}, 1)
 
 
-def test_refused_without_another_compute_host(at: FakeSite) -> None:
-    at.nova.other = "down"
-    at.nova.guest("a")
-    with pytest.raises(NinesError, match="1 guests") as caught:
-        possible(at)
-    assert caught.value.code == "MAINTAIN-NO-COMPUTE-HOST"
-    assert at.nova.status == "enabled"
+@pytest.mark.parametrize(("outcome", "why"), [("stalls", "without progress"), ("error", "status error")])
+def test_a_failed_migration_is_named_and_the_others_move(at: FakeSite, outcome: str, why: str) -> None:
+    at.nova.add("a", outcome=outcome)
+    at.nova.add("b c")
+    assert fails(at, rf"a \(a, ACTIVE\): [^;]*{why}$") == "MAINTAIN-MIGRATION-FAILED"
+    assert at.nova.hosts() == {"a": "g1", "b": "g2", "c": "g2"}
+    assert at.nova.services["g1"]["disabled_reason"] == "nines maintain"
 
 
-def test_refused_with_a_guest_that_cannot_migrate(at: FakeSite) -> None:
-    at.nova.guest("a")
-    at.nova.guest("saved", "RESCUE")
-    with pytest.raises(NinesError, match=r"saved \(saved, RESCUE\)") as caught:
-        possible(at)
+def test_a_migration_that_ignores_its_abort(at: FakeSite) -> None:
+    at.nova.add("a", outcome="hangs")
+    assert fails(at, "cannot be aborted") == "MAINTAIN-MIGRATION-TIMEOUT"
+
+
+def test_only_the_cold_migration_of_a_killed_run_is_confirmed(at: FakeSite) -> None:
+    at.nova.record("owned", "migration", "pre-migrating", "g1", None)
+    for name, power, kind in (("stopped", 4, "migration"), ("running", 1, "migration"), ("owned", 4, "resize")):
+        at.nova.add(name, "VERIFY_RESIZE", power, host="g2")
+        at.nova.record(name, kind, "finished", "g1", "g2")
+    assert drain(at).keys() == {"running", "owned"}
+    assert at.nova.actions == [("stopped", {"confirmResize": None})]
+    with pytest.raises(NinesError, match=r"owned .* neither confirmed") as caught:
+        compute.require_removable(at, "g1")
     assert caught.value.code == "MAINTAIN-GUEST-STUCK"
 
 
+@pytest.mark.parametrize(("state", "tried"), [("up", ["a", "b"]), ("down", [])])
+def test_stopped_guests_that_cannot_migrate_are_listed(at: FakeSite, state: str, tried: list[str]) -> None:
+    at.nova.room["g2"], at.nova.services["g2"]["state"] = 0, state
+    at.nova.add("a b", "SHUTOFF", 4)
+    assert [*drain(at)] == ["a", "b"]
+    assert [name for name, _ in at.nova.actions] == tried
+
+
+def test_libvirt_says_what_runs(at: FakeSite) -> None:
+    at.strays.append("stray")
+    assert "STILL RUNS" in drain(at)["stray"]
+    assert len(compute.running_guests(at, "g1")) == 1
+    at.failing.add("g1")
+    assert [*drain(at)] == ["libvirt"]
+    with pytest.raises(HostError):
+        compute.running_guests(at, "g1")
+
+
+def test_refused_without_another_compute_host(at: FakeSite) -> None:
+    at.nova.services["g2"]["state"] = "down"
+    at.nova.add("a")
+    assert fails(at, "1 guests") == "MAINTAIN-NO-COMPUTE-HOST"
+    assert at.nova.services["g1"]["status"] == "enabled"
+
+
 def test_refused_when_disabled_for_another_reason(at: FakeSite) -> None:
-    at.nova.status, at.nova.reason = "disabled", "broken fan"
-    with pytest.raises(NinesError, match="broken fan") as caught:
-        possible(at)
-    assert caught.value.code == "MAINTAIN-ALREADY-DISABLED"
-    at.nova.reason = "nines maintain"
-    possible(at)
+    at.nova.services["g1"] |= {"status": "disabled", "disabled_reason": "broken fan"}
+    compute.disable(at, "g1")
+    assert fails(at, "broken fan") == "MAINTAIN-ALREADY-DISABLED"

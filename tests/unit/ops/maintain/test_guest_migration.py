@@ -1,57 +1,40 @@
-"""Classifying guests for a drain, and choosing the next migrations."""
+"""Classifying guests for a drain."""
 
 from __future__ import annotations
 
+from itertools import product
+
 import pytest
 
-from fournines.ops.maintain._guests import Guest, next_step, sort
+from fournines.ops.maintain._guests import Guest
+
+STATES = [
+    ("ACTIVE", None, 1, "live"),
+    ("PAUSED", None, 3, "live"),
+    ("SHUTOFF", None, 4, "cold"),
+    ("SHUTOFF", None, 1, "immovable"),
+    ("ACTIVE", None, 4, "immovable"),
+    ("SUSPENDED", None, 4, "immovable"),
+    ("SHELVED", None, 4, "immovable"),
+    ("ERROR", None, 0, "immovable"),
+    ("ERROR", None, 1, "immovable"),
+    ("RESCUE", None, 1, "immovable"),
+    ("VERIFY_RESIZE", None, 1, "immovable"),
+    ("MIGRATING", "migrating", 1, "busy"),
+    ("BUILD", "spawning", 0, "busy"),
+    ("BUILD", None, 0, "busy"),
+    ("ACTIVE", "powering-off", 1, "busy"),
+    ("SHUTOFF", "powering-on", 4, "busy"),
+]
 
 
-def guest(name: str, status: str = "ACTIVE", task: str | None = None, power: int = 1) -> Guest:
-    return Guest(name, name, status, task, power)
+@pytest.mark.parametrize(("status", "task", "power", "kind"), STATES)
+def test_classification(status: str, task: str | None, power: int, kind: str) -> None:
+    assert Guest("a", "a", status, task, power).kind == kind
 
 
-@pytest.mark.parametrize(
-    ("status", "task", "power", "sorted_as"),
-    [
-        ("ACTIVE", None, 1, "movable"),
-        ("PAUSED", None, 3, "movable"),
-        ("MIGRATING", "migrating", 1, "moving"),
-        ("SHUTOFF", None, 4, "cold"),
-        ("SUSPENDED", None, 4, "cold"),
-        ("ERROR", None, 0, "cold"),
-        ("ERROR", None, 1, "stuck"),
-        ("RESCUE", None, 1, "stuck"),
-        ("VERIFY_RESIZE", None, 1, "stuck"),
-        ("BUILD", "spawning", 0, "stuck"),
-        ("BUILD", None, 0, "stuck"),
-        ("ACTIVE", "powering-off", 1, "stuck"),
-        ("SHUTOFF", "powering-on", 4, "stuck"),
-    ],
-)
-def test_classification(status: str, task: str | None, power: int, sorted_as: str) -> None:
-    one = guest("a", status, task, power)
-    found = sort([one])
-    assert {name: getattr(found, name) for name in ("moving", "movable", "cold", "stuck") if getattr(found, name)} == {
-        sorted_as: (one,)
-    }
-
-
-def test_a_few_at_a_time() -> None:
-    here = sort([guest(name) for name in "abc"])
-    assert [each.name for each in next_step(here, [], 2).start] == ["a", "b"]
-    now = sort([guest("a", "MIGRATING"), guest("b"), guest("c")])
-    assert [each.name for each in next_step(now, ["a"], 2).start] == ["b"]
-    full = sort([guest("a", "MIGRATING"), guest("b", "MIGRATING"), guest("c")])
-    assert next_step(full, ["a", "b"], 2).start == ()
-
-
-def test_a_guest_still_on_the_host_has_failed_and_stops_the_drain() -> None:
-    step = next_step(sort([guest("a"), guest("b", "ERROR"), guest("c")]), ["a", "b"], 2)
-    assert [each.name for each in step.failed] == ["a", "b"]
-    assert step.start == ()
-
-
-def test_a_migration_from_an_earlier_run_is_awaited() -> None:
-    step = next_step(sort([guest("a", "MIGRATING")]), [], 2)
-    assert (step.start, step.failed) == ((), ())
+def test_no_migration_interrupts_a_process_or_a_task() -> None:
+    for (status, *_), task, power, pci in product(STATES, (None, "rebooting"), range(8), (False, True)):
+        kind = Guest("a", "a", status, task, power, pci).kind
+        assert kind != "cold" or (power not in (1, 3) and status == "SHUTOFF" and not task)
+        assert kind != "live" or not (task or pci)

@@ -18,7 +18,7 @@ from fournines.services import catalogue
 from fournines.services.instance_ha.onhost import instance_ha, instance_ha_hosts
 from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError
 from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state
-from fournines.services.instance_ha.onhost.instance_ha_rule import Compute, decide
+from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN, Compute, decide
 from fournines.state import Vault
 
 RESET: dict[str, Any] = {"os-resetState": {"state": "error"}}
@@ -249,6 +249,10 @@ class TestAHostInMaintenance:
 
     def test_is_not_fenced_once_drained(self, there: There, scenario: Scenario):
         there.guests[0]["OS-EXT-STS:vm_state"] = "stopped"
+        assert decide(list(scenario.observe().values()), 2) == []
+
+    def test_is_not_fenced_for_guests_that_the_drain_listed(self, there: There, scenario: Scenario):
+        there.services[0]["disabled_reason"] = GUESTS_REMAIN
         assert decide(list(scenario.observe().values()), 2) == []
 
     def test_is_fenced_if_it_fails_before_it_is_drained(self, there: There, scenario: Scenario):

@@ -29,7 +29,14 @@ from typing import Any
 from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Masakari, Nova, RecoveryState
 from fournines.services.instance_ha.onhost.instance_ha_evacuation import MOVABLE, Evacuations, log
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
-from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED, Action, Compute, counted, decide
+from fournines.services.instance_ha.onhost.instance_ha_rule import (
+    GUESTS_REMAIN,
+    MAINTAINED,
+    Action,
+    Compute,
+    counted,
+    decide,
+)
 from fournines.services.instance_ha.onhost.instance_ha_state import STATE, check, confirm, take_confirmation, write_json
 
 CONFIG = "/etc/fournines/instance-ha.json"
@@ -164,7 +171,8 @@ class Program:
         report = (watch.report or {}) if answers else {}
         reason = (service or {}).get("disabled_reason") or ""
         marked = bool(service and service["status"] == "disabled" and reason.startswith(MAINTAINED))
-        maintained = marked and (answers or not self._has_guests_to_recover(name, barred))
+        drained = reason == GUESTS_REMAIN and not barred
+        maintained = marked and (answers or drained or not self._has_guests_to_recover(name, barred))
         admitted = bool(report.get("admitted"))
         if answers and admitted and not barred:
             self.heartbeats.pop(name, None)

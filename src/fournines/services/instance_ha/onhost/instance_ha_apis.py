@@ -17,6 +17,8 @@ import urllib.error
 import urllib.request
 from typing import Any, Literal
 
+from fournines.services.instance_ha.onhost.server_groups import DETAILS
+
 EVACUATE, STAY_OFF = "2.53", "2.95"
 """Nova's microversions with which an evacuated guest keeps its power state, and with which it is left stopped."""
 DOWN_CELLS = "2.69"
@@ -51,15 +53,16 @@ class Api:
 
     def request(self, method: str, path: str, body: object = None, version: str = "") -> dict[str, Any]:
         """`version` overrides the default microversion. Raises ApiError."""
+        url = f"{self.config['placement'] if version.startswith('placement') else self.url}{path}"
         if not self.token:
             self._log_in()
         try:
-            return self._send(method, f"{self.url}{path}", body, version)[0]
+            return self._send(method, url, body, version)[0]
         except ApiError as error:
             if error.status != 401:
                 raise
             self._log_in()
-            return self._send(method, f"{self.url}{path}", body, version)[0]
+            return self._send(method, url, body, version)[0]
 
     def _log_in(self) -> None:
         domain = {"name": "Default"}
@@ -110,7 +113,29 @@ class Nova(Api):
         return [each for each in found if each["OS-EXT-SRV-ATTR:host"] == host]
 
     def guest(self, guest: str) -> dict[str, Any]:
-        return self.request("GET", f"/servers/{guest}")["server"]
+        found = self.request("GET", f"/servers/{guest}", version=DETAILS)["server"]
+        if "OS-EXT-SRV-ATTR:host" not in found:
+            raise ApiError(f"nova-api cannot reach the cell database of {guest}")
+        return found
+
+    def find(self, path: str, version: str) -> dict[str, Any]:
+        """See `server_groups.Get`."""
+        try:
+            return self.request("GET", path, version=version)
+        except ApiError as error:
+            if error.status == 404 and path.startswith(("/servers/", "/os-server-groups/")):
+                return {}
+            raise
+
+    def destinations(self, source: str) -> dict[str, str]:
+        """Each other host of the same cell that is enabled and up -> its zone."""
+        cells = self.config.get("database_ports", {})
+        return {
+            name: each["zone"]
+            for name, each in self.services().items()
+            if name != source and cells.get(name) == cells.get(source)
+            if each["status"] == "enabled" and each["state"] == "up"
+        }
 
     def host_of(self, guest: str) -> str | None:
         """None: Nova has no such guest."""

@@ -9,6 +9,7 @@ from typing import Any
 from fournines.services.instance_ha.onhost.instance_ha_apis import EVACUATE, STAY_OFF, ApiError, Nova
 from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
+from fournines.services.instance_ha.onhost.server_groups import Move, plan
 
 RETRY_S, MAX_RETRY_S = 10.0, 320.0
 """Initial and maximum delay of the exponential backoff between attempts to evacuate a guest."""
@@ -84,7 +85,7 @@ class Evacuations:
         for guest in self.free[host]:
             name, now = guest["id"], time.monotonic()
             times, last = tries.get(name, (0, 0.0))
-            if times and now - last < min(RETRY_S * 2 ** (times - 1), MAX_RETRY_S):
+            if times and now - last < min(RETRY_S * 2 ** min(times - 1, 9), MAX_RETRY_S):
                 continue
             if now - began > BATCH_S:
                 return
@@ -92,14 +93,18 @@ class Evacuations:
             try:
                 # Nova cannot evacuate to a host where an earlier attempt left the libvirt domain defined.
                 self._destroy(host, name, "off")
-                log(f"{host}: guest {name} {self._move(guest)}")
+                if text := self._move(guest, times):
+                    log(f"{host}: guest {name} {text}")
+                else:
+                    # Waiting for another member of its group is no reason to back off further.
+                    tries[name] = max(times, 1), now
             except ApiError as error:
                 log(f"{host}: guest {name} could not be evacuated: {error}")
 
-    def _move(self, guest: dict[str, Any]) -> str:
-        """Take the next step; Nova's scheduler picks the destination. Returns text for the log. Raises ApiError."""
+    def _move(self, guest: dict[str, Any], attempt: int) -> str:
+        """Take the next step. Returns text for the log; empty if the guest waits for another. Raises ApiError."""
         name, task = guest["id"], guest["OS-EXT-STS:task_state"]
-        if _state(self.nova.guest(name)) != _state(guest):
+        if _state(details := self.nova.guest(name)) != _state(guest):
             return "changed state; checking again"
         if task in DELETING:
             # The host failed during the delete. Nova deletes locally while the host is down.
@@ -109,13 +114,34 @@ class Evacuations:
             # If the task is in fact still running, the next round shows it.
             self.nova.act(name, {"os-resetState": {"state": "error"}})
             return f"was stuck in {task}; state reset for evacuation"
-        version = EVACUATE
+        move, version = self._plan(details), EVACUATE
+        if move.verb in ("wait", "stay"):
+            return f"cannot be evacuated: {move.why}" if move.verb == "stay" else ""
+        # A host may reject it for what Placement does not know, such as its NUMA layout.
+        target: dict[str, object] = {"host": move.hosts[attempt % len(move.hosts)]} if move.hosts else {}
+        if move.verb == "force":
+            target["force"] = True
         if guest["OS-EXT-STS:vm_state"] == "error" and _stopped_by_owner(self.nova.action_log(name)):
+            if move.verb == "force":
+                # No microversion has both.
+                return "is stopped, and can only follow another member of its affinity group"
             # Nova would start any guest that it evacuates from ERROR.
             self.nova.act(name, {"os-resetState": {"state": "active"}})
             version = STAY_OFF
-        self.nova.act(name, {"evacuate": {}}, version)
+        self.nova.act(name, {"evacuate": target}, version)
         return "is being evacuated"
+
+    def _plan(self, guest: dict[str, Any]) -> Move:
+        """Without a server group, or if that cannot be read, Nova's scheduler decides alone."""
+        host = guest["OS-EXT-SRV-ATTR:host"]
+        try:
+            if guest.get("server_groups"):
+                zones = self.nova.destinations(host)
+                responding = {name: zones[name] for name in zones if name in self.others.nova_started}
+                return plan(self.nova.find, guest, responding)[0]
+        except ApiError as error:
+            log(f"{host}: guest {guest['id']}: cannot read its server group: {error}")
+        return Move("schedule")
 
     def _destroy(self, host: str, guest: str, kind: str) -> None:
         """Destroy the guest's domains on hosts other than `host`, if `running` or `off` as given. Raises ApiError."""

@@ -21,6 +21,8 @@ from typing import Literal
 
 MAINTAINED = "nines maintain"
 """Prefix of Nova's `disabled_reason` for a host in maintenance."""
+GUESTS_REMAIN = f"{MAINTAINED}: drained, guests remain"
+"""The reason once the operator has been told which guests cannot move. They start again with their host."""
 
 
 @dataclass(frozen=True)

@@ -29,6 +29,12 @@ _CONF = "/etc/nova/fournines-compute.conf"
 _SUDO_ENV = "/etc/nova/fournines-sudo.env"
 _USER = "nova"
 _PROGRAM = "/usr/local/lib/fournines/nova-compute"
+_STARTED = "$(systemctl show --timestamp=unix -P ExecMainStartTimestamp nova-compute | tr -d @)"
+ACCEPTS_AFFINITY_GROUPS = Command(
+    awaits="",
+    argv=("sh", "-c", f'grep -q accept_affinity_groups {_PROGRAM} && test "$(stat -c %Y {_PROGRAM})" -le "{_STARTED}"'),
+)
+"""Passes if the running nova-compute has that patch of `nova_compute.py`. Hosts of earlier releases lack it."""
 
 
 def may_emulate(cloud: Cloud) -> bool:

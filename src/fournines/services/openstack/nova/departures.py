@@ -15,14 +15,23 @@ def _conductors(cell: str | None) -> str:
     return cells.name_in("nova-cell", cell) if cell else "nova"
 
 
+def unfinished_migrations(host: str) -> str:
+    """`TABLE m WHERE ...` for an SQL expression. With any, such as an unconfirmed resize, Nova keeps the service."""
+    return (
+        f"nova.migrations m WHERE m.deleted = 0 AND {host} IN (m.source_compute, m.dest_compute)"
+        " AND m.status NOT IN ('confirmed', 'reverted', 'error', 'failed', 'completed', 'cancelled', 'done')"
+    )
+
+
 def delete_services(cloud: Cloud, vault: Vault, cell: str | None) -> Step:
-    """The step that deletes the services of removed hosts, except compute hosts that still have guests."""
+    """The step that deletes the services of removed hosts, except compute hosts that guests still depend on."""
     key = "s.uuid" if cloud.cells else "s.id"
     control = removed_hosts.stale(cloud, key, "nova.services", "last_seen_up", _conductors(cell))
     compute = removed_hosts.stale(cloud, key, "nova.services", "last_seen_up", "nova-compute")
     query = (
         f"{control} AND s.`binary` <> 'nova-compute' UNION {compute} AND s.`binary` = 'nova-compute'"
         " AND NOT EXISTS (SELECT 1 FROM nova.instances i WHERE i.host = s.host AND i.deleted = 0)"
+        f" AND NOT EXISTS (SELECT 1 FROM {unfinished_migrations('s.host')})"
     )
     # A cell controller reaches the APIs only through the VIP.
     keystone, nova = (cloud.url(name) if cell else admin_steps.url(cloud, name) for name in ("keystone", "nova"))

@@ -111,6 +111,7 @@ PATCHES = (
                     "ComputeManager.reboot_instance": "4b0c04287a51",
                     "ComputeManager.rescue_instance": "41c30520012c",
                     "ComputeManager.rebuild_instance": "cb769219c972",
+                    "ComputeManager._validate_instance_group_policy": "275b05149b74",
                 },
             ),
             Code("python3-nova", "nova/virt/libvirt/host.py", {"Host.initialize": "4836cc70b516"}),

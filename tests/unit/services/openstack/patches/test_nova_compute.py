@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from fournines.services.openstack.patches.onhost.nova_compute import drop_if_stale
+from fournines.services.openstack.patches.onhost.nova_compute import accept_affinity_groups, drop_if_stale
 
 
 class Manager:
@@ -41,3 +41,19 @@ def test_a_guest_starts_only_with_unchanged_host_and_task_state(
     # Keyword arguments, as in an RPC call.
     start(context=None, instance=guest("g1", "powering-on"), hard=True)
     assert manager.started == started
+
+
+class ViolationError(Exception):
+    def __init__(self, policy: str) -> None:
+        self.kwargs = {"policy": policy}
+
+
+def test_only_a_moving_guest_passes_the_late_affinity_check() -> None:
+    def check(context: object, instance: Any) -> None:
+        raise ViolationError(instance.policy)
+
+    validate = accept_affinity_groups(SimpleNamespace(host="g2", _validate_instance_group_policy=check), ViolationError)
+    validate(None, SimpleNamespace(policy="Affinity", host="g1"))
+    for policy, host in (("Affinity", "g2"), ("Affinity", None), ("Anti-affinity", "g1")):
+        with pytest.raises(ViolationError):
+            validate(None, SimpleNamespace(policy=policy, host=host))

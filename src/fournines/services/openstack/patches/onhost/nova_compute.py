@@ -1,10 +1,12 @@
-"""nova-compute, with two patches besides that of `nova_node.py`.
+"""nova-compute, with three patches besides that of `nova_node.py`.
 
 1. It drops stale requests. RPC messages for a dead host wait in its queue, and Nova 31.0 runs them when the host
    returns, although its guests have been evacuated. `start_instance` and `rescue_instance` then start a guest a second
    time on the same disk, `stop_instance` makes Nova stop it on its new host, and a late evacuation leaves it in ERROR.
 2. It registers libvirt's event loop early. On a new host, Nova connects to libvirt before it registers the loop, and
    gets no events until its next restart. Ports then follow a live migration late, and stopped guests are noticed late.
+3. It accepts the first member of an affinity group that an administrator forces onto it. Nova's late check rejects each
+   member because the others are still on the old host, and sets it to ERROR: the group could never leave a dead host.
 """
 
 import sys
@@ -36,6 +38,21 @@ def drop_if_stale(manager: object, name: str, current: Callable[[Any, str], Any]
     return guarded
 
 
+def accept_affinity_groups(manager: Any, violation: "type[Any]") -> Callable[..., None]:
+    """Wraps the late check of a server group's policy. New guests and anti-affinity are checked as before, and the
+    scheduler still checks every move that is not forced."""
+    original = manager._validate_instance_group_policy
+
+    def validate(context: Any, instance: Any, *arguments: Any, **options: Any) -> None:
+        try:
+            original(context, instance, *arguments, **options)
+        except violation as error:
+            if error.kwargs.get("policy") != "Affinity" or instance.host in (None, manager.host):
+                raise
+
+    return validate
+
+
 def main(*more: Callable[[], None]) -> "int | None":
     """Runs nova-compute. `more` are additional patches to apply."""
     # First, because it applies eventlet's monkey patching.
@@ -48,6 +65,8 @@ def main(*more: Callable[[], None]) -> "int | None":
     def serve_guarded(server: Any, **options: Any) -> None:
         for name in GUARDED_METHODS:
             setattr(server.manager, name, drop_if_stale(server.manager, name, objects.Instance.get_by_uuid))
+        violation = import_module("nova.exception").GroupAffinityViolation
+        server.manager._validate_instance_group_policy = accept_affinity_groups(server.manager, violation)
         serve(server, **options)
 
     service.serve = serve_guarded
