@@ -2,6 +2,9 @@
 
 A run holds a file lock over SSH on each of the `state_hosts` that it reaches. So two runs exclude each other if they
 reach one host in common, no quorum is needed to repair a cloud, and a killed run leaves no stale lock.
+
+`lost` and `power on` end outages, and cannot wait hours for an update. They may run beside it, under a second lock that
+every run holds which switches hosts on or relies on their staying off.
 """
 
 from __future__ import annotations
@@ -10,11 +13,12 @@ import base64
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Generator, Sequence
+from collections.abc import Collection, Generator, Sequence
 
 from fournines.deploy import shared_state
 from fournines.errors import HostError, LockedError
@@ -26,6 +30,11 @@ from fournines.state import State
 
 RENEW_S = 10.0
 _RESPONSE_S = 30.0
+_POWER_VERBS = ("lost", "power", "up", "restore", "drill", "prove")
+_ROUTINE_VERBS = (
+    *("apply", "plan", "update", "upgrade", "maintain", "secrets", "certs", "backup"),
+    *("verify", "demo", "image", "project"),
+)
 
 
 @contextlib.contextmanager
@@ -34,18 +43,57 @@ def cloud_lock(cloud: Cloud, state: State, fleet: Fleet, purpose: str) -> Genera
 
     Raises LockedError. If the lock is lost to another run, this process is interrupted as by Ctrl-C.
     """
-    hosts = [host for name in shared_state.state_hosts(cloud) if isinstance(host := fleet.get(name), Remote)]
-    holder = f"nines {purpose} (pid {os.getpid()}) by {shared_state.operator()}"
-    with state.lock(purpose), held([fleet[host.name] for host in hosts], holder, cloud.name) as stored:
+    hosts, holder = _lock_hosts(cloud, fleet), _holder(purpose)
+    switches = purpose.partition(" ")[0] in _POWER_VERBS
+    power = _power_lock(cloud, state, fleet, purpose) if switches else contextlib.nullcontext()
+    with state.lock(purpose), held(hosts, holder, cloud.name) as stored, power:
         if version := shared_state.adopt(state, stored):
             _say(f"updated the vault to the state of {version.author}; that run's cloud file: {state.cloud_file}")
         yield
 
 
 @contextlib.contextmanager
-def held(hosts: Sequence[Host], holder: str, cloud: str) -> Generator[list[bytes]]:
+def recovery_lock(cloud: Cloud, state: State, fleet: Fleet, purpose: str, hosts: Collection[str]) -> Generator[None]:
+    """`cloud_lock`, or only the second lock if the holder `admits` a recovery of these hosts. Raises LockedError."""
+    with contextlib.ExitStack() as stack:
+        try:
+            stack.enter_context(cloud_lock(cloud, state, fleet, purpose))
+        except LockedError as error:
+            if not admits(holder := error.message.partition("another run: ")[2], hosts):
+                raise
+            stack.enter_context(_power_lock(cloud, state, fleet, purpose))
+            _say(f"running beside {holder}")
+        yield
+
+
+def admits(holder: str, hosts: Collection[str]) -> bool:
+    """Whether these hosts may be powered on or declared lost during that run.
+
+    Invariants: never during an unknown run, one of `_POWER_VERBS`, or the removal of one of the hosts.
+    """
+    found = re.match(r"nines (\S+) (\S+)", holder)
+    return found is not None and (found[1] in _ROUTINE_VERBS or (found[1] == "remove" and found[2] not in hosts))
+
+
+@contextlib.contextmanager
+def _power_lock(cloud: Cloud, state: State, fleet: Fleet, purpose: str) -> Generator[None]:
+    hosts = _lock_hosts(cloud, fleet)
+    with state.lock(purpose, "power.lock"), held(hosts, _holder(purpose), cloud.name, "power_lock.py"):
+        yield
+
+
+def _lock_hosts(cloud: Cloud, fleet: Fleet) -> list[Host]:
+    return [fleet[name] for name in shared_state.state_hosts(cloud) if isinstance(fleet.get(name), Remote)]
+
+
+def _holder(purpose: str) -> str:
+    return f"nines {purpose} (pid {os.getpid()}) by {shared_state.operator()}"
+
+
+@contextlib.contextmanager
+def held(hosts: Sequence[Host], holder: str, cloud: str, program: str = "stored_state.py") -> Generator[list[bytes]]:
     """Hold the lock on those of the hosts that respond, and yield the states that they store. Raises LockedError."""
-    leases = [_Lease(host, holder) for host in hosts]
+    leases = [_Lease(host, holder, program) for host in hosts]
     stopped = threading.Event()
     try:
         parallel(_Lease.renew, leases)
@@ -75,8 +123,8 @@ def _keep(lease: _Lease, every: Sequence[_Lease], stopped: threading.Event) -> N
 class _Lease:
     """The lock on one host."""
 
-    def __init__(self, host: Host, holder: str) -> None:
-        self._host, self._holder = host, holder
+    def __init__(self, host: Host, holder: str, program: str) -> None:
+        self._host, self._holder, self._program = host, holder, program
         self._process: subprocess.Popen[bytes] | None = None
         self._acquired = self._closed = False
         self._changing = threading.Lock()
@@ -102,7 +150,7 @@ class _Lease:
             if self._closed:
                 return
             process = self._process = subprocess.Popen(
-                self._host.argv(("python3", "-ISc", on_host("stored_state.py"), "lock", self._holder)),
+                self._host.argv(("python3", "-ISc", on_host(self._program), "lock", self._holder)),
                 bufsize=0,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,

@@ -92,12 +92,12 @@ class State:
         return [state_root() / self.cloud / "vault", *named]
 
     @contextlib.contextmanager
-    def lock(self, purpose: str) -> Generator[None]:
+    def lock(self, purpose: str, name: str = "lock") -> Generator[None]:
         """Lock the cloud for a run that changes it. The kernel releases the lock when the process dies.
 
         Raises LockedError naming the run that holds it.
         """
-        with open(self.folder / "lock", "a+", encoding="utf-8") as file:
+        with open(self.folder / name, "a+", encoding="utf-8") as file:
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:

@@ -1,5 +1,6 @@
 """The lock in the cloud and the shared state, with the real host program in a folder for each host."""
 
+import contextlib
 import os
 import shutil
 import signal
@@ -14,7 +15,7 @@ from running_lab import wait_until
 
 from fournines.cli.clouds import load
 from fournines.deploy import lock, shared_state
-from fournines.deploy.lock import cloud_lock, held
+from fournines.deploy.lock import cloud_lock, held, recovery_lock
 from fournines.errors import HostError, LockedError
 from fournines.state import State, snapshot
 
@@ -69,6 +70,30 @@ def test_a_second_operator_is_refused_and_told_who_holds_the_lock(cloud, fleet, 
         assert f"nines apply (pid {os.getpid()}) by " in caught.value.message
     with cloud_lock(cloud, operator("bob"), fleet, "update"):
         pass
+
+
+def test_one_recovery_at_a_time_runs_beside_an_update(cloud, fleet, operator):
+    with contextlib.ExitStack() as update:
+        update.enter_context(cloud_lock(cloud, operator("ann"), fleet, "update"))
+        with recovery_lock(cloud, operator("bob"), fleet, "lost g1", ["g1"]):
+            with (
+                pytest.raises(LockedError, match="lost g1"),
+                recovery_lock(cloud, operator("ann"), fleet, "power on g1", ["g1"]),
+            ):
+                pass
+            update.close()
+            with pytest.raises(LockedError, match="lost g1"), cloud_lock(cloud, operator("ann"), fleet, "up"):
+                pass
+
+
+@pytest.mark.parametrize(
+    "purpose", ["restore", "drill power-loss", "down", "up", "power off g1", "remove g1", "future"]
+)
+def test_a_recovery_waits_for_runs_that_switch_hosts(cloud, operator, purpose):
+    state = operator("ann")
+    with state.lock(purpose), pytest.raises(LockedError), recovery_lock(cloud, state, {}, "power on g1", ["g1"]):
+        pass
+    assert lock.admits(f"nines {purpose} (pid 1)", ["g2"]) == (purpose == "remove g1")
 
 
 def test_one_host_in_common_is_enough_and_a_refused_run_releases_the_others(fleet):

@@ -38,7 +38,7 @@ def lost(
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
     from fournines.cli.progress import watch
-    from fournines.deploy.lock import cloud_lock
+    from fournines.deploy.lock import recovery_lock
     from fournines.errors import NinesError
     from fournines.ops.maintain.confirm_off import confirmation_warning, declare_lost, protected
     from fournines.ops.maintain.lost import voters
@@ -62,7 +62,7 @@ def lost(
         question = f"Confirm that {listed} {'is' if len(names) == 1 else 'are'} powered off, and continue?"
         if not typer.confirm(question, err=True):
             raise NinesError("not confirmed: nothing was changed", code="LOST-NOT-CONFIRMED")
-    with cloud_lock(resolved, state, fleet, f"lost {listed}"), watch(f"lost {listed}") as observer:
+    with recovery_lock(resolved, state, fleet, f"lost {listed}", names), watch(f"lost {listed}") as observer:
         left = declare_lost(Site(resolved, fleet, state.vault(), observer), names)
     if as_json:
         typer.echo(json.dumps({"cloud": resolved.name, "lost": names, "left": left}))

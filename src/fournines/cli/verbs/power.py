@@ -45,7 +45,7 @@ def power(
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
     from fournines.cli.progress import watch
-    from fournines.deploy.lock import cloud_lock
+    from fournines.deploy.lock import cloud_lock, recovery_lock
     from fournines.events import silent
     from fournines.hosts.fleet import bmc_client
     from fournines.ops.maintain.power import power_cycle, power_off, power_on, switch
@@ -63,7 +63,9 @@ def power(
         now, changed = switch(Site(resolved, fleet, state.vault(), silent), name).power(), False
     else:
         title = f"power {action} {name}"
-        with cloud_lock(resolved, state, fleet, title), watch(title) as observer:
+        run = (resolved, state, fleet, title)
+        lock = recovery_lock(*run, [name]) if action == Action.ON else cloud_lock(*run)
+        with lock, watch(title) as observer:
             site = Site(resolved, fleet, state.vault(), observer)
             cut = power_cycle if action == Action.CYCLE else power_off
             changed = power_on(site, name) if action == Action.ON else cut(site, name, force=force)

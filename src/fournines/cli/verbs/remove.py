@@ -18,24 +18,23 @@ def remove(
 ) -> None:
     """Decommission a host: move its guests and data, shut it down.
 
-    Then remove it from the cloud file, and run nines apply. Also for a dead host. Idempotent.
+    Then remove it from the cloud file, and run nines apply. Also for a dead host. Other commands may run while
+    Ceph moves the data. Idempotent.
     """
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
     from fournines.cli.progress import watch
-    from fournines.deploy.lock import cloud_lock
     from fournines.errors import NinesError
     from fournines.ops.maintain import decommission as procedure
-    from fournines.ops.maintain.site import Site
 
-    resolved, state, fleet = connect(cloud)
+    resolved, _, fleet = connect(cloud)
     name = find_host(fleet, host).name
     # sys.stdin is None if it is closed.
     if not yes and not (
         sys.stdin and sys.stdin.isatty() and typer.confirm(f"Empty {name} and shut it down?", err=True)
     ):
         raise NinesError("not confirmed: nothing was changed", "confirm, or add --yes", code="DECOMMISSION-UNCONFIRMED")
-    with cloud_lock(resolved, state, fleet, f"remove {name}"), watch(f"remove {name}") as observer:
-        procedure.decommission(Site(resolved, fleet, state.vault(), observer), name)
+    with watch(f"remove {name}") as observer:
+        procedure.remove(name, lambda: connect(cloud), observer)
     text = f"{name} is empty and off. Remove it from the cloud file, and run nines apply."
     typer.echo(json.dumps({"cloud": resolved.name, "host": name}) if as_json else text)

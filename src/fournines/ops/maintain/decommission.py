@@ -8,33 +8,66 @@ For a host that is already off, only the data and the wait remain. Idempotent.
 from __future__ import annotations
 
 import contextlib
+import json
 import time
+from collections.abc import Callable
+from typing import Literal
 
-from fournines.errors import HostError, NinesError
-from fournines.events import Event
-from fournines.hosts import Power
+from fournines.deploy.lock import cloud_lock
+from fournines.deploy.transport import get_host
+from fournines.errors import HostError, LockedError, NinesError
+from fournines.events import Event, Observer
+from fournines.hosts import Fleet, Power
+from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.ops.facts import MON, OSD, members
 from fournines.ops.maintain.run import enter, require_drainable
 from fournines.ops.maintain.site import ANSWER_S, Site
+from fournines.services.ceph.onhost.ceph_retire import NOT_OUT
 from fournines.services.ceph.osd import evacuation
 from fournines.services.openstack.common import database
+from fournines.state import State
 
 _STAGE = "decommission"
 _BACKFILL_S = 30 * 86400.0
 _POLL_S = 5.0
 
 
-def decommission(site: Site, host: str) -> None:
-    """The caller holds the lock. Raises NinesError."""
+def remove(host: str, connect: Callable[[], tuple[Cloud, State, Fleet]], observer: Observer) -> None:
+    """Decommissions the host, and holds the cloud's lock except during the backfill. Raises NinesError.
+
+    `connect` reads the cloud file, again after each wait: others may have changed the cloud meanwhile.
+    """
+    waited = 0.0
+    while True:
+        cloud, state, fleet = connect()
+        get_host(fleet, host)
+        try:
+            with cloud_lock(cloud, state, fleet, f"remove {host}"):
+                if decommission(site := Site(cloud, fleet, state.vault(), observer), host):
+                    return
+        except LockedError as error:
+            if not waited:
+                raise
+            observer(Event("wait", _STAGE, f"the lock: {error.message}", host, time.monotonic() - waited))
+            time.sleep(6 * _POLL_S)
+        else:
+            await_backfill(site, host)
+            waited = time.monotonic()
+
+
+def decommission(site: Site, host: str) -> bool:
+    """The caller holds the lock. Raises NinesError.
+
+    Returns False while Ceph moves the data: release the lock, call `await_backfill`, then this again.
+    """
     running, cloud = _is_running(site, host), site.cloud
-    mon = next((name for name in members(cloud, MON) if name != host), host) if host in members(cloud, OSD) else None
-    if mon and (why := site.run(mon, evacuation(cloud, site.vault, host, "misfit")).strip()):
-        raise _refused(host, why, "change the cloud file and apply it, then run it again")
-    if mon:
-        if running:
+    if host in members(cloud, OSD) and (found := _ceph(site, host, "status"))["left"]:
+        if running and found == {"left": NOT_OUT, "refused": ""}:
             require_drainable(site, host)
-        _move_data(site, host, mon)
+        if why := (found["left"] == NOT_OUT and found["refused"]) or _ceph(site, host, "out")["refused"]:
+            raise _refused(host, why, "change the cloud file and apply it, then run it again")
+        return False
     if running:
         for line in enter(site, host).left:
             site.note(_STAGE, line, host)
@@ -48,6 +81,7 @@ def decommission(site: Site, host: str) -> None:
         end = time.monotonic() + max(cloud.timers.service_down, cloud.timers.agent_down) + 1
         site.wait(_STAGE, ANSWER_S, lambda: "its heartbeats to expire" * (time.monotonic() < end), "run it again")
     site.observer(Event("done", _STAGE, "empty and off", host))
+    return True
 
 
 def _responds(site: Site, host: str) -> bool:
@@ -81,17 +115,35 @@ def _is_running(site: Site, host: str) -> bool:
     return _responds(site, host)
 
 
-def _move_data(site: Site, host: str, mon: str) -> None:
-    began, command = time.monotonic(), evacuation(site.cloud, site.vault, host, "out")
+def _ceph(site: Site, host: str, verb: Literal["status", "out"]) -> dict[str, str]:
+    """Runs `ceph_retire.py` on the first monitor host that succeeds."""
+    mons = sorted(members(site.cloud, MON), key=lambda name: name == host)
+    command, errors = evacuation(site.cloud, site.vault, host, verb), list[HostError]()
+    for name in mons:
+        try:
+            return json.loads(site.run(name, command))
+        except HostError as error:
+            errors.append(error)
+    raise errors[0]
+
+
+def await_backfill(site: Site, host: str) -> None:
+    """Waits until the backfill has ended or is stuck. Changes nothing, and so needs no lock. Raises NinesError."""
+    began = time.monotonic()
     site.observer(Event("start", _STAGE, "moving its data to other OSDs", host))
 
     def left() -> str:
-        if why := site.run(mon, command).strip():
-            time.sleep(_POLL_S)
-        return why and f"Ceph: {why}"
+        time.sleep(_POLL_S)
+        try:
+            found = _ceph(site, host, "status")
+        except HostError as error:
+            return f"Ceph to respond: {error.message}"
+        if found["left"] == NOT_OUT:
+            raise _refused(host, "someone has marked its OSDs in again", "to resume, run it again")
+        return "" if found["refused"] else found["left"] and f"Ceph: {found['left']}"
 
-    site.wait(_STAGE, _BACKFILL_S, left, f"see ceph status on {mon}, then run it again")
-    site.observer(Event("done", _STAGE, "moved its data", host, time.monotonic() - began))
+    site.wait(_STAGE, _BACKFILL_S, left, "see ceph status on a monitor's host, then run it again")
+    site.observer(Event("done", _STAGE, "the backfill has ended", host, time.monotonic() - began))
 
 
 def _require_no_guests(site: Site, host: str) -> None:

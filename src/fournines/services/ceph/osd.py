@@ -24,13 +24,12 @@ from fournines.services import Service
 from fournines.services.ceph import classes, db_devices, pools
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CONF, LIBRARY, Osd
+from fournines.services.ceph.onhost.ceph_retire import DRAIN_S
 from fournines.state import Vault
 
 _STORE = f"{LIBRARY}/ceph_osd_store.py"
 _WANTED = "/etc/ceph/fournines-osds.json"
 _UNIT = "/etc/systemd/system/ceph-osd@.service"
-_DRAIN_TIMEOUT = 7 * 86400.0
-"""Seconds. Backfill yields to client I/O, so a large disk takes days."""
 
 
 class CephOsd(Service):
@@ -209,11 +208,18 @@ def registration(cloud: Cloud, vault: Vault) -> Step:
 
 
 def _class_changes(cloud: Cloud, vault: Vault) -> Obstacle:
+    by_rack = ceph.options(cloud).failure_domain == "rack"
     wanted = {
         "pools": classes.of_pools(cloud),
         "own_rule": [pool.name for pool in pools.of(cloud) if pool.keeps_own_rule],
         "osds": [
-            {"id": osd.id, "class": osd.disk.device_class, "bytes": osd.disk.size} for osd in ceph.osds(cloud, vault)
+            {
+                "id": osd.id,
+                "class": osd.disk.device_class,
+                "bytes": osd.disk.size,
+                "domain": osd.host.rack if by_rack else osd.host.name,
+            }
+            for osd in ceph.osds(cloud, vault)
         ],
     }
     argv = ("python3", "-c", on_host("ceph_class_changes.py"))
@@ -224,20 +230,17 @@ def _class_changes(cloud: Cloud, vault: Vault) -> Obstacle:
     )
 
 
-def evacuation(cloud: Cloud, vault: Vault, host: str, verb: Literal["misfit", "out"]) -> Command:
+def evacuation(cloud: Cloud, vault: Vault, host: str, verb: Literal["status", "out"]) -> Command:
     """For a monitor's host: that verb of `onhost/ceph_retire.py`, for the OSDs of one host."""
-    chosen, staying = ceph.options(cloud), (osd.id for osd in ceph.osds(cloud, vault) if osd.host.name != host)
-    words = (verb, ",".join(map(str, staying)), chosen.failure_domain, str(chosen.size))
+    words = (verb, ",".join(str(osd.id) for osd in _osds_on(cloud, cloud.host(host), vault)))
     return Command(awaits="", argv=("python3", "-c", on_host("ceph_retire.py"), *words), timeout=120)
 
 
 def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
     """The steps that drain, stop and purge the OSDs of disks that were removed from the cloud file."""
     wanted = sorted(osd.id for osd in found)
-    chosen = ceph.options(cloud)
     mon = cloud.services["ceph"].hosts[0].name
     own = ",".join(map(str, wanted))
-    domain = [chosen.failure_domain, str(chosen.size)]
 
     def program(name: str, *words: str, timeout: float = 20) -> Command:
         return Command(
@@ -249,8 +252,10 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
     yield Step(
         name="drain undeclared OSDs",
         host=mon,
-        done=program("ceph_retire.py", "drained", own, *domain),
-        run=program("ceph_retire.py", "drain", own, *domain, timeout=_DRAIN_TIMEOUT),
+        done=program("ceph_retire.py", "drained", own),
+        run=program("ceph_retire.py", "drain", own, timeout=DRAIN_S + 300),
+        bound=15,
+        remedy="see ceph status. A backfill goes on by itself: run nines apply again when it has ended",
     )
     for host in cloud.services["ceph-osd"].hosts:
         yield Step(
@@ -258,11 +263,12 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
             name=f"stop undeclared OSDs on {host.name}",
             host=host.name,
             done=program("ceph_osd_remove.py", "ended", own),
-            run=program("ceph_osd_remove.py", "end", own, timeout=_DRAIN_TIMEOUT),
+            run=program("ceph_osd_remove.py", "end", own, timeout=DRAIN_S),
+            remedy=f"see nines logs {host.name} ceph-osd. If an OSD is still deleting data, run nines apply later",
         )
     yield Step(
         name="purge undeclared OSDs",
         host=mon,
-        done=program("ceph_retire.py", "forgotten", own, *domain),
-        run=program("ceph_retire.py", "forget", own, *domain, timeout=120),
+        done=program("ceph_retire.py", "forgotten", own),
+        run=program("ceph_retire.py", "forget", own, timeout=120),
     )

@@ -84,6 +84,6 @@ def test_a_running_host_must_be_drained_before_removal(
 def test_osds_are_stopped_before_they_are_purged(monkeypatch: pytest.MonkeyPatch) -> None:
     osds = Osds()
     monkeypatch.setattr(ceph_retire, "Cluster", lambda: osds)
-    monkeypatch.setattr(sys, "argv", ["ceph_retire.py", "forget", "0", "host", "3"])
+    monkeypatch.setattr(sys, "argv", ["ceph_retire.py", "forget", "0"])
     assert ceph_retire.main() == 0
     assert (osds.up, osds.hosts) == ({0: True}, {"s1": 0})

@@ -4,18 +4,19 @@ Standard input is a JSON object:
 
 pools     pool -> its wanted class; null: all OSDs
 own_rule  the pools that keep a rule which the operator gave them
-osds      [{id, class, bytes}] as in the cloud file; class and bytes may be null
+osds      [{id, class, bytes, domain}] as in the cloud file; class and bytes may be null
 """
 
 import json
 import sys
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
+from fournines.services.ceph.onhost.ceph_capacity import NEARFULL, shares
 from fournines.services.ceph.onhost.ceph_client import Cluster
 from fournines.services.ceph.onhost.ceph_rules import class_of, class_pool, is_ours, osd_classes, pool_rules
 
-NEARFULL = 0.85
 MAX_PGS_PER_OSD = 250
 """Ceph's default `mon_max_pg_per_osd`, which it does not enforce when a pool gets another rule."""
 
@@ -62,6 +63,13 @@ def overload(cluster: Cluster, name: str, pools: "set[str]", osds: "list[dict[st
             f"the class {name} has {sum(sizes) >> 30} GiB, too little for {data >> 30} GiB of replicas. Add disks, or "
             "choose another class in services.ceph.pool_classes"
         )
+    else:
+        room, replicas = Counter[str](), max(pool["size"] for pool in details)
+        for osd, size in zip(osds, sizes, strict=True):
+            room[osd["domain"]] += size
+        for domain, share in shares(room, replicas).items():
+            if (part := int(data / replicas * share)) > NEARFULL * room[domain]:
+                yield f"the class {name} has {room[domain] >> 30} GiB in {domain} for {part >> 30} GiB. Add disks there"
 
 
 def main() -> int:

@@ -1,39 +1,22 @@
 """Drains and purges the OSDs that were removed from the cloud file. Needs the admin key.
 
-ceph_retire.py drained|drain WANTED[,WANTED...] DOMAIN SIZE      check, or mark all other OSDs out and wait
-               misfit|out WANTED[,WANTED...] DOMAIN SIZE         print why they must stay; or mark them out, and print
-                                                                 why they are still needed
-               forgotten|forget WANTED[,WANTED...] DOMAIN SIZE   check, or purge them and remove empty CRUSH hosts
-               stranded WANTED[,WANTED...] HOST[,HOST...]        exits 0 if other hosts run undrained OSDs
+ceph_retire.py drained|drain WANTED[,WANTED...]            check; or mark all other OSDs out, and wait up to DRAIN_S
+               forgotten|forget WANTED[,WANTED...]         check, or purge them and remove empty CRUSH hosts
+               stranded WANTED[,WANTED...] HOST[,HOST...]  exits 0 if other hosts run undrained OSDs
+               status|out LEAVING[,LEAVING...]             print `status` as JSON; `out` first calls `start`
 """
 
+import json
 import sys
 import time
-from typing import Any
 
+from fournines.services.ceph.onhost.ceph_capacity import failure_domains, read_pools, read_usable, shortage
 from fournines.services.ceph.onhost.ceph_client import Cluster
-from fournines.services.ceph.onhost.ceph_rules import classes_in_use
 
-NEARFULL = 0.85
-"""Ceph's default nearfull ratio."""
-
-
-def failure_domains(cluster: Cluster, domain: str) -> dict[int, str]:
-    """OSD id -> its failure domain."""
-    nodes = {node["id"]: node for node in cluster.must("osd tree")["nodes"]}
-    found: dict[int, str] = {}
-
-    def walk(node: dict[str, Any], inside: str) -> None:
-        inside = node["name"] if node["type"] == domain else inside
-        if node["type"] == "osd":
-            found[node["id"]] = inside
-        for child in node.get("children", []):
-            walk(nodes[child], inside)
-
-    for node in nodes.values():
-        if node["type"] == "root":
-            walk(node, "")
-    return found
+DRAIN_S = 900
+"""Backfill may take days and needs no supervision, so `apply` does not hold the cloud's lock for all of it."""
+NOT_OUT = "some OSDs are not marked out"
+TOO_FULL = "placement groups are backfill_toofull, and writes stop if their OSDs fill further. Add disks first"
 
 
 def empty_hosts(cluster: Cluster) -> list[str]:
@@ -41,22 +24,44 @@ def empty_hosts(cluster: Cluster) -> list[str]:
     return [node["name"] for node in nodes if node["type"] == "host" and not node.get("children")]
 
 
-def misfit(cluster: Cluster, leaving: set[int], domain: str, size: int) -> str:
-    """The reason, if the remaining OSDs have too few failure domains or too little space."""
-    where = failure_domains(cluster, domain)
-    left = {inside for osd, inside in where.items() if osd not in leaving}
-    if len(left) < size:
-        going = ", ".join(f"osd.{osd}" for osd in sorted(leaving))
-        return f"without {going} only {len(left)} {domain}s are left for {size} replicas. Add {domain}s first"
-    nodes = cluster.must("osd df", mgr=True)["nodes"]
-    for name in (None, *sorted(classes_in_use(cluster))):
-        use = [node for node in nodes if name in (None, node.get("device_class"))]
-        room = sum(node["kb"] for node in use if node["id"] not in leaving)
-        data = sum(node["kb_used"] for node in use)
-        if room and data > NEARFULL * room and any(node["id"] in leaving for node in use):
-            what = f"data in the class {name}" if name else "data"
-            return f"{data >> 20} GiB of {what}, but only {room >> 20} GiB would remain. Add disks first"
-    return ""
+def status(cluster: Cluster, leaving: set[int]) -> dict[str, str]:
+    """{left: why the OSDs are still needed, refused: why they cannot be drained}. Changes nothing."""
+    left = drain_blocker(cluster, leaving) if leaving else ""
+    if left == NOT_OUT:
+        return {"left": left, "refused": shortage(read_pools(cluster), read_usable(cluster), leaving)}
+    return {"left": left, "refused": left if left == TOO_FULL else ""}
+
+
+def start(cluster: Cluster, leaving: set[int]) -> dict[str, str]:
+    """Marks the OSDs out unless that is refused, and returns the `status`.
+
+    After `backfill_toofull` the running ones are marked in again, which frees the OSDs that were filling up.
+    """
+    found = status(cluster, leaving)
+    if found == {"left": NOT_OUT, "refused": ""}:
+        cluster.must("osd out", ids=[str(osd) for osd in sorted(leaving)])
+        return {"left": "the OSDs were marked out", "refused": ""}
+    if found["left"] == TOO_FULL:
+        if up := [
+            str(each["osd"]) for each in cluster.must("osd dump")["osds"] if each["osd"] in leaving and each["up"]
+        ]:
+            cluster.must("osd in", ids=up)
+            found["refused"] = f"the OSDs are marked in again, because {TOO_FULL}"
+    elif found["left"] and not found["refused"]:
+        # Ceph itself marks dead OSDs out.
+        found["refused"] = shortage(read_pools(cluster), read_usable(cluster), leaving)
+    return found
+
+
+def drain(cluster: Cluster, leaving: set[int]) -> None:
+    end, found = time.monotonic() + DRAIN_S, start(cluster, leaving)
+    while found["left"] and not found["refused"] and time.monotonic() < end:
+        print(found["left"], flush=True)
+        time.sleep(2)
+        if (found := status(cluster, leaving))["refused"]:
+            found = start(cluster, leaving)
+    if found["refused"]:
+        sys.exit(f"refused: {found['refused']}, or put the disks back into the cloud file")
 
 
 def drain_blocker(cluster: Cluster, leaving: set[int]) -> str:
@@ -66,11 +71,16 @@ def drain_blocker(cluster: Cluster, leaving: set[int]) -> str:
     reads from them: it can pass after two seconds, and objects are then lost. So every PG must also be active+clean
     and mapped to other OSDs.
     """
-    if not leaving <= {osd["osd"] for osd in cluster.must("osd dump")["osds"] if not osd["in"]}:
-        return "some OSDs are not marked out"
+    osds = cluster.must("osd dump")["osds"]
+    if not leaving <= {osd["osd"] for osd in osds if not osd["in"]}:
+        return NOT_OUT
     dump = cluster.must("pg dump", mgr=True, dumpcontents=["pgs"])
     groups = dump["pg_stats"]
     mapped = [group for group in groups if leaving & {*group["up"], *group["acting"]}]
+    # Those of a dead OSD are no longer mapped to it.
+    moving = mapped if all(osd["up"] for osd in osds if osd["osd"] in leaving) else groups
+    if any("backfill_toofull" in group["state"] for group in moving):
+        return TOO_FULL
     unclean = [group for group in groups if group["state"].split("+")[:2] != ["active", "clean"]]
     for what, which in (("are still mapped to these OSDs", mapped), ("are not active+clean", unclean)):
         if which:
@@ -82,9 +92,8 @@ def drain_blocker(cluster: Cluster, leaving: set[int]) -> str:
 def stranded(cluster: Cluster, leaving: set[int], hosts: set[str]) -> int:
     """Report removed hosts that still hold data: once the firewall blocks them, they cannot be drained."""
     up = {osd["osd"] for osd in cluster.must("osd dump")["osds"] if osd["up"]}
-    left = {
-        osd: host for osd, host in failure_domains(cluster, "host").items() if osd in leaving & up and host not in hosts
-    }
+    where = failure_domains(cluster.must("osd tree")["nodes"], "host")
+    left = {osd: host for osd, host in where.items() if osd in leaving & up and host not in hosts}
     if not left or not (why := drain_blocker(cluster, set(left))):
         return 1
     for host in sorted(set(left.values())):
@@ -104,13 +113,16 @@ def forget(cluster: Cluster, leaving: set[int]) -> None:
 
 
 def main() -> int:
-    what, numbers, domain, *size = sys.argv[1:]
-    wanted = {int(number) for number in numbers.split(",") if number}
+    what, numbers, *hosts = sys.argv[1:]
+    named = {int(number) for number in numbers.split(",") if number}
     with Cluster() as cluster:
         states = {osd["osd"]: osd for osd in cluster.must("osd dump")["osds"]}
-        leaving = set(states) - wanted
+        if what in ("status", "out"):
+            print(json.dumps((start if what == "out" else status)(cluster, named & set(states))))
+            return 0
+        leaving = set(states) - named
         if what == "stranded":
-            return stranded(cluster, leaving, set(domain.split(",")))
+            return stranded(cluster, leaving, set(hosts[0].split(",")))
         if what == "forgotten":
             print("not yet purged:", *(left := [*(f"osd.{osd}" for osd in sorted(leaving)), *empty_hosts(cluster)]))
             return 1 if left else 0
@@ -121,18 +133,7 @@ def main() -> int:
         if what == "drained":
             print(left := drain_blocker(cluster, leaving))
             return 1 if left else 0
-        why = misfit(cluster, leaving, domain, int(size[0]))
-        if what == "misfit":
-            print(why)
-            return 0
-        if why:
-            sys.exit(f"refused: {why}, or put the disks back into the cloud file")
-        cluster.must("osd out", ids=[str(osd) for osd in sorted(leaving)])
-        while left := drain_blocker(cluster, leaving):
-            print(left, flush=True)
-            if what == "out":
-                break
-            time.sleep(2)
+        drain(cluster, leaving)
         return 0
 
 
