@@ -24,7 +24,7 @@ PCI = Code(
     "COMPUTE-PCI",
     "note",
     "guests with a PCI device cannot live-migrate",
-    "Nova does not live-migrate a guest with a passed-through device. `nines maintain` refuses its host until the "
+    "Nova does not live-migrate a guest with a passed-through device. `nines maintain` lists it until the "
     "guest is stopped, and then migrates it cold if another host has such a device free. So every maintenance is an "
     "outage for these guests, which the prediction does not count.",
     "Agree on maintenance windows with their owners, and keep a device free on another host.",

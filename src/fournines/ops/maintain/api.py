@@ -30,7 +30,7 @@ class Api(Duty):
     # The state is only in the host's memory, and a reboot clears it.
     mark = None
     # The other duties use the APIs.
-    after = ("compute", "network", "storage", "control", "cell")
+    after = ("compute", "network", "storage", "control", "cell", "jobs")
 
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
         return tuple(host.name for host in cloud.hosts if servers(cloud, host.name))

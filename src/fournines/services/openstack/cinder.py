@@ -21,13 +21,13 @@ from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Strategy
 from fournines.model.names import ENCRYPTED_TYPE
 from fournines.model.offers import Complaint
 from fournines.model.resources import Resource, User
-from fournines.model.steps import Command, Obstacle, Step
+from fournines.model.steps import Command, Disruption, Obstacle, Step
 from fournines.programs import on_host
 from fournines.services import Options, Remark, Said, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
-from fournines.services.openstack import barbican, cinder_backends, cinder_types
+from fournines.services.openstack import barbican, cinder_backends, cinder_jobs, cinder_types
 from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
     BUS,
@@ -181,6 +181,13 @@ class Cinder(OpenStack):
         if ceph.used(cloud):
             yield _encrypted_type(cloud, vault)
             yield cinder_types.step(cloud, vault)
+
+    def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
+        if ceph.used(cloud):
+            yield cinder_jobs.backups(cloud, host, reason)
+        # Last, since it goes on taking new jobs.
+        if self._backends(cloud):
+            yield cinder_jobs.volumes(cloud, host)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         clustered = not cloud.services[self.name].strategy.moves

@@ -15,15 +15,18 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.resources import Directory, File, Resource
+from fournines.model.steps import Command, Disruption, Step
 from fournines.services import Options, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack import barbican
-from fournines.services.openstack.common import database, oslo
+from fournines.services.openstack.common import database, long_jobs, oslo
 from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
+from fournines.services.openstack.common.onhost.drain import TABLE
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
+from fournines.services.openstack.common.uwsgi import DRAIN, out_of_service
 from fournines.services.openstack.horizon.uploads import glance_cors
 from fournines.services.sizing import sizes
 from fournines.state import Vault
@@ -46,6 +49,10 @@ _CONVERT_TO_RAW: Sections = {
 }
 _PURGE_TRASH = "rbd --id {rbd_store_user} trash purge --no-progress {rbd_store_pool} || test $? = 39"
 """An image that is deleted while it has clones goes to RBD's trash. Exit status 39: some still have clones."""
+_NO_TRANSFERS = (
+    'open=$(ss -Htin state established src "$1") && ! echo "$open" | grep -oE "bytes_(acked|received):[0-9]{7,}"'
+)
+"""Passes unless a connection to the server has carried a megabyte."""
 
 
 class GlanceOptions(Options):
@@ -117,6 +124,27 @@ class Glance(OpenStack):
         if ceph.used(cloud):
             purge = _PURGE_TRASH.format_map(_rbd(cloud, vault))
             yield from daily("glance-trash", "Purge of deleted images in Ceph", user=self.user, command=purge)
+
+    def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
+        placement, port, unit = cloud.services[self.name], self.endpoints[0].port, "glance-api.service"
+        server, imports = f"{host.management}:{port}", GlanceOptions.model_validate(placement.options).import_methods
+        if imports:
+            # Glance does not record where an import runs.
+            fresh = long_jobs.recent("updated_at", long_jobs.WAIT_S)
+            query = f"SELECT 'image', id FROM glance.images WHERE status = 'importing' AND {fresh}"
+            wait = long_jobs.wait(cloud, host, unit, "image imports", query)
+            yield long_jobs.disruption(cloud, self.name, unit, "image imports", wait)
+        close, reopen = Command(awaits="", argv=("true",)), None
+        peers = {each.name for each in placement.hosts} - {host.name} - cloud.away
+        # New requests go elsewhere only if the others can serve every image.
+        if peers and ceph.used(cloud) and not imports and placement.strategy.supervisor == "systemd":
+            close = Command(awaits="", argv=("python3", DRAIN, "close", server), timeout=60)
+            is_open = f"! nft get element {TABLE} closed '{{ {host.management} . {port} }}'"
+            done = Command(awaits="its port to open", argv=("sh", "-c", is_open))
+            reopen = Step(name="reopen glance-api", host=host.name, done=done, run=out_of_service([server], out=False))
+        jobs = "image transfers"
+        idle = Command(awaits=f"{jobs} to end", argv=("sh", "-c", _NO_TRANSFERS, "sh", server))
+        yield long_jobs.disruption(cloud, self.name, unit, jobs, long_jobs.step(host, jobs, idle, close), after=reopen)
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
         yield from ((section, "file") for section in ("local", "os_glance_staging_store", "os_glance_tasks_store"))

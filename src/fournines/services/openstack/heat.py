@@ -9,10 +9,10 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.resources import File, Resource
-from fournines.model.steps import Step
+from fournines.model.steps import Disruption, Step
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
-from fournines.services.openstack.common import admin_steps, database, oslo
+from fournines.services.openstack.common import admin_steps, database, long_jobs, oslo
 from fournines.services.openstack.common.base import Api, OpenStack, Worker
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
@@ -97,6 +97,17 @@ class Heat(OpenStack):
             yield _stack_domain(cloud, vault, user, vault.password(secret))
         if _trustee_twin(cloud, vault) != oslo.regional(cloud, admin_steps.TRUSTEE):
             yield _trustee(cloud, vault)
+
+    def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
+        # No engine takes over the resources of a stopped one: their stack stays in progress. Heartbeats are 60 s apart.
+        alive = long_jobs.recent("COALESCE(updated_at, created_at)", 180)
+        engines = f"SELECT engine_id FROM heat.service WHERE host = '{host.name}'"
+        own = f"engine_id IN ({engines} AND deleted_at IS NULL AND {alive})"
+        query = " UNION ".join(
+            f"SELECT 'stack', stack_id FROM heat.{it} WHERE {own}" for it in ("resource", "stack_lock")
+        )
+        unit, jobs = "heat-engine.service", "stack operations"
+        yield long_jobs.disruption(cloud, self.name, unit, jobs, long_jobs.wait(cloud, host, unit, jobs, query))
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         login, generations = oslo.login(cloud, vault, self.name), vault.generations("keystone")

@@ -21,7 +21,8 @@ def small(tmp_path_factory: pytest.TempPathFactory) -> Cloud:
 
 
 def test_duties_come_in_the_order_that_they_declare(small: Cloud) -> None:
-    assert [duty.name for duty in duties(small, "n1")] == ["network", "storage", "control", "api"]
+    order = ["network", "pacemaker-jobs", "storage", "control", "jobs", "api"]
+    assert [duty.name for duty in duties(small, "n1")] == order
     assert [duty.name for duty in duties(small, "g1")] == ["compute"]
 
 

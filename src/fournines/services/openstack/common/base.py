@@ -14,7 +14,7 @@ from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
 from fournines.model.ports import Serving
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
-from fournines.model.steps import Check, Http, Step
+from fournines.model.steps import Check, Disruption, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Service
@@ -231,6 +231,13 @@ class OpenStack(Service):
             users = {f"client.{client.user}": client.caps for client in clients}
             yield ceph.provide(cloud, vault, self.name, pools=pools, users=users)
         yield from (pacemaker.start_step(cloud, unit) for unit in self.moved if self._under_pacemaker(cloud, unit))
+
+    def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
+        """How customers' jobs finish before a restart or maintenance. `reason` marks what is disabled meanwhile."""
+        return ()
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        return self.long_jobs(cloud, host, "nines restart")
 
     def _under_pacemaker(self, cloud: Cloud, unit: str) -> bool:
         return unit in pacemaker.moved_units(cloud, self.name)

@@ -7,20 +7,21 @@ from collections.abc import Iterable, Mapping
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.offers import Complaint
 from fournines.model.resources import File, Resource, User
-from fournines.model.steps import Command, Obstacle, Step
+from fournines.model.steps import Command, Disruption, Obstacle, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Remark, Said, memory
 from fournines.services.ceph import cluster as ceph
 from fournines.services.instance_ha import compute_agent
 from fournines.services.openstack import barbican, cinder_backends
-from fournines.services.openstack.common import database, oslo
+from fournines.services.openstack.common import database, long_jobs, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.common.uwsgi import ARENAS
 from fournines.services.openstack.neutron import openvswitch
 from fournines.services.openstack.nova import cell_mappings, guest_keys, huge_pages, libvirt, pci, pinning
 from fournines.services.openstack.nova import service as nova
+from fournines.services.openstack.nova.departures import unfinished_migrations
 from fournines.services.openstack.nova.onhost.virtualization import REMEDY
 from fournines.services.openstack.nova.options import CPU_MODES, PER_HOST, NovaComputeOptions, options_on
 from fournines.state import Vault
@@ -163,6 +164,12 @@ class NovaCompute(OpenStack):
         yield _discover_hosts(cloud)
         yield nova.aggregates(cloud, vault)
 
+    def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
+        # The host stays enabled: requests that arrive during the restart wait in its queue.
+        unit, jobs = "nova-compute.service", "builds, snapshots and migrations"
+        wait = long_jobs.wait(cloud, host, unit, jobs, _tasks(cloud, host))
+        yield long_jobs.disruption(cloud, self.name, unit, jobs, wait)
+
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         yield from pinning.complaints(cloud)
         yield from pci.complaints(cloud)
@@ -194,6 +201,23 @@ class NovaCompute(OpenStack):
             else:
                 text = f"{self.name}: {host} has no usable KVM: {probe['why']}. Remedy: {REMEDY}"
                 yield Remark(text, trouble=True, code="KVM-UNAVAILABLE")
+
+
+def _tasks(cloud: Cloud, host: Host) -> str:
+    """The guests that the host's nova-compute works on. A task that has not changed for an hour is abandoned."""
+    heartbeat = long_jobs.recent("last_seen_up", cloud.timers.service_down)
+    alive = f"SELECT host FROM nova.services WHERE deleted = 0 AND `binary` = 'nova-compute' AND {heartbeat}"
+    moving = (
+        f"SELECT m.instance_uuid FROM {unfinished_migrations(repr(host.name))} AND m.status <> 'finished'"
+        f" AND (m.source_compute IN ({alive}) OR m.migration_type = 'evacuation')"
+    )
+    guests = f"SELECT 'guest', uuid, task_state FROM nova.instances WHERE deleted = 0 AND '{host.name}' IN ({alive})"
+    busy = f"(task_state IS NOT NULL OR vm_state = 'building') AND {long_jobs.recent('updated_at', 3600)}"
+    return (
+        f"{guests} AND {busy} AND (host = '{host.name}' OR uuid IN ({moving}))"
+        # The source cleans up after the task has ended.
+        f" UNION {guests} AND uuid IN ({moving} AND {long_jobs.recent('m.updated_at', 60)})"
+    )
 
 
 def _kvm(*words: str) -> Command:
