@@ -245,7 +245,7 @@ def test_ssh_to_an_unknown_host_suggests_a_similar_one(nines: Nines, execs: list
 def test_logs_of_a_service_are_those_of_its_units(nines: Nines, execs: list[list[str]]) -> None:
     nines("logs", "c1")
     nines("logs", "c2", "keystone", "-f", "-n", "5")
-    units = ["--unit=keystone.service", "--unit=keystone-fernet.service"]
+    units = ["--unit=keystone.service", "--unit=keystone-fernet.service", "--unit=keystone-purge.service"]
     assert execs == [
         ["on", "c1", "journalctl", "--no-pager", "--lines=100"],
         ["on", "c2", "journalctl", "--no-pager", "--lines=5", "--follow", *units],

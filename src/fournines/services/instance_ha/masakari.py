@@ -25,7 +25,8 @@ from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common import database as _database
 from fournines.services.openstack.common import oslo as _oslo
 from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
-from fournines.services.openstack.common.database import Database
+from fournines.services.openstack.common.daily_jobs import delete_orphans
+from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.nova import cell_mappings
 from fournines.services.sizing import sizes
@@ -66,11 +67,14 @@ class Masakari(OpenStack):
         package="masakari-common",
         conf=_CONF,
         migrate="masakari-manage db sync",
+        purge=f"masakari-manage db purge --age_in_days {RETENTION_DAYS} && "
+        + delete_orphans(_CONF, "vmoves", "notification_uuid", "notifications", "notification_uuid"),
     )
     upgrade = Upgrade(
         packages=("masakari-",), check="masakari-status upgrade check", together=("masakari-engine.service",)
     )
-    log_units = ("masakari-engine.service", "masakari-api.service")
+    log_units = ("masakari-engine.service", "masakari-api.service", "masakari-purge.service")
+    jobs = ("masakari-purge.service",)
 
     def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
         if "instance-ha" not in cloud.services:

@@ -22,6 +22,7 @@ from fournines.services import Options, Service, Upgrade
 from fournines.services.openstack import keystone_catalog
 from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import database, serving
+from fournines.services.openstack.common.daily_jobs import daily, delete_orphans
 from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
@@ -45,6 +46,7 @@ _PROGRAM = "/usr/local/lib/fournines/fernet_keys.py"
 _TIMER_SERVICE = "/etc/systemd/system/keystone-fernet.service"
 _TIMER = "/etc/systemd/system/keystone-fernet.timer"
 _REGION = "/etc/fournines/region"
+_PURGE = f"keystone-manage trust_flush && {delete_orphans(_CONF, 'trust_role', 'trust_id', 'trust', 'id')}"
 
 _OSLO = ("keystone", *(f"oslo.{lib}" for lib in ("cache", "db", "log", "messaging", "middleware", "policy")))
 
@@ -108,8 +110,8 @@ class Keystone(Service):
     upgrade = Upgrade(
         packages=("keystone",), check="keystone-status upgrade check", expand="keystone-manage db_sync --expand"
     )
-    log_units = ("keystone.service", "keystone-fernet.service")
-    jobs = ("keystone-fernet.service",)
+    log_units = ("keystone.service", "keystone-fernet.service", "keystone-purge.service")
+    jobs = ("keystone-fernet.service", "keystone-purge.service")
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         options = KeystoneOptions.model_validate(cloud.services[self.name].options)
@@ -179,6 +181,7 @@ class Keystone(Service):
                 more=[REQUEST_PATH_PRIORITY, *identity.unit_settings(options.domains)],
             ),
         )
+        yield from daily("keystone-purge", "Purge of expired and deleted trusts", user="keystone", command=_PURGE)
         yield Unit(name="keystone-fernet.timer", reads=(_TIMER,))
         reads = (_CONF, _UWSGI, _UNIT, _APPLICATION, f"{_CREDENTIAL_KEYS}/0")
         yield Unit(name="keystone.service", reads=(*reads, *(each.path for each in domains if isinstance(each, File))))

@@ -8,6 +8,18 @@ from fournines.model.resources import File, Resource, Unit
 from fournines.services.render import timer, unit
 
 _UNITS = "/etc/systemd/system"
+_EXECUTE = (
+    "import sys, sqlalchemy; from oslo_config.cfg import CONF; from oslo_db import options;"
+    " options.set_defaults(CONF); CONF(sys.argv[1:2]);"
+    " db = sqlalchemy.create_engine(CONF.database.connection).connect();"
+    " db.exec_driver_sql(sys.argv[2]); db.commit()"
+)
+
+
+def delete_orphans(conf: str, table: str, column: str, parent: str, key: str) -> str:
+    """A command for `daily` that deletes the rows whose parent upstream's purge has deleted without them."""
+    sql = f"DELETE FROM {table} WHERE {column} NOT IN (SELECT {parent}.{key} FROM {parent})"
+    return f'python3 -c "{_EXECUTE}" --config-file={conf} "{sql}"'
 
 
 def daily(name: str, description: str, *, user: str, command: str) -> Iterable[Resource]:

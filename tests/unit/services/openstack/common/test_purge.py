@@ -5,12 +5,14 @@ from __future__ import annotations
 import datetime as dt
 import os
 import shlex
+import sqlite3
 import subprocess
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
-from fournines.model import Cloud
+from fournines.model import Cloud, load
 from fournines.model.resources import File, Unit
 from fournines.services import catalogue
 from fournines.services.openstack.common.database import RETENTION_DAYS
@@ -52,3 +54,24 @@ def test_nova_gets_a_date_and_may_exit_with_1(
     assert bool(status) == fails
     before = dt.date.fromisoformat(arguments[arguments.index("--before") + 1])
     assert RETENTION_DAYS - 1 <= (dt.datetime.now(dt.UTC).date() - before).days <= RETENTION_DAYS + 1
+
+
+@pytest.mark.parametrize(
+    ("service", "words", "child", "parent"),
+    [
+        ("keystone", "trust_flush", "trust_role (trust_id)", "trust (id)"),
+        ("masakari", "db purge --age_in_days 90", "vmoves (notification_uuid)", "notifications (notification_uuid)"),
+    ],
+)
+def test_trusts_and_notifications_go_with_the_rows_that_refer_to_them(
+    vault: Vault, tmp_path: Path, service: str, words: str, child: str, parent: str
+) -> None:
+    lab = (Path(__file__).parents[5] / "clouds/lab.yaml").read_text()
+    (tmp_path / "cloud.yaml").write_text(f"{lab}services: {{masakari: {{}}}}\n")
+    upstream, orphans = purge(load(tmp_path / "cloud.yaml", catalogue()), vault, service).split(" && ")
+    assert upstream == f"{service}-manage {words}"
+    with closing(sqlite3.connect(":memory:")) as db:
+        for table, rows in ((child, "('live'), ('purged')"), (parent, "('live')")):
+            db.executescript(f"CREATE TABLE {table}; INSERT INTO {table} VALUES {rows}")
+        db.execute(run(orphans, tmp_path, "python3")[1][-1])
+        assert db.execute(f"SELECT * FROM {child.split()[0]}").fetchall() == [("live",)]
