@@ -35,14 +35,20 @@ class BackupJob:
         resources = catalogue()["backup"].resources(self.cloud, host, vault)
         return {Path(each.path).name: each.content for each in resources if isinstance(each, File)}
 
-    def __call__(self, verb, dump='echo "$@"', **changed):
-        """`dump` is the script behind mariadb-dump; other keywords replace settings."""
+    def start(self, verb, dump='echo "$@"', programs=(), **changed):
+        """`dump` is the script behind mariadb-dump, and `programs` has others by name. Keywords replace settings."""
         files, folder = self.rendered(), self.folder
         (folder / "program.py").write_text(files["database_backup.py"])
-        (folder / "settings").write_text(json.dumps(json.loads(files["backup.json"]) | changed))
-        for name, script in {"mariadb": "cat > /dev/null; echo 11.8", "mariadb-dump": dump}.items():
+        (folder / "settings").write_text(json.dumps(json.loads(files["backup.json"]) | {"reserve": 0} | changed))
+        for name, script in {"mariadb": "cat > /dev/null; echo 11.8", "mariadb-dump": dump, **dict(programs)}.items():
+            (folder / name).unlink(missing_ok=True)
             (folder / name).write_text(f"#!/bin/sh\n{script}\n")
             (folder / name).chmod(0o755)
         argv = [sys.executable, "-IS", folder / "program.py", folder / "settings", *verb.split()]
-        env = {"PATH": f"{folder}:{os.environ['PATH']}", "NINES_ROOT": str(folder)}
-        return subprocess.run(argv, env=env, input="", capture_output=True, text=True, check=False)
+        env, pipe = {"PATH": f"{folder}:{os.environ['PATH']}", "NINES_ROOT": str(folder)}, subprocess.PIPE
+        return subprocess.Popen(argv, env=env, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, text=True)
+
+    def __call__(self, *args, **keywords):
+        process = self.start(*args, **keywords)
+        output = process.communicate()
+        return subprocess.CompletedProcess(process.args, process.returncode, *output)

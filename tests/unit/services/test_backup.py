@@ -4,8 +4,10 @@ import gzip
 import hashlib
 import io
 import json
+import os
 import subprocess
 import tarfile
+import time
 
 import pytest
 from backup_job import BackupJob
@@ -16,7 +18,9 @@ from hypothesis import strategies as st
 from fournines.errors import NinesError
 from fournines.services import catalogue
 from fournines.services.backup.onhost.backup_dump import summary
-from fournines.services.backup.onhost.database_backup import DAY_S, expired
+from fournines.services.backup.onhost.backup_retention import DAY_S, expired
+from fournines.services.backup.onhost.backup_verify import buffer_pool
+from fournines.services.rabbitmq.service import disk_reserve
 
 
 @pytest.fixture
@@ -96,17 +100,83 @@ def test_a_failed_run_leaves_no_archive_and_deletes_none(job, fault, cause):
     assert {*job.out.iterdir()} == old
 
 
+@settings(derandomize=True, max_examples=100, deadline=None)
+@given(st.lists(st.sets(st.sampled_from(["lacks-a", "lacks-b", "unverified"])), max_size=15), st.integers(1, 3))
+def test_night_after_night_the_last_good_copies_stay_and_the_store_is_bounded(nights, keep):
+    stored, last_good = [], {}
+    for day, flags in enumerate(nights):
+        stored.append({"name": day, "time": day * DAY_S, "flags": flags})
+        last_good |= dict.fromkeys({"lacks-a", "lacks-b", "unverified"} - flags, day) | ({} if flags else {"": day})
+        gone = expired(stored, day * DAY_S, keep)
+        stored = [each for each in stored if each["name"] not in gone]
+        assert {each["name"] for each in stored} == {*last_good.values(), *range(day + 1)[-keep:]}
+
+
+def test_a_controller_waits_for_a_running_backup_and_then_skips_its_own(job, tmp_path):
+    os.mkfifo(gate := tmp_path / "gate")
+    first = job.start("nightly", dump=f"cat {gate}", host="first")
+    with gate.open("w"):
+        second = job.start("nightly", host="second")
+        assert "the backup on first" in second.stderr.readline()
+    name = json.loads(first.communicate()[0])["name"]
+    assert second.communicate()[0] == f"skipped: there is {name}\n"
+    assert [each.name for each in job.out.iterdir()] == [name]
+
+
+def test_the_lease_of_a_dead_controller_expires(job):
+    job.out.mkdir()
+    (job.out / f"{job.cloud.name}.dead.{int(time.time()) - 301}.running").touch()
+    name = json.loads(job("nightly").stdout)["name"]
+    assert [each.name for each in job.out.iterdir()] == [name]
+
+
+def test_a_full_disk_gets_no_archive_and_loses_only_leftovers_and_expired_ones(job):
+    assert json.loads(job.rendered()["backup.json"])["reserve"] > disk_reserve(job.cloud)
+    old_archives(job, 2001)
+    kept = old_archives(job, 2002, 2003)
+    (job.home / "backup-scratch/left").mkdir(parents=True)
+    (job.out / f".{job.cloud.name}.c1.partial").touch()
+    failed = job("take", reserve=1 << 60, host="c1")
+    assert (failed.returncode, failed.stderr.splitlines()[-1][:21]) == (1, "not enough disk space")
+    assert ({*job.out.iterdir()}, (job.home / "backup-scratch").exists()) == (kept, False)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="the scratch folder is given to another user")
+@pytest.mark.parametrize(
+    ("size", "scratch_dump", "cause", "stays"),
+    [
+        (1 << 60, "", "not enough disk space", ["", ".unverified"]),
+        (1, "kill $PPID; exec sleep 600", "SIGTERM", ["", ".unverified"]),
+        (1, "echo '(2);'", "differ after a restore: a.t", []),
+        (1, "", "", [""]),
+    ],
+)
+def test_only_a_mismatch_discards_a_dump_and_only_success_the_last_verified(job, size, scratch_dump, cause, stays):
+    (old,) = old_archives(job, 2001)
+    dump = rf"printf 'USE `a`;\nCREATE TABLE `t`\n(1);\n'; case $1 in --no-defaults) {scratch_dump};; esac"
+    client = rf'case "$(cat)" in *table_schema*) printf "a.t\t{size}";; *) echo 1;; esac'
+    done = job("take verify", dump, {"mariadb": client, "setpriv": "exec sleep 600"}, keep=1)
+    assert (done.returncode, cause in done.stderr, old.exists()) == (bool(cause), True, bool(cause))
+    assert sorted(each.name.partition(".tar.age")[2] for each in job.out.iterdir() if each != old) == stays
+    assert not (job.home / "backup-scratch").exists()
+
+
+@pytest.mark.parametrize(("source", "available", "pool"), [(8192, 65536, 8192), (8192, 4096, 1024), (96, 4096, 128)])
+def test_the_scratch_server_gets_the_real_buffer_pool_if_memory_allows(source, available, pool):
+    assert buffer_pool(source << 20, f"MemFree: 1 kB\nMemAvailable:  {available << 10} kB\n") == pool << 20
+
+
 def test_the_summary_of_a_dump_ignores_only_the_order_of_rows():
     def of(*rows):
         text = "USE `a`;\nCREATE TABLE `e` (\n  `x` int\n);\nCREATE TABLE `t` (\n);\nINSERT INTO `t` VALUES\n"
-        return summary(io.BytesIO(gzip.compress((text + ",\n".join(rows) + ";\n").encode())))
+        return summary(io.BytesIO((text + ",\n".join(rows) + ";\n").encode()))
 
     assert {table: rows for table, (rows, _) in of("(1)", "(2)").items()} == {"a.e": 0, "a.t": 2}
     assert of("(1)", "(2)") == of("(2)", "(1)") != of("(1)", "(3)")
 
 
-def test_controllers_start_one_after_another(job):
-    for index, start in enumerate(("23:00", "23:10", "23:20")):
+def test_controllers_start_one_after_another_and_the_writer_last(job):
+    for index, start in enumerate(("23:20", "23:10", "23:00")):
         assert f"OnCalendar={start} UTC" in job.rendered(index)["fournines-backup.timer"]
 
 

@@ -169,16 +169,16 @@ def test_an_update_counts_no_room_in_another_cell(two):
     assert batch(list(rooms), rooms, 3) == ["g1"]
 
 
-def test_a_backup_without_a_dead_cell_is_kept_but_fails_and_deletes_nothing(tmp_path):
+def test_a_backup_without_a_dead_cell_fails_and_keeps_the_last_archive_with_it(tmp_path):
     job = BackupJob(tmp_path)
     job.out.mkdir()
     old = {job.out / f"{job.cloud.name}-2020010{day}T000000Z-c1.tar.age" for day in (1, 2, 3)}
     for path in old:
         path.touch()
     cells = {name: {"server": [name], "databases": ["nova"]} for name in ("dead", "alive")}
-    done = job("take", dump='test "$1" != dead && echo "$@"', cells=cells)
-    assert (done.returncode, "lacks dead" in done.stderr, all(path.exists() for path in old)) == (1, True, True)
-    (path,) = {*job.out.iterdir()} - old
+    done = job("take", dump='test "$1" != dead && echo "$@"', cells=cells, keep=1)
+    assert (done.returncode, "lacks dead" in done.stderr, old & {*job.out.iterdir()}) == (1, True, {max(old)})
+    (path,) = {*job.out.glob("*.tar.age")} - old
     with path.open("rb") as file, opened(path.name, file, age.read_identities(job.key), tmp_path) as archive:
         assert list(archive.cells) == ["alive"]
         with pytest.raises(NinesError) as caught:

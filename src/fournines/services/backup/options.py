@@ -58,7 +58,7 @@ class BackupOptions(Options):
     s3: Bucket | None = None
     """A bucket for the archives."""
     hour: int = Field(default=2, ge=0, le=23)
-    """The hour (UTC) at which the first controller starts. The others follow at intervals of 10 minutes, unless they
+    """The hour (UTC) at which the last controller starts. The others follow at intervals of 10 minutes, unless they
     find that night's archive."""
     keep: PositiveInt = 14
     """The archives of this many days are kept. Days without an archive do not count."""

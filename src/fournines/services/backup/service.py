@@ -1,7 +1,8 @@
 """Nightly backups of the databases, the vault and the cloud file. Deployed only if the cloud file names `backup`.
 
 No leader is needed: each controller takes a backup unless it finds that night's archive. So a shared folder or bucket
-gets one, from the first controller that lives, and the controllers' own disks get one each.
+gets one, from the first controller that lives, and the controllers' own disks get one each. They start in reverse
+order, since the first is the database's preferred writer.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.backup.options import NAME, BackupOptions, options, recipients
 from fournines.services.external import read_authority, read_password
 from fournines.services.openstack.common import cell_access, database
+from fournines.services.rabbitmq.service import disk_reserve
 from fournines.services.render import timer, unit
 from fournines.state import Vault
 
@@ -34,6 +36,8 @@ TIMEOUT_S = 4 * 3600
 STALE_S = 26 * 3600
 """A day, and two hours for the backup itself."""
 _STAGGER_MINUTES = 10
+_MARGIN = 256 << 20
+"""Bytes that stay free above the level at which a controller ejects itself, for what others write meanwhile."""
 _RESTORING = "a restore is running or was interrupted"
 
 
@@ -86,7 +90,7 @@ class Backup(Service):
         ]
         mounts = [("RequiresMountsFor", chosen.folder)]
         yield File(path=f"{path}.service", content=unit(description, unit=mounts, service=service, wanted_by=None))
-        start = chosen.hour * 60 + _STAGGER_MINUTES * cloud.services[self.name].hosts.index(host)
+        start = chosen.hour * 60 + _STAGGER_MINUTES * cloud.services[self.name].hosts[::-1].index(host)
         when = f"OnCalendar={start // 60 % 24:02}:{start % 60:02} UTC"
         yield File(path=f"{path}.timer", content=timer(description, when, "Persistent=true"))
         yield Unit(name=f"{_UNIT}.timer", reads=(f"{path}.timer",))
@@ -123,7 +127,7 @@ class Backup(Service):
         done = Command(
             awaits="a backup", argv=(*COMMAND, "age", chosen.s3.url.rstrip("/") if chosen.s3 else chosen.folder)
         )
-        for host in cloud.services[self.name].hosts:
+        for host in cloud.services[self.name].hosts[::-1]:
             yield Step(
                 name=f"take the first backup on {host.name}",
                 host=host.name,
@@ -138,6 +142,7 @@ def settings(cloud: Cloud, host: str, readers: Iterable[str], folder: str) -> di
     """The settings of `onhost/database_backup.py` for one archive in a folder, without retention."""
     databases = ["fournines", *sorted(name for each in database.declared(cloud) for name in each.schemas)]
     found = {"cloud": cloud.name, "host": host, "folder": folder, "recipients": list(readers), "databases": databases}
+    found |= {"reserve": _MARGIN + (disk_reserve(cloud) if "rabbitmq" in cloud.services else 0)}
     cells = {
         cell: {"server": cell_access.client_options(cloud, cell), "databases": cell_access.SCHEMAS}
         for cell in cloud.cells

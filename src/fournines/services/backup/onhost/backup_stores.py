@@ -6,16 +6,19 @@ import json
 import os
 import shutil
 import sys
+import threading
 from collections.abc import Generator
 from pathlib import Path
 from typing import IO, Any
 
-_LISTING = Path(f"{os.environ.get('NINES_ROOT', '')}/var/lib/fournines/backup-bucket.json")
+from fournines.services.backup.onhost.backup_space import HOME, require_space
+
+_LISTING = HOME / "backup-bucket.json"
 
 
 class Folder:
     def __init__(self, settings: "dict[str, Any]") -> None:
-        self._folder = Path(settings["folder"])
+        self._folder, self._reserve = Path(settings["folder"]), settings["reserve"]
         # One name for all runs, so that killed ones leave at most one file.
         self._partial = self._folder / f".{settings['cloud']}.{settings['host']}.partial"
 
@@ -24,12 +27,31 @@ class Folder:
 
     def sizes(self) -> "dict[str, int]":
         """Name -> bytes."""
-        return {path.name: path.stat().st_size for path in self._folder.glob("*.tar.age")}
+        found: dict[str, int] = {}
+        for path in self._folder.iterdir() if self._folder.exists() else ():
+            # Another controller may delete it meanwhile.
+            with contextlib.suppress(FileNotFoundError):
+                found[path.name] = path.stat().st_size
+        return found
 
-    known_sizes = sizes
+    def known_sizes(self) -> "dict[str, int]":
+        """For `nines status`, which reports a controller that sees no archive."""
+        try:
+            return self.sizes()
+        except OSError:
+            return {}
+
+    def clean(self) -> None:
+        """Deletes what a killed run has left."""
+        self._partial.unlink(missing_ok=True)
+
+    def touch(self, name: str) -> None:
+        self._folder.mkdir(parents=True, exist_ok=True)
+        (self._folder / name).touch()
 
     def put(self, name: str, file: "IO[bytes]") -> None:
         self._folder.mkdir(parents=True, exist_ok=True)
+        require_space(self._folder, os.fstat(file.fileno()).st_size, self._reserve)
         try:
             with open(self._partial, "wb") as output:
                 shutil.copyfileobj(file, output)
@@ -40,9 +62,9 @@ class Folder:
             self._partial.unlink(missing_ok=True)
         os.fsync(os.open(self._folder, os.O_RDONLY))
 
-    def get(self, name: str, file: "IO[bytes]") -> None:
+    def read(self, name: str) -> Generator[bytes]:
         with open(self._folder / name, "rb") as stored:
-            shutil.copyfileobj(stored, file)
+            yield from iter(lambda: stored.read(1 << 20), b"")
 
     def delete(self, name: str) -> None:
         (self._folder / name).unlink(missing_ok=True)
@@ -62,7 +84,10 @@ class Bucket:
             pages = client.get_paginator("list_objects_v2").paginate(Bucket=self._bucket, Prefix=self._prefix)
             objects = [each for page in pages for each in page.get("Contents", ())]
         found = {each["Key"].removeprefix(self._prefix): each["Size"] for each in objects}
-        _LISTING.write_text(json.dumps({self.place(""): found}))
+        # Atomic, since `nines status` may read it at any time.
+        new = _LISTING.with_suffix(f".{threading.get_native_id()}")
+        new.write_text(json.dumps({self.place(""): found}))
+        new.replace(_LISTING)
         return found
 
     def known_sizes(self) -> "dict[str, int]":
@@ -78,9 +103,13 @@ class Bucket:
             own.seek(0)
             client.upload_fileobj(own, self._bucket, self._prefix + name)
 
-    def get(self, name: str, file: "IO[bytes]") -> None:
+    def touch(self, name: str) -> None:
         with self._client() as client:
-            shutil.copyfileobj(client.get_object(Bucket=self._bucket, Key=self._prefix + name)["Body"], file)
+            client.put_object(Bucket=self._bucket, Key=self._prefix + name)
+
+    def read(self, name: str) -> Generator[bytes]:
+        with self._client() as client:
+            yield from client.get_object(Bucket=self._bucket, Key=self._prefix + name)["Body"].iter_chunks(1 << 20)
 
     def delete(self, name: str) -> None:
         with self._client() as client:
@@ -111,5 +140,8 @@ class Bucket:
             sys.exit(f"{self.place('')}: {error}")
 
 
-def store_of(settings: "dict[str, Any]") -> "Folder | Bucket":
+Store = Folder | Bucket
+
+
+def store_of(settings: "dict[str, Any]") -> Store:
     return Bucket(settings) if settings.get("s3") else Folder(settings)

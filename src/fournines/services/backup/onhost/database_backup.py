@@ -1,7 +1,8 @@
 """Takes and lists backups. SETTINGS is a JSON file, or `-` for standard input.
 
     database_backup.py SETTINGS take [verify]   write an archive, print it as JSON, and delete the expired ones
-    database_backup.py SETTINGS nightly         the same, unless there is one from since the scheduled hour
+    database_backup.py SETTINGS nightly         the same, unless there is one from since the scheduled hour; waits for
+                                                another controller's run
     database_backup.py SETTINGS list            print the cloud's archives as JSON, oldest first
     database_backup.py SETTINGS get NAME        print that archive
     database_backup.py SETTINGS age [PLACE]     print the service's facts; exit 1 without an archive, or if the settings
@@ -10,14 +11,14 @@
 The archive's format is in docs/backup.md.
 """
 
-import calendar
 import contextlib
 import fcntl
 import hashlib
 import io
 import json
 import os
-import re
+import shutil
+import signal
 import subprocess
 import sys
 import tarfile
@@ -27,32 +28,22 @@ from pathlib import Path
 from typing import IO, Any
 
 from fournines.services.backup.onhost.backup_dump import dump, progress, query
-from fournines.services.backup.onhost.backup_stores import store_of
-from fournines.services.backup.onhost.backup_verify import verify
+from fournines.services.backup.onhost.backup_lease import lease, other_holder
+from fournines.services.backup.onhost.backup_retention import DAY_S, STAMP, UNVERIFIED, archives, discard, prune
+from fournines.services.backup.onhost.backup_space import HOME, TEMPORARY, NoSpaceError, require_space
+from fournines.services.backup.onhost.backup_stores import Folder, Store, store_of
+from fournines.services.backup.onhost.backup_verify import SCRATCH, MismatchError, verify
 from fournines.services.backup.onhost.database_restore import MARKER
 
 FORMAT = 1
 MANIFEST, DUMP, STATE = "manifest.json", "databases.sql.gz", "state.tar.age"
-STAMP, TIME = "%Y%m%dT%H%M%SZ", "%Y-%m-%dT%H:%M:%SZ"
-HOME = Path(f"{os.environ.get('NINES_ROOT', '')}/var/lib/fournines")
-DAY_S = 86400
+TIME = "%Y-%m-%dT%H:%M:%SZ"
 BOOT_WAIT_S = 900
 """A nightly run that was missed starts at boot, before the database does."""
 
 
-def archives(cloud: str, sizes: "dict[str, int]") -> "list[dict[str, Any]]":
-    """The cloud's archives, oldest first. The store may also hold those of other clouds."""
-    own = re.compile(rf"{re.escape(cloud)}-(\d{{8}}T\d{{6}}Z)-[\w.-]+\.tar\.age")
-    names = sorted((name[1], name[0]) for name in map(own.fullmatch, sizes) if name)
-    return [
-        {"name": name, "time": calendar.timegm(time.strptime(at, STAMP)), "bytes": sizes[name]} for at, name in names
-    ]
-
-
-def expired(older: "list[dict[str, Any]]", now: int, keep: int) -> "list[str]":
-    """Those outside today and the latest other days that have an archive, `keep` days in all."""
-    days = sorted({each["time"] // DAY_S for each in older} - {now // DAY_S}, reverse=True)
-    return [each["name"] for each in older if each["time"] // DAY_S in days[keep - 1 :]]
+class TerminatedError(Exception):
+    """Raised at SIGTERM, whose default action would skip the cleanup."""
 
 
 def await_database(seconds: float) -> str:
@@ -90,73 +81,127 @@ def cell_dump(cell: str) -> str:
     return f"cell-{cell}.sql.gz"
 
 
-def dump_cells(cells: "dict[str, Any]", files: contextlib.ExitStack) -> "dict[str, IO[bytes]]":
+def dump_cells(cells: "dict[str, Any]", files: contextlib.ExitStack, reserve: int) -> "dict[str, IO[bytes]]":
     """Omits a cell whose dump fails: while one is down, the rest of the cloud still needs its backups."""
     found: dict[str, IO[bytes]] = {}
     for cell, own in cells.items():
         progress(f"the dump of {cell}")
-        file = files.enter_context(tempfile.TemporaryFile(dir="/var/tmp"))  # noqa: SIM115
+        file = files.enter_context(tempfile.TemporaryFile(dir=TEMPORARY))  # noqa: SIM115
         with contextlib.suppress(SystemExit):
-            dump(own["databases"], file, own["server"])
+            dump(own["databases"], file, own["server"], reserve)
             found[cell] = file
     return found
 
 
-def take(settings: "dict[str, Any]", verified: bool, wait_s: float = 0) -> None:
-    store, cloud, host = store_of(settings), settings["cloud"], settings["host"]
-    # Half-loaded databases must not displace good archives. A restore itself saves what it replaces, without `keep`.
-    if "keep" in settings and os.path.exists(MARKER):
-        sys.exit("a restore is running or was interrupted")
-    older = archives(cloud, store.sizes())
-    server, began = await_database(wait_s), int(time.time())
+def put_checked(store: Store, name: str, file: "IO[bytes]", flags: "list[str]") -> "dict[str, Any]":
+    """Stores the archive and reads it back. The flags go first, so that it never appears better than it is."""
+    digest, size = sha256(file), file.seek(0, os.SEEK_END)
+    file.seek(0)
+    try:
+        for flag in flags:
+            store.touch(f"{name}.{flag}")
+        store.put(name, file)
+    except (OSError, SystemExit):
+        with contextlib.suppress(OSError, SystemExit):
+            discard(store, name)
+        raise
+    stored = hashlib.sha256()
+    for block in store.read(name):
+        stored.update(block)
+    if stored.hexdigest() != digest:
+        discard(store, name)
+        sys.exit(f"{store.place(name)} differed when it was read back")
+    return {"name": name, "place": store.place(name), "bytes": size, "sha256": digest}
+
+
+def verify_stored(store: Store, name: str, dumps: "list[Any]", reserve: int) -> "dict[str, int]":
+    """`dumps`: (file, databases, server). The archive stays unless it is proven bad."""
+    try:
+        counts = [verify(file, databases, server, reserve) for file, databases, server in dumps]
+    except MismatchError as error:
+        discard(store, name)
+        sys.exit(f"{store.place(name)} failed its verification and was deleted: {error}")
+    except (OSError, SystemExit, TerminatedError) as error:
+        sys.exit(f"{store.place(name)} is stored, but could not be verified: {error}")
+    store.delete(f"{name}.{UNVERIFIED}")
+    return {key: sum(each[key] for each in counts) for key in counts[0]}
+
+
+def write_archive(settings: "dict[str, Any]", store: Store, server: str, verified: bool) -> None:
+    cloud, host, reserve, began = settings["cloud"], settings["host"], settings["reserve"], int(time.time())
     name = f"{cloud}-{time.strftime(STAMP, time.gmtime(began))}-{host}.tar.age"
-    existing = query("SHOW DATABASES")
+    existing, cells = query("SHOW DATABASES"), settings.get("cells", {})
     databases = [each for each in settings["databases"] if each in existing or "keep" in settings]
     with contextlib.ExitStack() as files:
-        sql, sealed, stored = (files.enter_context(tempfile.TemporaryFile(dir="/var/tmp")) for _ in range(3))
+        sql = files.enter_context(tempfile.TemporaryFile(dir=TEMPORARY))
         progress("the dump")
-        dump(databases, sql)
-        cells = settings.get("cells", {})
-        dumps = dump_cells(cells, files)
-        compared = None
-        if verified:
-            counts = [verify(sql, databases)]
-            counts += [verify(file, cells[cell]["databases"], cells[cell]["server"]) for cell, file in dumps.items()]
-            compared = {key: sum(each[key] for each in counts) for key in counts[0]}
+        dump(databases, sql, (), reserve)
+        dumps = dump_cells(cells, files, reserve)
+        missing = [cell for cell in cells if cell not in dumps]
+        flags = [f"lacks-{cell}" for cell in missing] + ([UNVERIFIED] if verified or settings.get("verify") else [])
         members: dict[str, IO[bytes]] = {DUMP: sql, **{cell_dump(cell): file for cell, file in dumps.items()}}
         if (HOME / STATE).exists():
             members[STATE] = io.BytesIO((HOME / STATE).read_bytes())
         manifest = {"format": FORMAT, "cloud": cloud, "host": host, "server": server, "databases": databases}
-        manifest |= {"time": time.strftime(TIME, time.gmtime(began)), "verified": compared}
+        manifest |= {"time": time.strftime(TIME, time.gmtime(began)), "verified": None}
         manifest |= {"cells": list(dumps)} if cells else {}
         manifest |= {"sha256": {member: sha256(file) for member, file in members.items()}}
+        members = {MANIFEST: io.BytesIO(json.dumps(manifest).encode()), **members}
         progress("the archive to be encrypted and stored")
-        encrypt({MANIFEST: io.BytesIO(json.dumps(manifest).encode()), **members}, settings["recipients"], began, sealed)
-        digest, size = sha256(sealed), sealed.seek(0, os.SEEK_END)
-        sealed.seek(0)
-        store.put(name, sealed)
-        store.get(name, stored)
-        if sha256(stored) != digest:
-            store.delete(name)
-            sys.exit(f"{store.place(name)} differed when it was read back")
-    if missing := [cell for cell in cells if cell not in dumps]:
+        require_space(TEMPORARY, sum(file.seek(0, os.SEEK_END) for file in members.values()), reserve)
+        with tempfile.TemporaryFile(dir=TEMPORARY) as sealed:
+            encrypt(members, settings["recipients"], began, sealed)
+            found = put_checked(store, name, sealed, flags) | {"time": began, "verified": None}
+        # Also before the verification, which needs the space and may never end.
+        prune(store, cloud, settings.get("keep"))
+        if verified:
+            of_cells = [(file, cells[cell]["databases"], cells[cell]["server"]) for cell, file in dumps.items()]
+            found["verified"] = verify_stored(store, name, [(sql, databases, ()), *of_cells], reserve)
+            prune(store, cloud, settings.get("keep"))
+    if missing:
+        sys.exit(f"{store.place(name)} lacks {', '.join(missing)}, whose dump failed; the last archive with it is kept")
+    print(json.dumps(found))
+
+
+def take(settings: "dict[str, Any]", verified: bool, wait_s: float = 0) -> None:
+    store, cloud = store_of(settings), settings["cloud"]
+    with open(HOME / "backup.lock", "w") as lock:
+        progress("another backup to finish")
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        shutil.rmtree(SCRATCH, ignore_errors=True)
+        if isinstance(store, Folder):
+            store.clean()
+        # Fails before the dump if the store is unreachable.
         store.sizes()
-        sys.exit(f"{store.place(name)} lacks {', '.join(missing)}, whose dump failed; no older archive was deleted")
-    for each in expired(older, began, settings["keep"]) if "keep" in settings else ():
-        store.delete(each)
-    store.sizes()
-    found = {"name": name, "place": store.place(name), "time": began, "bytes": size, "sha256": digest}
-    print(json.dumps(found | {"verified": compared}))
+        server = await_database(wait_s)
+        # Half-loaded databases must not displace good archives. A restore saves what it replaces, without `keep`.
+        if "keep" in settings and os.path.exists(MARKER):
+            sys.exit("a restore is running or was interrupted")
+        with lease(store, cloud, settings["host"]):
+            try:
+                write_archive(settings, store, server, verified)
+            except NoSpaceError:
+                # Otherwise a lower `keep` would never take effect on a full disk.
+                if not prune(store, cloud, settings.get("keep")):
+                    raise
+                write_archive(settings, store, server, verified)
 
 
 def nightly(settings: "dict[str, Any]") -> None:
-    now = int(time.time())
-    due = now - (now - settings["hour"] * 3600) % DAY_S
-    # With some slack, for the clock of the host that took it.
-    if done := [each for each in listed(settings) if due - 60 <= each["time"] <= now + 60]:
-        print(f"skipped: there is {done[-1]['name']}")
-    else:
-        take(settings, settings["verify"], BOOT_WAIT_S)
+    store, cloud, now = store_of(settings), settings["cloud"], int(time.time())
+    due, pause = now - (now - settings["hour"] * 3600) % DAY_S, 0.5
+    while True:
+        # In this order: a lease ends after its archive has appeared.
+        holder = other_holder(store, cloud, settings["host"])
+        # With some slack, for the clock of the host that took it.
+        if done := [each for each in archives(cloud, store.sizes()) if due - 60 <= each["time"] <= time.time() + 60]:
+            print(f"skipped: there is {done[-1]['name']}")
+            return
+        if holder is None:
+            break
+        progress(f"the backup on {holder} to finish")
+        time.sleep(pause := min(2 * pause, 60))
+    take(settings, settings["verify"], BOOT_WAIT_S)
 
 
 def listed(settings: "dict[str, Any]") -> "list[dict[str, Any]]":
@@ -172,24 +217,26 @@ def print_age(settings: "dict[str, Any]", *place: str) -> None:
     sys.exit(0 if found and {store.place("").rstrip("/")} >= {*place} else 1)
 
 
+def terminate(*_: object) -> None:
+    raise TerminatedError("stopped by SIGTERM, at the job's time limit or a shutdown")
+
+
 def main(path: str, verb: str, *words: str) -> None:
     os.umask(0o077)
-    settings = json.loads(sys.stdin.read() if path == "-" else Path(path).read_text())
+    settings: dict[str, Any] = {"reserve": 0} | json.loads(sys.stdin.read() if path == "-" else Path(path).read_text())
     if verb == "age":
         print_age(settings, *words)
     elif verb == "list":
         print(json.dumps(listed(settings)))
     elif verb == "get":
-        store_of(settings).get(words[0], sys.stdout.buffer)
+        sys.stdout.buffer.writelines(store_of(settings).read(words[0]))
     else:
-        with open(HOME / "backup.lock", "w") as lock:
-            progress("another backup to finish")
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            nightly(settings) if verb == "nightly" else take(settings, verified="verify" in words)
+        signal.signal(signal.SIGTERM, terminate)
+        nightly(settings) if verb == "nightly" else take(settings, verified="verify" in words)
 
 
 if __name__ == "__main__":
     try:
         main(*sys.argv[1:])
-    except OSError as error:
+    except (OSError, TerminatedError) as error:
         sys.exit(str(error))
