@@ -10,6 +10,7 @@ import pytest
 import requests
 from everyday_support import connect
 from kills import kill_at, kill_at_random
+from population_support import activate, guests
 from probe_support import BESIDE_GUARD, failed_requests, probe_during
 from running_lab import error_codes, status_lines, wait_available
 
@@ -21,7 +22,7 @@ STACK = {"heat_template_version": "2021-04-16", "resources": {"word": {"type": "
 
 
 @pytest.fixture(scope="module")
-def site(built_lab):
+def site(built_lab, populated):
     """Without the repairs of the fixture `lab`, which would converge an unfinished rotation."""
     return built_lab
 
@@ -65,6 +66,7 @@ def test_the_rotation_pauses_until_clients_trust_the_new_ca(site, admin, tmp_pat
         ssl.create_default_context(cadata=old_ca).wrap_socket(plain, server_hostname=site.cloud.vip).close()
     assert status_lines(site.json("status", exits=(0, 1)), "SECRETS-UNFINISHED")
     assert error_codes(site.nines("secrets", "rotate", "ceph", exits=(1,)).stderr) == {"SECRETS-UNFINISHED"}
+    site.assert_audit_ok()
 
 
 def test_it_finishes_without_a_failed_request(site, tmp_path):
@@ -77,6 +79,7 @@ def test_it_finishes_without_a_failed_request(site, tmp_path):
 
     assert failed_requests(probe_during(site, tmp_path, rest, **BESIDE_GUARD)) == []
     assert guest(site) == boot
+    site.assert_audit_ok()
 
 
 def test_the_old_secrets_are_refused(site):
@@ -91,8 +94,8 @@ def test_the_old_secrets_are_refused(site):
         assert {user.split()[0].partition(".")[2] for user in users} == {label}
     sessions = sql(site, "SELECT DISTINCT user FROM information_schema.processlist")
     assert {user for user in sessions if not user.endswith(label)} <= {"root", "system user", "mysql"}
-    # The demo guest boots from a volume, so it holds only Cinder's key.
-    assert {name for name in ceph_clients(site) if not name.endswith(label)} == {"cinder"}
+    # Guests hold Cinder's key for their volumes, and Nova's for their other disks.
+    assert {name for name in ceph_clients(site) if not name.endswith(label)} == {"cinder", "nova"}
     authority = vault.ca()
     assert authority.count("BEGIN") == 1
     for host in ("c1", "g1"):
@@ -107,14 +110,22 @@ def test_stacks_keep_their_trusts(site, admin):
     assert sql(site, f"SELECT name, count(*) FROM ({trustees}) trustees GROUP BY name") == {"heat\t2"}
 
 
-def test_live_migration_releases_the_old_ceph_keys(site):
+def test_live_migration_releases_the_old_ceph_keys(site, populated):
     demo, boot = site.json("demo"), guest(site)
-    assert site.json("secrets")["held"] == {"cinder": [demo["server"]]}
-    site.nines("maintain", demo["host"])
-    site.nines("maintain", demo["host"], "--done")
-    assert site.json("secrets")["held"] == {"cinder": []}
+    found, held = guests(populated), site.json("secrets")["held"]
+    assert set(held["cinder"]) == {demo["server"], *(each["id"] for each in found.values() if each["volumes"])}
+    # A suspended guest resumes with the key that it was saved with.
+    holders = {name for name, each in found.items() if each["domains"]} - {"from-volume"} | {"suspended"}
+    assert set(held["nova"]) == {found[name]["id"] for name in holders}
+    activate(populated, "rescued", "resized", "suspended")
+    for host in ("g1", "g2"):
+        site.nines("maintain", host, timeout=1200)
+        site.nines("maintain", host, "--done")
+    assert site.json("secrets")["held"] == {"cinder": [], "nova": []}
     assert site.json("secrets", "retire", timeout=1500)["held"] == {}
     assert not {"nova", "cinder"} & ceph_clients(site)
     assert guest(site) == boot
     assert status_lines(site.wait_healthy(), "SECRETS-KEY-HELD") == []
     assert site.json("plan")["empty"]
+    activate(populated, "stopped")
+    site.assert_audit_ok()

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from kills import kill_at_random
+from population_support import activate, guests
 from probe_support import BESIDE_GUARD, failed_requests, probe_during
 from repack import SUFFIX
 from running_lab import error_codes, status_lines
@@ -12,7 +13,7 @@ from running_lab import error_codes, status_lines
 from fournines.clients.demo.ask import ask
 from fournines.parallel import parallel
 
-pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.timeout(2700)]
+pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.usefixtures("populated"), pytest.mark.timeout(2700)]
 
 UNUSED, LIBRARY = "ca-certificates", "libcap2"
 """No process maps a file of the first. PID 1 maps the second."""
@@ -44,7 +45,8 @@ def boot_ids(lab):
     return {host: lab.on(host, "cat", "/proc/sys/kernel/random/boot_id") for host in PACKAGES}
 
 
-def test_all_hosts_are_updated_without_a_failed_request_also_after_kills(lab, tmp_path):
+def test_all_hosts_are_updated_without_a_failed_request_also_after_kills(lab, populated, tmp_path):
+    activate(populated, "rescued", "resized")
     address = IPv4Address(lab.json("demo")["address"])
     guest, boots, database = ask(address, timeout=30).boot_id, boot_ids(lab), lab.main_pid("c2", "mariadb.service")
     offer(lab, PACKAGES)
@@ -59,7 +61,7 @@ def test_all_hosts_are_updated_without_a_failed_request_also_after_kills(lab, tm
 
     def update():
         kill_at_random(lab, 6, "update", after=POINTS)
-        lab.nines("update", timeout=1800)
+        assert lab.json("update", timeout=1800)["skipped"] == {}
 
     assert failed_requests(probe_during(lab, tmp_path, update, **BESIDE_GUARD)) == []
     assert ask(address, timeout=30).boot_id == guest
@@ -71,6 +73,7 @@ def test_all_hosts_are_updated_without_a_failed_request_also_after_kills(lab, tm
     status = lab.wait_healthy()
     assert (status["maintenance"], [line for line in status["lines"] if line["code"].startswith("UPDATE")]) == ({}, [])
     assert lab.json("update")["updated"] == []
+    lab.assert_audit_ok()
 
 
 def test_the_update_stops_at_a_host_whose_package_fails(lab):
@@ -85,3 +88,18 @@ def test_the_update_stops_at_a_host_whose_package_fails(lab):
     assert len(status_lines(lab.json("status", exits=(0, 1)), "UPDATE-UNFINISHED")) == 1
     updated = lab.json("update", "n2", "g1")["updated"]
     assert [(each["host"], each["drained"]) for each in updated] == [("n2", False), ("g1", False)]
+    lab.assert_audit_ok()
+
+
+def test_a_host_whose_guest_cannot_move_is_skipped_and_blocks_no_other(lab, populated, sdk):
+    populated.build()
+    host, boots = guests(populated)["rescued"]["host"], boot_ids(lab)
+    offer(lab, {host: LIBRARY, "n1": UNUSED})
+    result = lab.json("update", timeout=1800)
+    assert [each["host"] for each in result["updated"]] == ["n1"]
+    assert list(result["skipped"]) == [host]
+    assert any(populated.id("guest/rescued") in reason for reason in result["skipped"][host])
+    assert boot_ids(lab) == boots
+    assert {each.status for each in sdk.compute.services(binary="nova-compute")} == {"enabled"}
+    assert list(lab.json("update", "--dry-run")["pending"]) == [host]
+    lab.assert_audit_ok()

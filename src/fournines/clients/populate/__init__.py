@@ -97,7 +97,7 @@ class Population:
 
     def audit(self) -> list[Difference]:
         """Empty if everything could be read and matches the manifest. Changes nothing."""
-        return compare(self.manifest(), self.read())
+        return compare(self.manifest(), self.read(), time.time())
 
     def read(self) -> Inventory:
         """The resources as they are now, each guest with its `host`."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import Any
 
@@ -28,11 +29,11 @@ class Difference:
         return f"{self.resource}: {self.field}: expected {self.expected}, found {self.found}"
 
 
-def compare(manifest: Inventory, found: Inventory) -> list[Difference]:
+def compare(manifest: Inventory, found: Inventory, unix_time: float) -> list[Difference]:
     """Every missing, additional, changed or unreadable resource.
 
     Invariant: the result is empty only if nothing is unreadable and both are equal, except that a guest may have
-    changed host and its resize may have been confirmed, which Nova does by itself after `resize_confirm_window`.
+    changed host, and that Nova confirms its resize from `auto_confirm_at` on.
     """
     differences: list[Difference] = []
     for key in sorted(manifest.keys() | found.keys()):
@@ -45,11 +46,12 @@ def compare(manifest: Inventory, found: Inventory) -> list[Difference]:
         elif before is None:
             differences.append(Difference(key, "exists", expected=False, found=True))
         else:
-            for field in sorted((before.keys() | now.keys()) - {"host"}):
+            expired = unix_time >= (before.get("auto_confirm_at") or math.inf)
+            for field in sorted((before.keys() | now.keys()) - {"host", "auto_confirm_at"}):
                 old, new = before.get(field), now.get(field)
                 if isinstance(new, Unreadable):
                     differences.append(Difference(key, field, old, str(new)))
-                elif old != new and (field, old, new) != ("status", "VERIFY_RESIZE", "ACTIVE"):
+                elif old != new and not (expired and (field, old, new) == ("status", "VERIFY_RESIZE", "ACTIVE")):
                     differences.append(Difference(key, field, old, new))
     return differences
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
 from functools import partial
 from typing import Any
 from urllib.parse import quote
@@ -17,6 +18,7 @@ from fournines.errors import NinesError
 from fournines.events import Event, Observer
 from fournines.parallel import parallel
 from fournines.services.ceph import cluster as ceph
+from fournines.services.openstack.nova.options import NovaComputeOptions
 
 _Rows = Iterator[tuple[str, dict[str, Any]]]
 """(name, fields). The field `rbd` is replaced with that image's size and checksum."""
@@ -128,9 +130,16 @@ class _Reader:
             fields = _pick(each, "status locked OS-EXT-STS:task_state OS-EXT-SRV-ATTR:host metadata")
             fields["flavor"] = each["flavor"]["original_name"]
             fields["volumes"] = sorted(one["id"] for one in each["os-extended-volumes:volumes_attached"])
+            if each["status"] == "VERIFY_RESIZE":
+                fields["auto_confirm_at"] = self._auto_confirm_at(each)
             if each["image"] and fields["host"]:
                 fields["rbd"] = self._in_pool("cinder", "vms", f"{each['id']}_disk")
             yield each["name"], fields
+
+    def _auto_confirm_at(self, server: dict[str, Any]) -> float | None:
+        window = NovaComputeOptions.model_validate(self._cloud.services["nova-compute"].options).resize_confirm_seconds
+        resized = datetime.fromisoformat(server["OS-SRV-USG:launched_at"]).replace(tzinfo=UTC)
+        return resized.timestamp() + window if window else None
 
     def _in_pool(self, user: str, pool: str, name: str) -> RbdImage | None:
         return (user, f"{ceph.pool_name(self._cloud, pool)}/{name}") if self._has_rbd else None
