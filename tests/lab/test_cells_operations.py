@@ -37,6 +37,17 @@ def test_an_update_drains_a_cell_controller_and_restarts_its_database(lab):
     assert lab.wait_healthy()["maintenance"] == {}
 
 
+def test_the_sole_controller_is_rebooted_once_its_outage_is_confirmed(lab):
+    boot = lab.on("c1", "cat", "/proc/sys/kernel/random/boot_id")
+    lab.on("c1", "python3", "-", "libcap2", stdin=Path(__file__).with_name("repack.py").read_text())
+    assert error_codes(lab.nines("update", "c1", exits=(1,)).stderr) == {"UPDATE-OUTAGE-UNCONFIRMED"}
+    assert not lab.on("c1", "dpkg-query", "-Wf", "${Version}", "libcap2").endswith(SUFFIX)
+    lab.nines("update", "c1", "--allow-outage", "c1", timeout=1800)
+    assert lab.on("c1", "dpkg-query", "-Wf", "${Version}", "libcap2").endswith(SUFFIX)
+    assert lab.on("c1", "cat", "/proc/sys/kernel/random/boot_id") != boot
+    assert lab.wait_healthy()["maintenance"] == {}
+
+
 def test_a_restore_repairs_a_cell_and_finds_a_guest_that_maintenance_has_moved(lab, sdk, key, tmp_path):
     if "backup" not in lab.cloud.services:
         backups = f"  backup: {{recipients_file: {key.with_suffix('.pub')}}}\n"

@@ -1,4 +1,4 @@
-"""A lab that the release built is upgraded by `nines apply`, and loses nothing."""
+"""A lab that a release built is upgraded by one `nines apply`, with no fence, and loses nothing."""
 
 import json
 import os
@@ -22,23 +22,26 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
 
-RELEASE = "8a3dc1c0"
+RELEASES = ("8a3dc1c0", "fc8bf788")
 BUCKET = "before-upgrade"
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="module", params=RELEASES)
 def released(file, lab_state, tmp_path_factory, request):
     """The release's default lab with its guest, built by the release's source with today's libraries.
 
     It is then operated with today's cloud file, as after `git pull`.
     """
+    release, lab = request.param, RunningLab(file)
+    if request.config.getoption("--keep") and "NINES_TEST_CLOUD" in os.environ:
+        yield lab
+        return
     source = tmp_path_factory.mktemp("release")
-    archive = subprocess.run(["git", "archive", RELEASE, "src", "clouds"], cwd=REPOSITORY, capture_output=True)
-    assert archive.returncode == 0, f"this suite needs commit {RELEASE} in the clone: {archive.stderr.decode()}"
+    archive = subprocess.run(["git", "archive", release, "src", "clouds"], cwd=REPOSITORY, capture_output=True)
+    assert archive.returncode == 0, f"this suite needs commit {release} in the clone: {archive.stderr.decode()}"
     subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
     renamed = ("name: lab\n", "name: test\n"), ("10.71.", f"10.{NUMBER}.")
     old_file = write_edited((source / "clouds/lab.yaml").read_text(), source / "test.yaml", *renamed)
-    lab = RunningLab(file)
     lab.nines("down")
     try:
         up = subprocess.run(
@@ -61,7 +64,8 @@ def client(lab):
 
 def guest(lab):
     """The demo guest's status, once its disk is mounted. Asked directly: `nines demo` would repair the guest."""
-    (floating,) = client(lab).sdk.network.ips()
+    sdk = client(lab).sdk
+    (floating,) = sdk.network.ips(project_id=sdk.current_project_id)
     address = IPv4Address(floating.floating_ip_address)
     wait_until(lambda: ask(address, timeout=60).counter is not None, "the guest to mount its disk", 300)
     return ask(address, timeout=60)
@@ -71,7 +75,7 @@ def new_packages(result):
     return {(each["host"], each["subject"]) for each in result["changes"] if each["kind"] == "package"}
 
 
-def test_apply_adds_barbican_and_keeps_the_guest_its_volume_the_objects_and_the_secrets(released):
+def test_apply_keeps_the_hosts_the_guest_its_volume_the_objects_and_the_secrets(released, request):
     folder = released.state.folder / "vault"
     keys = {path.name: path.read_bytes() for path in folder.iterdir() if path.suffix in (".pem", ".key")}
     secrets = json.loads((folder / "secrets.json").read_text())
@@ -83,13 +87,17 @@ def test_apply_adds_barbican_and_keeps_the_guest_its_volume_the_objects_and_the_
     for key, data in objects.items():
         store.put_object(Bucket=BUCKET, Key=key, Body=data)
 
-    barbican = {(host.name, "barbican-api") for host in released.cloud.having("control")}
+    lacking = released.cloud.having("control") if request.node.callspec.params["released"] == "8a3dc1c0" else ()
+    barbican = {(host.name, "barbican-api") for host in lacking}
     inits = {name: host.machine.leader() for name, host in released.fleet.items()}
-    assert barbican <= new_packages(released.json("plan"))
+    plan = released.json("plan")
+    assert barbican <= new_packages(plan)
 
     applied = released.json("apply", timeout=2000)
 
     assert barbican <= new_packages(applied)
+    announced = {(host, unit) for each in plan["impact"] for host in each["hosts"] for unit in each["units"]}
+    assert {(each["host"], each["unit"]) for each in applied["moved"] if each["action"] == "restart"} <= announced
     assert {each["service"]: each["ok"] for each in applied["verified"]}["barbican"] is True
     assert {name: host.machine.leader() for name, host in released.fleet.items()} == inits, "no host was restarted"
     for host in released.cloud.having("compute"):

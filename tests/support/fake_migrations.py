@@ -119,7 +119,10 @@ class FakeNova:
     def shown(self, name: str) -> dict[str, Any]:
         server = self.servers[name]
         return {
-            "id": name, "name": name, "status": server.status, "updated": "2020-01-01T00:00:00Z",
+            "id": name,
+            "name": name,
+            "status": server.status,
+            "updated": "2020-01-01T00:00:00Z",
             "OS-EXT-STS:vm_state": server.status.lower(),
             "OS-EXT-STS:task_state": server.task,
             "OS-EXT-STS:power_state": server.power,

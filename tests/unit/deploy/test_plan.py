@@ -43,6 +43,7 @@ def test_text_groups_identical_changes_in_stage_order() -> None:
         "    +2\n"
         "c2  db: update file /etc/b\n"
         "c1  db: step: make it\n"
+        "No daemon restarts.\n"
         "4 changes and 1 step on 2 hosts.\n"
     )
     assert not found.empty

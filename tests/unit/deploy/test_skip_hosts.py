@@ -13,6 +13,7 @@ from fournines.cli.clouds import load
 from fournines.deploy import apply, base
 from fournines.deploy import stages as deploy
 from fournines.deploy.apply import Outcome
+from fournines.deploy.rolling.runner import Runner
 from fournines.deploy.skip_hosts import cloud_without, require_skippable, stages_without
 from fournines.deploy.transport import combine_errors
 from fournines.errors import HostError, NinesError
@@ -109,7 +110,7 @@ def test_cell_mapping_ignores_a_skipped_host(state: State, monkeypatch: pytest.M
         return Outcome((), (), (), 0)
 
     monkeypatch.setattr(apply, "apply", record)
-    build.build(load("lab"), state, {}, silent, always_verify=False, without=["g1"])
+    build.build(load("lab"), state, {}, silent, always_verify=False, without=["g1"], runner=Runner("apply", silent))
     (step,) = [step for stage in applied for step in stage.steps if step.name == "map the compute hosts into the cell"]
     assert "'g2'" in str(step)
     assert "g1" not in str(step)

@@ -5,6 +5,7 @@ A host on which nothing running uses the updated packages is not drained.
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -75,13 +76,14 @@ def update(site: Site, state: State, hosts: Sequence[str], limits: Limits, conve
     `converge` runs at the end, for the schema migrations of new package versions.
     """
     stages, runner = site.stages(), runner_for(site, STAGE)
+    # Earlier releases kept the current batch in this file.
+    legacy = state.folder / "update.json"
+    recorded: Sequence[str] = runner.interrupted(STAGE) or (json.loads(legacy.read_text()) if legacy.exists() else ())
     # A killed run may have left these in the middle of a reboot.
-    interrupted = [name for name in runner.interrupted(STAGE) if name in site.fleet and name not in site.cloud.away]
+    interrupted = [name for name in recorded if name in site.fleet and name not in site.cloud.away]
     parallel(lambda name: HostUpdate(site, stages, name).await_boot(), interrupted)
     waiting = survey(site, {*hosts, *interrupted})
     refuse_new_releases(site.cloud, waiting)
-    # Earlier releases marked an unfinished update with this file.
-    legacy = state.folder / "update.json"
     if not (waiting or runner.unfinished or legacy.exists()):
         return Result()
     if not any(each.phase for each in waiting.values()):
