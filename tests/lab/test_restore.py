@@ -13,9 +13,11 @@ from drill_support import failed_audits
 from everyday_support import connect
 from guest_responses import Responses
 from kills import kill_at, kill_at_random
+from openstack.exceptions import BadRequestException, ConflictException
 from running_lab import NINES, RunningLab, error_codes, status_lines, wait_available, wait_until
 
 from fournines.clients.demo.ask import ask
+from fournines.clients.populate import Guest, Volume
 from fournines.clients.prober.selection import admin_of
 from fournines.deploy import stages
 from fournines.events import silent
@@ -183,3 +185,80 @@ def test_the_drill_keeps_every_row_from_before_its_backup(site):
     errors = {probe["name"]: probe["errors"] for probe in report["probes"]}
     assert errors["write"] > 0
     assert errors["guest-http"] == 0
+
+
+@pytest.mark.timeout(5400)
+def test_customers_keep_their_later_changes_while_a_compute_host_is_dead(site, populated, admin, key):
+    def wait_for(get, resource, status):
+        wait_until(lambda: get(resource).status == status, f"{resource} to be {status}", 300)
+
+    def delete_guest(guest):
+        admin.compute.delete_server(guest)
+        wait_until(lambda: admin.compute.find_server(guest) is None, "the guest's deletion", 300)
+
+    def attach(sdk):
+        sdk.compute.create_volume_attachment(keeper, moving)
+        wait_for(sdk.block_storage.get_volume, moving, "in-use")
+
+    def usage():
+        query = f"SELECT resource, in_use FROM cinder.quota_usages WHERE project_id = '{project}' AND in_use ORDER BY 1"
+        return site.on(controllers(site)[0], "mariadb", "-NBe", query)
+
+    with populated.changes(), populated.customer("bank") as bank:
+        project, growing, moving = bank.api.project, bank.volume(Volume("growing")), bank.volume(Volume("moving"))
+        deleted = bank.guest(Guest("deleted", "bank", volumes=("moving",)))
+        keeper = bank.guest(Guest("keeper", "bank", "SHELVED_OFFLOADED"))
+        taken = site.json("backup")
+        bank.volume(Volume("growing", gigabytes=4))
+        bank.snapshot("recovered", growing)
+        delete_guest(deleted)
+        wait_for(bank.sdk.block_storage.get_volume, moving, "available")
+        bank.guest(Guest("keeper", "bank"))
+        attach(bank.sdk)
+    used = usage()
+
+    resized_on = admin.compute.get_server(populated.id("guest/resized")).compute_host
+    dead = next(host.name for host in site.cloud.having("compute") if host.name != resized_on)
+
+    def evacuated():
+        guests = [*admin.compute.servers(all_projects=True)]
+        left = {each.vm_state for each in guests if each.compute_host == dead} & {"active", "stopped", "error"}
+        return not left and not any(each.task_state for each in guests)
+
+    site.power(dead).power_off()
+    try:
+        wait_until(evacuated, f"the evacuation of {dead}", 900)
+        by_power_loss = {each.resource for each in populated.audit()}
+        command = ("restore", taken["name"], "--key", str(key), "--yes")
+        assert f"--without {dead}" in " ".join(site.nines(*command, exits=(5,)).stderr.split())
+        done = site.json(*command, "--without", dead, timeout=1800)
+        assert {each["id"] for each in done["repairs"] if each["needs_operator"]} == {deleted, moving}
+        assert usage() == used
+        with populated.customer("bank") as bank:
+            with pytest.raises(BadRequestException, match="must be greater"):
+                bank.sdk.block_storage.extend_volume(growing, 2)
+            for volume in (growing, moving):
+                with pytest.raises(BadRequestException, match="must not be migrating"):
+                    bank.sdk.block_storage.delete_volume(volume)
+            with pytest.raises(ConflictException, match="locked"):
+                bank.sdk.compute.reboot_server(deleted, "HARD")
+            # The remedies of docs/restore.md.
+            delete_guest(deleted)
+            bank.sdk.compute.reboot_server(keeper, "HARD")
+            wait_for(bank.sdk.compute.get_server, keeper, "ACTIVE")
+            admin.block_storage.reset_volume_status(moving, "available")
+            attach(bank.sdk)
+        assert admin.placement.get(f"/allocations/{keeper}").json()["allocations"]
+        assert [each for each in populated.audit() if each.resource not in by_power_loss] == []
+    finally:
+        site.nines("power", "on", dead, timeout=900)
+    site.wait_healthy(600)
+    # Paused and rescued guests lost those states with their host's power.
+    populated.build()
+    site.assert_audit_ok()
+    with populated.changes():
+        delete_guest(keeper)
+        wait_for(admin.block_storage.get_volume, moving, "available")
+        for volume in (growing, moving):
+            assert admin.block_storage.delete(f"/volumes/{volume}?cascade=true").ok
+        wait_until(lambda: not any(map(admin.block_storage.find_volume, (growing, moving))), "the deletions", 300)

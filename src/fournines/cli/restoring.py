@@ -9,8 +9,8 @@ import sys
 import tempfile
 import textwrap
 import time
-from collections.abc import Generator, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Generator, Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import IO, Any
 
@@ -20,10 +20,11 @@ from fournines.cli.build import build
 from fournines.cli.clouds import connect, load
 from fournines.cli.progress import watch
 from fournines.deploy.lock import cloud_lock
-from fournines.errors import NinesError
+from fournines.deploy.skip_hosts import skippable
+from fournines.errors import HostError, NinesError
 from fournines.ops import backups
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import differences, workstation
+from fournines.ops.restore import differences, reconcile, workstation
 from fournines.ops.restore.archive import Archive, opened
 from fournines.ops.restore.run import Restored, Situation, examine, restore
 from fournines.ops.restore.sql import Repair
@@ -39,6 +40,8 @@ class Request:
     dry_run: bool = False
     yes: bool = False
     discard: bool = False
+    without: Sequence[str] = ()
+    removed_cells: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +61,7 @@ class Result:
             "time": self.archive.manifest.time.isoformat(),
             "restored": self.restored is not None,
             "new_hosts": self.situation.new_hosts,
+            "without": [*self.situation.without],
             "lost": self.situation.lost,
             "replaced": self.restored and self.restored.replaced,
             "corrections": [asdict(each) for each in self.restored.corrections] if self.restored else [],
@@ -72,21 +76,23 @@ class Result:
     def text(self) -> str:
         if self.restored is None:
             return f"{self.archive.name} is intact.\n{_consequences(self.cloud, self.archive, self.situation)}"
-        lines = [f"{self.cloud} is restored to {self.archive.time} UTC, after {self.seconds:.0f} s."]
-        done = [_line(each) for each in self.restored.repairs if not each.needs_operator]
-        left = [_line(each) for each in self.restored.repairs if each.needs_operator]
-        sections = {
-            "The replaced databases are in": filter(None, [self.restored.replaced]),
-            "Corrected in the databases": [*self.restored.corrections, *done],
-            "These need an operator": left,
-            "These exist, but the databases do not know them": (_line(each) for each in self.found if each.exists),
-            "The databases have these, but they are gone": (_line(each) for each in self.found if not each.exists),
-        }
-        for title, items in sections.items():
-            lines += [f"{title}:", *body] if (body := [f"  {each}" for each in items]) else []
-        return "\n".join(
-            [*lines, "See docs/restore.md for each." if self.found or left else "Databases and hosts agree."]
-        )
+        head = f"{self.cloud} is restored to {self.archive.time} UTC, after {self.seconds:.0f} s."
+        return f"{head}\n{_report(self.restored, self.situation)}"
+
+
+def _report(restored: Restored, situation: Situation) -> str:
+    done = {
+        "The replaced databases are in": [restored.replaced] if restored.replaced else [],
+        "Corrected in the databases": [_line(each) for each in restored.repairs if not each.needs_operator],
+    }
+    left = {
+        "These need an operator": [_line(each) for each in restored.repairs if each.needs_operator],
+        "These exist, but the databases do not know them": [_line(d) for d in restored.differences if d.exists],
+        "The databases have these, but they are gone": [_line(d) for d in restored.differences if not d.exists],
+        "Skipped hosts": [*situation.without],
+    }
+    lines = ["\n  ".join((f"{title}:", *items)) for title, items in (done | left).items() if items]
+    return "\n".join([*lines, "See docs/restore.md for each." if any(left.values()) else "Databases and hosts agree."])
 
 
 def _line(each: differences.Difference | Repair) -> str:
@@ -119,7 +125,7 @@ def _restore(request: Request, given: str | None, archive: Archive, readers: Seq
             # The hosts may have had a newer one than the archive.
             cloud, state, fleet = connect(given, gather=True)
         with watch(f"restore {cloud.name}") as observer:
-            situation = examine(Site(cloud, fleet, state.vault(), observer), archive)
+            situation = _examine(Site(cloud, fleet, state.vault(), observer), archive, request)
         if request.dry_run:
             return Result(cloud.name, archive, situation)
         typer.echo(_consequences(cloud.name, archive, situation), err=True)
@@ -131,14 +137,37 @@ def _restore(request: Request, given: str | None, archive: Archive, readers: Seq
             site = Site(cloud, fleet, state.vault(), observer)
             keys = None if request.discard else sorted({*readers, *recipients(cloud)})
             restored = restore(site, archive, situation, state.journal, keys)
-            try:
-                build(cloud, state, fleet, observer, always_verify=True)
-            except NinesError as error:
-                error.remedy = "; ".join(
-                    filter(None, (error.remedy, "the databases are restored: nines apply resumes"))
-                )
-                raise
+        try:
+            with watch(f"restore {cloud.name}") as observer:
+                site = replace(site, observer=observer)
+                restored = replace(restored, repairs=[*restored.repairs, *_other_regions(site)])
+                build(cloud, state, fleet, observer, always_verify=True, without=request.without)
+                restored = replace(restored, repairs=[*restored.repairs, *reconcile.online(site, restored.corrections)])
+        except NinesError as error:
+            # No later command could tell what was locked or lost.
+            typer.echo(_report(restored, situation), err=True)
+            resume = "".join(("nines apply", *(f" --without {name}" for name in request.without)))
+            error.remedy = "; ".join(filter(None, (error.remedy, f"the databases are restored: {resume} resumes")))
+            raise
     return Result(cloud.name, archive, situation, restored, restored.differences, time.monotonic() - began)
+
+
+def _examine(site: Site, archive: Archive, request: Request) -> Situation:
+    try:
+        return examine(site, archive, request.without, request.removed_cells)
+    except HostError as error:
+        if error.hosts and {*error.hosts} <= {host.name for host in site.cloud.hosts if skippable(host)}:
+            flags = "".join(f" --without {name}" for name in error.hosts)
+            error.remedy = "; ".join(filter(None, (error.remedy, f"or, for a dead host, add{flags}")))
+        raise
+
+
+def _other_regions(site: Site) -> Iterator[Repair]:
+    for name in site.cloud.regions.values():
+        try:
+            yield from reconcile.ownerless(site, load(str(State(name).cloud_file)))
+        except NinesError as error:
+            yield Repair("region", name, f"was not checked for lost projects: {error.message}", needs_operator=True)
 
 
 @contextlib.contextmanager
@@ -172,6 +201,16 @@ def _consequences(cloud: str, archive: Archive, situation: Situation) -> str:
         f"The databases of {cloud} go back to {archive.time} UTC, {hours:.1f} h ago. Every later change is lost.",
         *([f"Created since, and then unknown to the cloud: {lost}."] if lost else []),
         *([f"Newly installed hosts are deployed: {', '.join(situation.new_hosts)}."] if situation.new_hosts else []),
-        "The APIs are down meanwhile. Running guests are not touched.",
+        "The APIs are down meanwhile. Running guests keep running.",
+        "Ports, routers and floating IPs that were created since stop working"
+        + (
+            " at once, so newer guests lose their network."
+            if situation.ovn
+            else ", at the latest when an agent restarts."
+        ),
     ]
+    if situation.without:
+        lines.append(f"Skipped: {', '.join(situation.without)}. Newer guests there are not started again.")
+    if situation.regions:
+        lines.append(f"Guests and volumes of newer projects lose their owner in {', '.join(situation.regions)} too.")
     return "\n".join(textwrap.fill(line, 80) for line in lines)

@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from fournines.cli.options import JsonOption
+from fournines.cli.options import JsonOption, WithoutOption
 
 
 def restore(
@@ -22,6 +22,11 @@ def restore(
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only check the archive, and tell what is lost.")] = False,
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
     discard: Annotated[bool, typer.Option("--discard", help="Do not save the current databases first.")] = False,
+    without: WithoutOption = None,
+    removed_cell: Annotated[
+        list[str] | None,
+        typer.Option(metavar="CELL", help="Leave out a cell that was removed since. Repeatable.", show_default=False),
+    ] = None,
     cloud: Annotated[
         str | None,
         typer.Option("--cloud", "-c", metavar="CLOUD", help="Cloud file [default: $NINES_CLOUD, or as last applied]."),
@@ -30,13 +35,14 @@ def restore(
 ) -> None:
     """Replace the cloud's databases by those of a backup.
 
-    Every change since the backup is lost, and the APIs are down meanwhile. Running guests are not touched. Also works
+    Every change since the backup is lost, and the APIs are down meanwhile. Running guests keep running. Also works
     on newly installed controllers, and from a machine that has only the archive and its key.
 
-    Ends with the guests, ports, volumes and images on which the databases and the hosts disagree. Idempotent, also
-    after an interrupted run.
+    Guests and volumes get their real hosts, states, attachments and sizes. Ends with a report of that, and of what is
+    left to the operator. Idempotent, also after an interrupted run.
     """
     from fournines.cli import restoring
 
-    result = restoring.run(restoring.Request(archive, key, cloud, dry_run=dry_run, yes=yes, discard=discard))
+    request = restoring.Request(archive, key, cloud, dry_run, yes, discard, without or (), removed_cell or ())
+    result = restoring.run(request)
     typer.echo(json.dumps(result.as_json()) if as_json else result.text())

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Collection
 
 from fournines.errors import NinesError
 from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import guests, sql
+from fournines.ops.restore import sql
 from fournines.ops.restore.archive import Archive
 from fournines.services.backup.onhost.database_backup import STAMP
 from fournines.services.backup.service import TIMEOUT_S
@@ -22,11 +23,14 @@ def hosts(cloud: Cloud) -> dict[str, list[str]]:
     return {cell: [host.name for host in cells.controllers(cloud, cell)] for cell in cloud.cells}
 
 
-def require_declared(cloud: Cloud, archive: Archive) -> None:
-    if unknown := sorted(archive.cells.keys() - cloud.cells.keys()):
+def require_declared(cloud: Cloud, archive: Archive, removed: Collection[str] = ()) -> None:
+    if declared := sorted({*removed} & {"cell0", cloud.cell, *cloud.cells}):
+        message = f"{declared[0]} is still a cell of {cloud.name}"
+        raise NinesError(message, "omit --removed-cell for it", code="RESTORE-CELL-DECLARED")
+    if unknown := sorted(archive.cells.keys() - cloud.cells.keys() - {*removed}):
         raise NinesError(
             f"{archive.name} has cells that the cloud file lacks: {', '.join(unknown)}",
-            "declare them under `cells` with their ids and hosts, or use a later archive",
+            "declare them under `cells` with their ids and hosts, or leave each out with --removed-cell",
             code="RESTORE-CELL-UNKNOWN",
         )
 
@@ -45,12 +49,11 @@ def save_in_place(site: Site, folder: str) -> None:
         site.note("restore", f"the replaced database of {cell} is in {host}:{path}", host)
 
 
-def correct_guests(site: Site, controller: str, host: str, found: list[guests.Domain]) -> list[guests.Correction]:
-    """Corrects the guests of the cell on `host`, and their allocations and ports on `controller`."""
-    rows = {guest: (on, state) for guest, on, state in sql.select(site, host, guests.ROWS)}
-    nodes = {row[0]: row[1] for row in sql.select(site, host, guests.NODES)}
-    corrections = guests.corrections(rows, found)
-    both = [guests.statements_in_cell(each, rows[each.guest][0], nodes) for each in corrections]
-    sql.select(site, controller, "".join(shared for shared, _ in both))
-    sql.select(site, host, "".join(own for _, own in both))
-    return corrections
+def unmap(cell: str) -> str:
+    """SQL that does what `nova-manage cell_v2 delete_cell --force` does, which needs the cell's database."""
+    name = sql.literal(cell)
+    own = f"cell_id IN (SELECT id FROM nova_api.cell_mappings WHERE name = {name})"
+    return (
+        f"DELETE FROM nova_api.instance_mappings WHERE {own}; DELETE FROM nova_api.host_mappings WHERE {own};"
+        f"DELETE FROM nova_api.cell_mappings WHERE name = {name}"
+    )

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from fournines.model.steps import Command
+from fournines.ops.facts import members
 from fournines.ops.maintain.site import Site
 from fournines.ops.restore import cells, rbd, volumes
-from fournines.ops.restore.guests import Domain
+from fournines.ops.restore.guests import current
+from fournines.ops.restore.nova_rows import Survivors
 from fournines.ops.restore.sql import literal, select
 from fournines.services.ceph.cluster import pool_name
 from fournines.services.openstack import cinder_backends
@@ -59,9 +61,11 @@ def compare(
     return unknown + [Difference(kind, key, False, known[key]) for key in missing]
 
 
-def find(site: Site, domains: Sequence[Domain], ceph: rbd.Inventory, loaded: Collection[str]) -> list[Difference]:
+def find(site: Site, actual: Survivors, loaded: Collection[str]) -> list[Difference]:
     """`loaded`: the databases that exist. Raises HostError."""
-    cloud = site.cloud
+    cloud, domains, ceph = site.cloud, current(actual.domains), actual.ceph
+    # What a host that could not be read should have is not reported as gone.
+    unread = ", ".join(map(literal, ("-", *sorted({*members(cloud, "libvirt")} - {*actual.hosts}))))
 
     def against(kind: str, actual: Mapping[str, str], query: str, *further: str) -> list[Difference]:
         """The query's columns: ID, description, whether it must exist."""
@@ -70,19 +74,25 @@ def find(site: Site, domains: Sequence[Domain], ceph: rbd.Inventory, loaded: Col
 
     found: list[Difference] = []
     if "nova" in loaded:
-        placed = "host IS NOT NULL AND vm_state != 'error'"
+        offloaded = (
+            "SELECT instance_uuid FROM nova.instance_system_metadata"
+            " WHERE deleted = 0 AND `key` = 'locked_reason' AND value LIKE 'nines restore: it has no domain%'"
+        )
+        placed = f"(host NOT IN ({unread}) AND vm_state != 'error') OR uuid IN ({offloaded})"
         guests = f"SELECT uuid, display_name, {placed} FROM nova.instances WHERE deleted = 0"
         found += against("guest", {each.id: f"on {each.host}" for each in domains}, guests, *cells.with_data(site))
         ports = (
             "SELECT p.mac_address, CONCAT(p.id, ' of guest ', p.device_id), b.vif_type != 'unbound'"
+            f" AND b.host NOT IN ({unread})"
             " FROM neutron.ports p JOIN neutron.ml2_port_bindings b ON b.port_id = p.id AND b.status = 'ACTIVE'"
             " WHERE p.device_owner LIKE 'compute:%' AND b.vnic_type = 'normal'"
         )
         found += against("port", {mac: f"of guest {each.id}" for each in domains for mac in each.macs}, ports)
     if "cinder" in loaded:
+        # Those that libvirt contradicts were removed.
         attached = {f"{volume}:{each.id}": "volume:guest" for each in domains for volume in each.volumes}
         attachments = (
-            "SELECT CONCAT(volume_id, ':', instance_uuid), 'volume:guest', attach_status = 'attached'"
+            "SELECT CONCAT(volume_id, ':', instance_uuid), 'volume:guest', FALSE"
             " FROM cinder.volume_attachment WHERE deleted = 0 AND instance_uuid IS NOT NULL"
         )
         found += against("attachment", attached, attachments)

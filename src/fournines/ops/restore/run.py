@@ -12,12 +12,12 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO
 
-from fournines.deploy import causes
+from fournines.deploy import causes, skip_hosts
 from fournines.deploy import stages as deploy
 from fournines.deploy.apply import apply
 from fournines.deploy.preflight import preflight
@@ -28,7 +28,7 @@ from fournines.model.steps import Command, Stage
 from fournines.ops import backups
 from fournines.ops.facts import GALERA, MON, OSD, members
 from fournines.ops.maintain.site import Site
-from fournines.ops.restore import cells, differences, guests, rbd, sql, volumes
+from fournines.ops.restore import cells, differences, guests, nova_rows, rbd, reconcile, sql
 from fournines.ops.restore.archive import Archive
 from fournines.ops.restore.differences import Difference
 from fournines.parallel import parallel
@@ -39,6 +39,7 @@ from fournines.services.backup import service as backup
 from fournines.services.backup.onhost.database_backup import DUMP, cell_dump
 from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.openstack.common import cell_access, database
+from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.service import moved_units
 
@@ -56,6 +57,11 @@ class Situation:
     database_up: bool
     lost: dict[str, int]
     """Kind -> how many were created after the backup."""
+    without: Collection[str] = ()
+    removed_cells: Collection[str] = ()
+    ovn: bool = False
+    regions: Sequence[str] = ()
+    """The clouds that use this one's Keystone."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,12 +73,15 @@ class Restored:
     differences: Sequence[Difference] = ()
 
 
-def examine(site: Site, archive: Archive) -> Situation:
-    """Raises NinesError if the restore cannot run."""
+def examine(
+    site: Site, archive: Archive, without: Collection[str] = (), removed_cells: Collection[str] = ()
+) -> Situation:
+    """`without`: dead hosts. Raises NinesError if the restore cannot run."""
     cloud, began = site.cloud, time.monotonic()
-    cells.require_declared(cloud, archive)
+    cells.require_declared(cloud, archive, removed_cells)
+    skip_hosts.require_skippable(cloud, without)
     site.observer(Event("start", "look"))
-    stages = deploy.stages(cloud, site.vault)
+    stages = skip_hosts.stages_without(deploy.stages(replace(cloud, away=frozenset(without)), site.vault), without)
     stages = tuple(replace(each, obstacles=()) if each.name == backup_options.NAME else each for each in stages)
     states, _ = preflight(stages, site.fleet)
     new = tuple(name for name, state in states.items() if not state.deployed)
@@ -89,12 +98,14 @@ def examine(site: Site, archive: Archive) -> Situation:
         lost.update(differences.created_since(site, up[0], archive.time) if up else {})
         all_up &= up == hosts
         if cell and cell not in archive.cells:
-            site.note("look", f"the archive lacks {cell}, whose database stays as it is; see docs/cells.md")
+            site.note("look", f"the archive lacks {cell}, whose database is not replaced; see docs/cells.md")
     # The restore needs libvirt to respond on every host.
     guests.domains(site, states.keys() - {*new})
-    rbd.read(site, None)
+    rbd.read(site, None, without)
     site.observer(Event("done", "look", seconds=time.monotonic() - began))
-    return Situation(stages, new, all_up, dict(lost))
+    return Situation(
+        stages, new, all_up, dict(lost), without, removed_cells, uses_ovn(cloud), [*cloud.regions.values()]
+    )
 
 
 def restore(site: Site, archive: Archive, found: Situation, journal: Path, readers: Sequence[str] | None) -> Restored:
@@ -118,20 +129,19 @@ def restore(site: Site, archive: Archive, found: Situation, journal: Path, reade
     for each in databases:
         if each.after_restore and {*each.schemas} <= {*archive.manifest.databases}:
             sql.select(site, first, each.after_restore)
-    corrections = _correct_guests(site, first, found) if "nova" in archive.manifest.databases else []
+    for cell in found.removed_cells if "nova" in archive.manifest.databases else ():
+        sql.select(site, first, cells.unmap(cell))
     for cell, dump in archive.cells.items():
+        if cell in found.removed_cells:
+            continue
         member = cells.hosts(site.cloud)[cell][0]
         _shell(site, member, 'touch "$1"', MARKER)
         _load(site, member, dump, archive.manifest.sha256[cell_dump(cell)], cell_access.SCHEMAS)
         _shell(site, member, 'rm "$1"', MARKER)
-        own = {host.name for host in site.cloud.hosts if host.cell == cell} - {*found.new_hosts}
-        corrections += cells.correct_guests(site, first, member, guests.domains(site, own))
     loaded = {*archive.manifest.databases} & {*site.cloud.services}
-    domains = guests.domains(site, site.fleet.keys() - {*found.new_hosts})
-    ceph = rbd.read(site, archive.manifest.time.timestamp())
-    repairs = [*volumes.repairs(site, ceph, domains)] if "cinder" in loaded else []
-    sql.execute(site, repairs, *([None, *cells.with_data(site)] if "nova" in loaded else []))
-    left = differences.find(site, domains, ceph, loaded)
+    actual = survivors(site, archive, found)
+    corrections, repairs = reconcile.offline(site, actual, loaded)
+    left = differences.find(site, actual, loaded)
     site.observer(Event("done", _STAGE, "loaded", first, time.monotonic() - began))
 
     _lock_accounts(site, hosts, users, "UNLOCK")
@@ -139,6 +149,13 @@ def restore(site: Site, archive: Archive, found: Situation, journal: Path, reade
     parallel(lambda host: _shell(site, host, "systemctl try-restart memcached.service"), caches)
     parallel(lambda host: _shell(site, host, 'rm -f "$1" && sync "$(dirname "$1")"', MARKER), hosts)
     return Restored(None if replaced == "-" else replaced, corrections, repairs, left)
+
+
+def survivors(site: Site, archive: Archive, found: Situation) -> nova_rows.Survivors:
+    """Raises NinesError."""
+    domains = guests.domains(site, site.fleet.keys() - {*found.new_hosts}, optional=found.without)
+    ceph = rbd.read(site, archive.manifest.time.timestamp(), found.without)
+    return nova_rows.Survivors([each for own in domains.values() for each in own], {*domains}, ceph)
 
 
 def _load(site: Site, host: str, dump: IO[bytes], digest: str, databases: Sequence[str]) -> None:
@@ -202,11 +219,3 @@ def _stop_daemons(site: Site, services: Iterable[str]) -> None:
     parallel(lambda host: site.run(host, managed.withdraw(host, supervised[host])), supervised)
     # Exit 5: a newly installed host does not have the units.
     parallel(lambda host: _shell(site, host, 'systemctl stop -- "$@" || test $? = 5', *units[host]), units)
-
-
-def _correct_guests(site: Site, host: str, found: Situation) -> list[guests.Correction]:
-    rows = {guest: (on, state) for guest, on, state in sql.select(site, host, guests.ROWS)}
-    corrections = guests.corrections(rows, guests.domains(site, site.fleet.keys() - {*found.new_hosts}))
-    if corrections:
-        sql.select(site, host, "".join(map(guests.statements, corrections)))
-    return corrections

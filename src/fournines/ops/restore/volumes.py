@@ -104,11 +104,15 @@ def repairs(site: Site, ceph: rbd.Inventory, domains: Iterable[Domain]) -> Itera
     snapshots = defaultdict[str, dict[str, str]](dict)
     for key, snapshot, status in rows(site, "volume_id, id, IF(deleted, 'deleted', status)", "cinder.snapshots"):
         snapshots[key][snapshot] = status
-    for volume in read(site):
+    volumes = read(site)
+    for volume in volumes:
         own = attachments[volume.id]
         yield from _volume_repairs(volume, decide(volume, ceph, own, users[volume.id]), own)
         if (image := volume.image(ceph)) or volume.gone(ceph):
             yield from snapshot_repairs(volume, image or rbd.Image(0), snapshots[volume.id])
+    for backend in sorted({each.backend for each in volumes if each.backend} - {*ceph.volumes}):
+        detail = "is not RBD: compare the sizes and snapshots of its volumes with the storage"
+        yield Repair("backend", backend, detail, needs_operator=True)
     if ceph.backups is not None:
         source = "cinder.backups WHERE deleted = 0 AND service LIKE '%ceph%' AND container = "
         found = rows(site, "id, status", source + literal(pool_name(site.cloud, "backups")))

@@ -9,8 +9,9 @@ from backup_job import BackupJob, new_key
 from running_lab import with_services
 
 from fournines.errors import NinesError
-from fournines.model import find_cloud
+from fournines.model import find_cloud, load
 from fournines.ops.restore.archive import opened
+from fournines.services import catalogue
 from fournines.state import State, Vault, age, snapshot
 
 CONTACTED = (5, ["LAB-HOST-OFF"])
@@ -111,3 +112,15 @@ def test_an_ssh_key_opens_an_archive(job, tmp_path):
     job("take", cloud="ssh", recipients=[identity.recipient])
     with open(next(job.out.glob("ssh-*")), "rb") as file, opened("it", file, [identity], tmp_path) as archive:
         assert (archive.manifest.cloud, archive.state) == ("ssh", None)
+
+
+def test_only_compute_and_network_hosts_and_removed_cells_can_be_left_out(nines, job):
+    assert restore(nines, job, "--without", "g1", "--removed-cell", "old") == CONTACTED
+    assert restore(nines, job, "--without", "c1") == (1, ["DEPLOY-HOST-REQUIRED"])
+    assert restore(nines, job, "--removed-cell", "cell0") == (1, ["RESTORE-CELL-DECLARED"])
+
+
+def test_ovn_is_synchronized_after_the_migration_and_before_the_api_starts(tmp_path):
+    steps = catalogue()["neutron"].steps(load(find_cloud("ovn"), catalogue()), Vault(tmp_path / "vault"))
+    before = [step.name for step in steps if step.when == "before"]
+    assert before[-2:] == ["migrate the neutron schema", "synchronize OVN with neutron"]

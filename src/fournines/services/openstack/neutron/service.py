@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Literal
 
 from pydantic import Field, IPvAnyAddress, NonNegativeInt, PositiveInt, field_validator
@@ -192,7 +193,8 @@ class Neutron(OpenStack):
         yield from super().steps(cloud, vault)
         if backend.uses_ovn(cloud):
             repair = f"neutron-ovn-db-sync-util {_ARGUMENTS} --ovn-neutron_sync_mode=repair"
-            yield sync.step(cloud, self.name, "standardattributes", repair)
+            # While the API serves, it would take the ports of concurrent requests for stale ones and delete them.
+            yield replace(sync.step(cloud, self.name, "standardattributes", repair), when="before")
         yield provider_networks.step(cloud, vault)
         yield _delete_removed_agents(cloud, vault)
 
