@@ -16,6 +16,7 @@ _KINDS = {
     "c": (10, "control, network", ("management", "tunnel", "storage", "external"), ()),
     "s": (30, "storage", ("management", "storage"), (DISK,)),
     "g": (40, "compute", ("management", "tunnel", "storage"), ()),
+    "k": (50, "cell", ("management",), ()),
 }
 """The first letter of a name -> (last byte of the addresses, roles, networks, disks)."""
 _HEAD = """\

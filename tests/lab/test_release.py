@@ -1,17 +1,16 @@
 """Placement, Cinder and Nova of a cloud on bare hosts go to Debian's next suite, under probes."""
 
 import pytest
-from growing_site import boot_of_the_guest, declare, installed, rack
+from growing_site import boot_of_the_guest
 from kills import kill_at_random
 from probe_support import BESIDE_GUARD, failed_requests, probe_during
-from running_lab import error_codes, status_lines, write_edited
-from shared_install import shared_install
+from release_support import SERVICES, assert_nothing_is_left, built, declare_release, major, service_versions
+from running_lab import error_codes, status_lines
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2700)]
 
 HOSTS = ("c1", "c2", "s1", "s2", "s3", "g1")
 """Two controllers are enough, since an upgrade stops no member of a quorum. A third overloads two cores."""
-SERVICES = ["placement", "cinder", "nova"]
 POINTS = (
     *("placement +c1 +installing", "placement +c2 +installing", "cinder +c1 +installing", "cinder +c1 +schema"),
     *("nova +c1 +installing", "nova +c2 +installing", " g1 +installing", " c1 +restart ", " g1 +restart ", "] apply"),
@@ -20,27 +19,17 @@ POINTS = (
 
 @pytest.fixture(scope="module")
 def site(lab_state, request):
-    with installed(HOSTS, request.config.getoption("--keep")) as found:
-        if not found.file.exists():
-            declare(found, HOSTS)
-            with shared_install(rack(HOSTS), {"c1": ("c2",), "s1": ("s2", "s3")}):
-                found.nines("up", timeout=2400)
+    with built(request, HOSTS, {"c1": ("c2",), "s1": ("s2", "s3")}) as found:
         yield found
 
 
 def majors(site, host):
-    names = ("python3-placement", "python3-cinder", "python3-nova", "python3-keystone")
-    versions = {name: site.on(host, "dpkg-query", "-Wf", "${source:Upstream-Version}", name) for name in names}
-    return {name.removeprefix("python3-"): int(version.split(".")[0]) for name, version in versions.items()}
+    return {name: major(site, host, name) for name in (*SERVICES, "keystone")}
 
 
 def test_declaring_the_release_installs_nothing(site):
     assert error_codes(site.nines("upgrade", exits=(1,)).stderr) == {"UPGRADE-NOT-DECLARED"}
-    # A mirror may hold an old snapshot of a suite that is still in development.
-    for host in HOSTS:
-        site.on(host, "tee", "/etc/apt/apt.conf.d/99snapshot", stdin='Acquire::Check-Valid-Until "false";\n')
-    release = f"site:\n  openstack: {{suite: forky, services: [{', '.join(SERVICES)}]}}\n"
-    write_edited(site.file.read_text(), site.file, ("site:\n", release))
+    declare_release(site, HOSTS)
     assert error_codes(site.nines("upgrade", exits=(1,)).stderr) == {"ROLLOUT-NOT-APPLIED"}
     assert site.json("apply", timeout=1800)["moved"] == []
     pending = site.json("upgrade", "--dry-run")["pending"]
@@ -66,8 +55,5 @@ def test_the_cloud_runs_the_new_release(site):
         found = majors(site, host)
         assert found["keystone"] == 27
         assert all(found[name] > old for name, old in (("placement", 13), ("cinder", 26), ("nova", 31)))
-    versions = "SELECT COUNT(DISTINCT version) FROM nova.services WHERE NOT deleted"
-    assert site.on("c2", "mariadb", "-NBe", versions).strip() == "1"
-    assert status_lines(site.wait_healthy(), "UPGRADE-UNFINISHED") == []
-    assert site.json("upgrade")["upgraded"] == []
-    assert site.json("plan")["empty"]
+    assert len(service_versions(site, "c2")) == 1
+    assert_nothing_is_left(site)

@@ -6,9 +6,13 @@ import pytest
 from edited_cloud import edited, refused
 
 from fournines.deploy import package_source, stages
+from fournines.deploy.driver import StageDriver
+from fournines.events import silent
 from fournines.model.resources import File
-from fournines.ops.upgrade.projects import batches, chosen, projects
-from fournines.ops.upgrade.run import warnings
+from fournines.ops.maintain.site import Site
+from fournines.ops.moved import Daemons
+from fournines.ops.upgrade.phases import warnings
+from fournines.ops.upgrade.projects import chosen, projects
 from fournines.services.openstack.common import database
 from fournines.state import Vault
 
@@ -27,27 +31,27 @@ def every(tmp_path_factory):
     return cloud, projects(cloud, stages.stages(cloud, Vault(folder / "vault")))
 
 
+def units(cloud, project, host):
+    site = Site(cloud, {}, None, silent)
+    return {
+        it for each in project.members[host] for it in Daemons(site, StageDriver(each.stage, {}, silent), host).units
+    }
+
+
 def test_every_service_with_a_database_declares_its_upgrade(every):
     cloud, found = every
     assert {project.name for project in found} == {each.service for each in database.declared(cloud)}
     assert all(next(iter(project.members)) == database.hosts(cloud)[0].name for project in found)
     for project in found:
-        assert {*project.upgrade.together} <= {unit for each in project.members["ctl1"] for unit in each.units}
+        assert {*project.upgrade.together} <= units(cloud, project, "ctl1")
 
 
 def test_called_services_go_first_and_only_their_own_packages_change(every):
     placement, cinder, nova = chosen(*every)
     assert (placement.name, cinder.name, placement.packages("ctl2")) == ("placement", "cinder", ["placement-api/forky"])
     assert nova.packages("cmp01") == ["nova-compute-kvm/forky"]
-    assert "libvirtd.service" not in [unit for member in nova.members["cmp01"] for unit in member.units]
+    assert "libvirtd.service" not in units(every[0], nova, "cmp01")
     assert package_source.package(every[0], "glance-api").suite == ""
-
-
-def test_the_first_compute_host_goes_alone(every):
-    cloud, hosts = every[0], list(chosen(*every)[-1].members)
-    found = batches(cloud, hosts)
-    assert [name for batch in found for name in batch] == hosts
-    assert found[:4] == [["ctl1"], ["ctl2"], ["ctl3"], ["cmp01"]]
 
 
 @pytest.mark.parametrize(("mirror", "folder"), [("null", "sources"), ("http://mirror.example.net/debian", "fournines")])

@@ -9,9 +9,11 @@ from fournines.errors import NinesError
 from fournines.ops.update.onhost import package_updates
 from fournines.ops.update.pending import Pending, Update, refuse_new_releases
 from fournines.ops.upgrade.releases import MAJORS_2025_1, reachable, release_name
+from fournines.ops.upgrade.survey import refuse_unsupported
 from fournines.services import catalogue
 
-CLOUD = edited("site.openstack={suite: forky}", file=Path(__file__).parents[3] / "clouds/metal-example.yaml")
+METAL = Path(__file__).parents[3] / "clouds/metal-example.yaml"
+CLOUD = edited("site.openstack={suite: forky, services: [keystone, nova]}", file=METAL)
 
 
 def refusal(name, old, new, suites):
@@ -56,6 +58,21 @@ def test_an_upgrade_goes_as_far_as_the_next_slurp_release():
         first, *between, last = map(release_name, reachable(installed))
         assert (first, last[-2:]) == (release_name(installed), ".1")
         assert all(each.endswith(".2") for each in between)
+
+
+@pytest.mark.parametrize(
+    ("name", "old", "new", "remedy"),
+    [
+        ("python3-keystone", "2:27.0.0-3+deb13u6", "2:30.0.0-3", "has keystone 29"),
+        ("python3-nova", "2:32.0.0-1", "2:34.0.0-1", "has nova 33"),
+        ("python3-nova", "2:33.0.2-1", "2:31.0.0-6", "snapshot"),
+        ("python3-neutron", "2:26.0.3-0+deb13u3", "2:28.0.1-2", "add neutron"),
+    ],
+)
+def test_an_upgrade_refuses_long_jumps_downgrades_and_undeclared_services(name, old, new, remedy):
+    with pytest.raises(NinesError) as caught:
+        refuse_unsupported(CLOUD, "ctl1", [Update(name, old, new, False)])
+    assert remedy in caught.value.remedy
 
 
 def test_the_release_of_every_project_is_known():

@@ -1,106 +1,158 @@
-"""An upgrade of simulated hosts is killed after each of its actions in turn, and repeated."""
+"""Upgrades of simulated clouds on the real runner: their order, and a kill after each action in turn."""
 
-import contextlib
-import itertools
-from types import SimpleNamespace
+import functools
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
-from test_upgrade import every  # noqa: F401 - a fixture
+from edited_cloud import edited
+from simulated_upgrade import Hosts, Topology
 
-from fournines.events import silent
-from fournines.ops.upgrade import run
-from fournines.ops.upgrade.projects import chosen
+from fournines.deploy.rolling.checkpoint import PATH
+from fournines.deploy.stages import stages
+from fournines.errors import NinesError
+from fournines.ops.moved import restart_moved
+from fournines.ops.rolling import runner_for
+from fournines.ops.update.onhost import package_updates
+from fournines.state import Vault
 
-
-class KilledError(Exception):
-    pass
-
-
-class Hosts:
-    """Stands for the `Site`. An action takes effect even if the run dies meanwhile, as on a real host."""
-
-    fleet, observer = None, staticmethod(silent)
-
-    def __init__(self, cloud, projects, actions):
-        self.cloud, self.actions = cloud, actions
-        self.old = {(host, *each.packages(host)) for each in chosen(cloud, projects) for host in each.members}
-        self.marks, self.edited, self.stopped, self.log = set(), set(), set(), []
-
-    def acted(self, *what):
-        self.log.append(what)
-        self.actions -= 1
-        if self.actions < 0:
-            raise KilledError
-
-    def call(self, stage, host, request, timeout):
-        if request["op"] == "upgrade":
-            self.old.remove((host, *request["packages"]))
-            self.edited.add(host)
-        else:
-            self.edited.discard(host)
-        self.acted(request["op"], stage, host)
+CLOUDS = Path(__file__).parents[3] / "clouds"
+SERVICES = ["placement", "cinder", "nova"]
+TOPOLOGIES = {
+    "default": ("lab",),
+    "cells": ("cells",),
+    "pair": ("pair",),
+    "active-backup": ("lab", "services.cinder={strategy: active-backup}", "services.nova={strategy: active-backup}"),
+}
 
 
-class Simulated(run.Upgrader):
-    def _pending(self, project, host, verb):
-        return ["a package"] * ((host, *project.packages(host)) in self.site.old)
+@pytest.fixture(scope="module")
+def topology(tmp_path_factory):
+    source = edited(f"site.openstack={{suite: forky, services: {SERVICES}}}", file=CLOUDS / "metal-example.yaml")
+    vault = Vault(tmp_path_factory.mktemp("vault"))
 
-    def _marks(self, host):
-        return [name for on, name in self.site.marks if on == host]
+    @functools.cache
+    def build(name):
+        file, *changes = TOPOLOGIES[name]
+        cloud = replace(edited(*changes, file=CLOUDS / f"{file}.yaml"), package_source=source.package_source)
+        return Topology(cloud, stages(cloud, vault))
 
-    def _mark(self, host, name):
-        self.site.marks.add((host, name))
-        self.site.acted("mark")
-
-    def _shell(self, host, script, *names):
-        self.site.marks -= {(host, name) for name in names}
-
-    def _left_stopped(self, project, host):
-        return any((host, unit) in self.site.stopped for each in project.members[host] for unit in each.units)
-
-    def _manage(self, project, what, command):
-        self.site.acted(what, project.name)
-        return ""
-
-    def _systemctl(self, stage, host, action, units):
-        named = {(host, unit) for unit in units}
-        assert action == "stop" or host not in self.site.edited, "a daemon would read the package's configuration"
-        self.site.stopped = self.site.stopped | named if action == "stop" else self.site.stopped - named
-        self.site.acted(action, stage, host)
-
-    def _run(self, host, members, action):
-        for member in members:
-            self._systemctl(member.stage.name, host, action, member.units)
+    return build
 
 
-@pytest.fixture(autouse=True)
-def _no_hosts(monkeypatch, every):  # noqa: F811
-    def guarded(site, *_):
-        def judge(step):
-            if step.startswith("nova"):
-                assert site.stopped == set(), "the guard would wait for a stopped daemon"
-
-        return contextlib.nullcontext(SimpleNamespace(judge=judge, probes=SimpleNamespace(counts=dict)))
-
-    monkeypatch.setattr(run, "guarded", guarded)
-    monkeypatch.setattr(run, "desired_state", lambda _: {it.name: SimpleNamespace(data=list) for it in every[0].hosts})
-    monkeypatch.setattr(run, "parallel", lambda work, items: [*map(work, items)])
-    monkeypatch.setattr(run, "run_parallel", lambda works: {host: work() for host, work in works.items()})
-    for name in ("require_applied", "look", "restart_moved"):
-        monkeypatch.setattr(run, name, lambda *_: None)
+@pytest.fixture
+def cloud(topology, monkeypatch):
+    return lambda name="default": Hosts(topology(name), monkeypatch)
 
 
-def test_a_repeated_upgrade_finishes_from_any_point(every):  # noqa: F811
-    cloud, projects = every
-    for actions in itertools.count():
-        hosts = Hosts(cloud, projects, actions)
-        upgrader = Simulated(hosts, (), projects)
-        with contextlib.suppress(KilledError):
-            upgrader.upgrade(None, 0, dict)
-            break
-        hosts.actions = float("inf")
-        assert upgrader.upgrade(None, 0, dict)[0] == ["placement", "cinder", "nova"]
-        assert hosts.old == hosts.marks == hosts.edited == hosts.stopped == set()
-        installed = max(index for index, each in enumerate(hosts.log) if each[0] == "upgrade")
-        assert {("restart", "nova", "ctl1"), ("online migrations", "nova")} <= {*hosts.log[installed:]}
-    assert actions > 50
+def installations(hosts, project):
+    return [each[2] for each in hosts.log if each[:2] == ("install", project)]
+
+
+def refusal(hosts, **how):
+    with pytest.raises(NinesError) as caught:
+        hosts.upgrade(**how)
+    return caught.value
+
+
+def assert_finished(hosts):
+    """Every daemon of a changed host restarts after the last installation, and the migrations come after that."""
+    hosts.assert_upgraded()
+    last = {each[0]: index for index, each in enumerate(hosts.log)}
+    restarted = {(it[1], unit) for it in hosts.log[last["install"] :] if it[0] == "restart" for unit in it[2:]}
+    assert restarted == {(host, unit) for host, unit in hosts.running if (host, "nova") in hosts.installed}
+    migrations = {*(("online_data_migrations", it) for it in SERVICES), *((it, "nova") for it in hosts.cloud.cells)}
+    assert migrations <= {*hosts.log[last["restart"] : last["apply"]]}
+
+
+@pytest.mark.parametrize("name", TOPOLOGIES)
+def test_a_repeated_upgrade_finishes_from_any_point(cloud, name):
+    whole = cloud(name)
+    assert whole.upgrade() == SERVICES
+    assert len(whole.log) > 50
+    for actions in range(1, len(whole.log)):
+        hosts = cloud(name)
+        assert hosts.upgrade(kill_at=actions) is None
+        assert hosts.upgrade() == SERVICES
+        assert_finished(hosts)
+        assert installations(hosts, "nova") == installations(whole, "nova")
+    assert hosts.upgrade() == []
+
+
+def test_cells_go_before_the_api_and_compute_hosts_last(cloud):
+    (hosts := cloud("cells")).upgrade()
+    assert installations(hosts, "nova") == ["k1", "k2", "k3", "c1", "g1", "g2", "g3", "g4"]
+    assert [each[2] for each in hosts.log if each[:2] == ("schema", "nova")] == ["k1", "c1"]
+    assert hosts.log.index(("cell2", "nova")) < hosts.log.index(("unpack", "placement", "c1"))
+
+
+def test_an_upgrade_that_left_marks_instead_of_a_checkpoint_resumes(cloud):
+    (whole := cloud()).upgrade()
+    ends = {name: whole.log.index(("write", name, installations(whole, name)[-1])) + 1 for name in SERVICES}
+    for index in range(whole.log.index(("checkpoint",)), len(whole.log)):
+        if whole.log[index][0] not in ("checkpoint", "restart"):
+            (hosts := cloud()).upgrade(kill_at=index + 1)
+            hosts.checkpoint = ""
+            hosts.marks = ["restart", *SERVICES, *(f"{name}.installed" for name in SERVICES if index > ends[name])]
+            assert hosts.upgrade() == SERVICES
+            assert_finished(hosts)
+
+
+def test_too_long_a_jump_is_refused_before_any_change(cloud):
+    (hosts := cloud()).suite = (3, 0)
+    assert "from 2025.1 to 2026.2; upstream supports only 2025.2 or 2026.1" in refusal(hosts).message
+    assert hosts.log == []
+
+
+@pytest.mark.parametrize("point", [("unpack", "cinder", "c2"), ("install", "nova", "c1"), ("apply",)])
+def test_updates_that_appear_in_the_suite_meanwhile_reach_all_hosts(cloud, point):
+    (hosts := cloud()).upgrade(kill_at=point)
+    hosts.suite = (2, 1)
+    assert hosts.upgrade() == SERVICES
+    assert_finished(hosts)
+
+
+def test_one_upgrade_never_reaches_a_second_release(cloud):
+    (hosts := cloud()).suite = (1, 0)
+    hosts.upgrade(kill_at=("install", "nova", "c2"))
+    hosts.suite = (2, 0)
+    assert refusal(hosts).code == "UPGRADE-UNSUPPORTED-RELEASE"
+    hosts.suite = (1, 0)
+    hosts.upgrade(kill_at=("apply",))
+    hosts.suite = (2, 0)
+    assert hosts.upgrade() == SERVICES
+    assert hosts.installed["c1", "nova"] == (1, 0)
+
+
+@pytest.mark.parametrize(("name", "dead"), [("default", "g1"), ("cells", "g3")])
+def test_a_skipped_host_must_be_forced_down_and_follows_later_without_an_apply(cloud, name, dead):
+    hosts = cloud(name)
+    assert refusal(hosts, without=[dead]).code == "UPGRADE-HOST-NOT-DOWN"
+    assert hosts.log == []
+    hosts.forced_down = hosts.unapplied = {dead}
+    assert hosts.upgrade(without=[dead]) == SERVICES
+    hosts.log.clear()
+    assert hosts.upgrade() == ["nova"]
+    assert {each[1] for each in hosts.log if each[0] in ("stop", "restart")} == {dead}
+    hosts.assert_upgraded()
+
+
+def test_a_pair_keeps_its_last_old_host_if_the_new_release_does_not_serve(cloud):
+    (hosts := cloud("pair")).broken = {"cinder-api.service"}
+    assert refusal(hosts).code == "DEPLOY-UNHEALTHY"
+    assert (installations(hosts, "cinder"), hosts.bans) == (["c1"], set())
+
+
+def test_a_rotation_restarts_only_the_active_unit_of_the_class_systemd(cloud):
+    restart_moved(hosts := cloud("active-backup"), runner_for(hosts, "secrets"))
+    assert [each for each in hosts.log if each != ("checkpoint",)] == [("restart", "c1", "cinder-volume.service")]
+
+
+def test_status_finds_an_unfinished_upgrade_in_the_checkpoint(cloud, tmp_path, monkeypatch):
+    monkeypatch.setattr(package_updates, "ROOT", str(tmp_path))
+    hosts, file = cloud(), tmp_path / PATH[1:]
+    file.parent.mkdir(parents=True)
+    for point, expected in ((("apply",), sorted(SERVICES)), (None, [])):
+        hosts.upgrade(kill_at=point)
+        file.write_text(hosts.checkpoint)
+        assert package_updates.upgrading() == expected

@@ -7,11 +7,12 @@ from dataclasses import dataclass
 
 from fournines.deploy.package_source import upgraded
 from fournines.model.cloud import Cloud
-from fournines.model.resources import Package, Unit
+from fournines.model.resources import Package
 from fournines.model.steps import HostPart, Stage
 from fournines.services import Upgrade, catalogue
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.database import Database
+from fournines.services.pacemaker import managed
 
 _FIRST = ("keystone", "placement", "glance", "barbican", "cinder", "neutron", "nova")
 """Each before the projects that call it. Deployment order is not enough: it ignores soft dependencies."""
@@ -23,12 +24,6 @@ class Member:
 
     stage: Stage
     part: HostPart
-
-    @property
-    def units(self) -> list[str]:
-        """Its daemons, except those that Pacemaker runs."""
-        declared = (each.name for each in self.part.resources if isinstance(each, Unit) and each.running)
-        return [name for name in declared if name in catalogue()[self.stage.name].log_units]
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,15 +59,9 @@ def chosen(cloud: Cloud, every: Iterable[Project]) -> list[Project]:
     return [project for project in every if project.name in upgraded(cloud)]
 
 
-def batches(cloud: Cloud, hosts: Iterable[str]) -> list[list[str]]:
-    """One host at a time; compute hosts after the first by tenths."""
-    names = list(hosts)
-    rest = [name for name in names if cloud.host(name).compute_only][1:]
-    size = max(1, len(cloud.having("compute")) // 10)
-    return [
-        *([name] for name in names if name not in rest),
-        *(rest[at : at + size] for at in range(0, len(rest), size)),
-    ]
+def outages(cloud: Cloud, every: Iterable[Project]) -> list[str]:
+    """The projects whose API runs on one controller at a time. It is down while it moves or restarts."""
+    return [project.name for project in every if managed.moves(cloud, project.name)]
 
 
 def _own(part: HostPart, upgrade: Upgrade) -> list[Package]:

@@ -59,5 +59,6 @@ def test_only_kernels_that_nobody_wants_are_purged(tmp_path, monkeypatch):
     monkeypatch.setattr(updates, "ROOT", str(tmp_path))
     monkeypatch.setattr(updates, "program", program)
     monkeypatch.setattr(os, "uname", lambda: SimpleNamespace(release=kernel(5)))
-    assert updates.clean() == {"removed": [headers, plain], "errors": ["locked"]}
+    with pytest.raises(SystemExit, match=r"^locked$"):
+        updates.clean()
     assert purged == [plain]

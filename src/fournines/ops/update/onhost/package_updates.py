@@ -6,7 +6,7 @@ package_updates.py list       refresh the lists; {packages: [{name, installed, v
 package_updates.py prepare    download the updates, record the units that use them, and print `stale`
 package_updates.py stale      {units: those that need a restart, reboot, boot, phase}
 package_updates.py phase P    record how far the update has come; `done` removes the record
-package_updates.py clean      remove old kernels and downloaded packages; {removed: packages, errors}
+package_updates.py clean      remove old kernels and downloaded packages; {removed: packages}
 package_updates.py release list|pending|download NAME/SUITE...
                               the `packages` that installing these would change, after refreshing the lists (list) or
                               downloading them
@@ -25,7 +25,8 @@ from typing import Any
 ROOT = os.environ.get("NINES_ROOT", "")
 RECORD = Path(f"{ROOT}/var/lib/fournines/update.json")
 UPGRADE_MARKS = "/var/lib/fournines/upgrade"
-"""A file for each thing that an upgrade to another release still has to do here."""
+"""Where earlier releases of nines recorded an unfinished upgrade."""
+CHECKPOINT = "/var/lib/fournines/checkpoint.json"
 CACHE = Path(f"{ROOT}/run/fournines-updates.json")
 UPGRADE = ("upgrade", "--with-new-pkgs", "--no-install-recommends")
 """New packages, since a new kernel is one. It never removes any."""
@@ -112,7 +113,9 @@ def clean() -> "dict[str, list[str]]":
     attempt(program, "apt-get", "clean")
     for kernel in old_kernels(installed_kernels(), os.uname().release):
         attempt(purge, kernel)
-    return {"removed": removed, "errors": errors}
+    if errors:
+        sys.exit("; ".join(errors))
+    return {"removed": removed}
 
 
 def needs_reboot() -> bool:
@@ -225,6 +228,15 @@ def release(what: str, *packages: str) -> "list[dict[str, Any]] | None":
     return found
 
 
+def upgrading() -> "list[str]":
+    """The projects of an unfinished upgrade."""
+    names = {path.name for path in Path(f"{ROOT}{UPGRADE_MARKS}").glob("*")}
+    with contextlib.suppress(FileNotFoundError):
+        keys = json.loads(Path(f"{ROOT}{CHECKPOINT}").read_text())["sections"].get("upgrade", ())
+        names.update(key.split()[-1] for key in keys if key.startswith("round "))
+    return sorted(names)
+
+
 def brief(timeout: str = "10") -> "dict[str, Any]":
     """apt needs a second or more to plan, so its result is reused until the lists or the packages change. If it is
     slow or refuses, as in the middle of an upgrade, `security` is empty and the rest is still reported."""
@@ -237,8 +249,7 @@ def brief(timeout: str = "10") -> "dict[str, Any]":
         with contextlib.suppress(OSError, subprocess.TimeoutExpired, SystemExit):
             cached["security"] = [each["name"] for each in pending(float(timeout)) if each["security"]]
             CACHE.write_text(json.dumps(cached))
-    upgrade = sorted(path.name for path in Path(f"{ROOT}{UPGRADE_MARKS}").glob("*"))
-    return {"security": cached["security"], "reboot": needs_reboot(), "phase": phase(), "upgrade": upgrade}
+    return {"security": cached["security"], "reboot": needs_reboot(), "phase": phase(), "upgrade": upgrading()}
 
 
 if __name__ == "__main__":

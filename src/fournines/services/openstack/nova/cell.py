@@ -5,6 +5,7 @@ They have no access to the API database or the controllers' broker, so a cell ma
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
@@ -16,6 +17,7 @@ from fournines.model.offers import Complaint
 from fournines.model.ports import Serving
 from fournines.model.steps import Check, Command, Obstacle, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.programs import on_host
 from fournines.services import Options, Remark, Said
 from fournines.services.openstack.common import cell_access, database, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
@@ -27,10 +29,15 @@ from fournines.services.sizing import sizes
 from fournines.state import Vault
 
 _CONSOLE_PORTS = 6100
-_DATABASE = Database(
+DATABASE = Database(
     service="nova", schemas=("nova",), package="nova-common", conf=CONF, migrate="nova-manage db sync --local_cell"
 )
 """Not the service's `database`, which would be one on the controllers. Their daily purge covers all cells."""
+
+
+def online_migrations(cell: str) -> str:
+    """A shell command for the user nova on a controller."""
+    return shlex.join(("python3", "-Ic", on_host("nova_cell_migrations.py"), cell))
 
 
 class NovaCellOptions(Options):
@@ -95,9 +102,9 @@ class NovaCell(OpenStack):
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         own = cells.seen_from(cloud, self.cell)
-        for step in database.steps(own, vault, _DATABASE):
+        for step in database.steps(own, vault, DATABASE):
             yield replace(step, keep=step.keep and replace(step.keep, name="schema-nova-cell"))
-        yield from cell_access.steps(own, vault, _DATABASE)
+        yield from cell_access.steps(own, vault, DATABASE)
 
     def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         return departures.still_running(cloud, self.cell)
