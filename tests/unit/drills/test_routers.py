@@ -14,6 +14,7 @@ from fournines.services.openstack.neutron.onhost.l3_facts import is_active
     [
         ('[{"ifname": "lo", "addr_info": [{"family": "inet", "local": "127.0.0.1"}]}]', False),
         ('[{"ifname": "ha-1", "addr_info": [{"family": "inet", "local": "169.254.192.4"}]}]', False),
+        ('[{"ifname": "ha-1", "addr_info": [{"family": "inet", "local": "169.254.0.4"}]}]', True),
         ('[{"ifname": "qg-1", "addr_info": [{"family": "inet6", "local": "fe80::1"}]}]', False),
         ('[{"ifname": "qr-1", "addr_info": []}, {"ifname": "qg-1", "addr_info": []}]', False),
         ('[{"ifname": "qg-1", "addr_info": [{"family": "inet", "local": "10.72.3.22"}]}]', True),

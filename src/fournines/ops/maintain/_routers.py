@@ -15,8 +15,18 @@ def unmoved(own: Collection[str], active: Mapping[str, Collection[str]], host: s
     return [router for router in own if len(active.get(router, ())) != 1 or host in active.get(router, ())]
 
 
+def host_at_fault(stuck: Collection[str], projects: Mapping[str, str]) -> bool:
+    """Whether `stuck` routers stop the operation instead of being listed. `projects`: router -> its project.
+
+    They do if most projects have no router that works. So a host that can run no router always stops it, and one
+    project among several never does, however many routers it has. Routers that are not in `projects` do not count.
+    """
+    working = {project for router, project in projects.items() if router not in stuck}
+    return 2 * len(working) < len(set(projects.values()))
+
+
 def additions(served: Mapping[str, Set[str]], host: str, healthy: Collection[str]) -> dict[str, str] | None:
-    """For each network whose only DHCP agent is on `host`, the least loaded other host; None if there is no other.
+    """For each network or router whose only agent is on `host`, the least loaded other host; None if there is none.
 
     `served`: host -> networks. `healthy`: hosts whose agent is alive and enabled.
     """

@@ -5,13 +5,14 @@ than a second. Only when all are active elsewhere does the agent get `admin_stat
 its routers altogether (`services_available`), so none can become active there by accident, whatever happens to the
 host's switch, even after a reboot. Disabling the agent first would unplug ports that are still bound to this host.
 
-The DHCP agent stays enabled: disabled, it would release its ports and their addresses, which guests use as name
-servers. Each network that has no other DHCP agent is scheduled to a second one.
+Only enabled routers count: a disabled one stays bound to its agents, but none runs it. Customers change routers during
+a drain, so every poll reads them again. If a router cannot move, the agent stays enabled and serves it for as long as
+the host is up.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from fournines.errors import NinesError
@@ -19,13 +20,14 @@ from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.ops.facts import L3, facts, routers
 from fournines.ops.maintain import REASON, Duty, Views
-from fournines.ops.maintain._routers import additions, stranded, unmoved
+from fournines.ops.maintain._dhcp import Dhcp, agents, other_healthy
+from fournines.ops.maintain._router_waits import label, read_routers, require_routers, settle, timed_out
+from fournines.ops.maintain._routers import additions, host_at_fault, stranded, unmoved
 from fournines.ops.maintain.site import Site, api_read, api_write
 from fournines.programs import on_host
+from fournines.services.openstack.neutron.onhost.l3_handover import AT_ONCE
 
-_L3_AGENT, _DHCP_AGENT = "neutron-l3-agent", "neutron-dhcp-agent"
-AT_ONCE = 8
-"""Routers that fail over at a time: each one loads the agent on its new host."""
+_L3_AGENT = "neutron-l3-agent"
 _MOVE_S = 60.0
 _SYNC_S = 300.0
 """The agent syncs every 40 s, and then processes routers one by one."""
@@ -42,8 +44,8 @@ class Network(Duty):
 
     def possible(self, site: Site, host: str, views: Views) -> None:
         sdk = site.client().sdk
-        agents = api_read(lambda: _agents(sdk, _L3_AGENT))
-        own = agents.get(host)
+        known = agents(sdk, _L3_AGENT)
+        own = known.get(host)
         if own is None:
             raise NinesError(
                 f"{_L3_AGENT} on {host} is not registered in Neutron", "nines apply", code="MAINTAIN-NOT-REGISTERED"
@@ -51,84 +53,138 @@ class Network(Duty):
         if not own.is_admin_state_up and not (own.description or "").startswith(REASON):
             remedy = f"openstack network agent set --enable {own.id}, then run it again"
             raise NinesError(f"{_L3_AGENT} on {host} is already disabled", remedy, code="MAINTAIN-ALREADY-DISABLED")
-        others = _other_healthy(agents, host)
-        if not others:
+        require_routers(views, host, L3)
+        if not any(facts(views, name, L3) for name in other_healthy(known, host)):
             raise _no_other_agent("L3", host)
-        ready = {name: (facts(views, name, L3) or {}).get("ready", ()) for name in agents}
-        if alone := stranded((facts(views, host, L3) or {}).get("active", ()), ready, others):
+        # Only an administrator can create these.
+        if alone := [label(each) for each in _enabled(sdk, own).values() if not each.is_ha]:
             raise NinesError(
                 f"routers without a standby on another host: {', '.join(alone)}",
                 "openstack router set --disable ROUTER; openstack router set --ha --enable ROUTER",
                 code="MAINTAIN-ROUTER-NO-STANDBY",
             )
-        if api_read(lambda: _additions(sdk, host)) is None:
+        if Dhcp(sdk, host).additions() is None:
             raise _no_other_agent("DHCP", host)
 
     def take(self, site: Site, host: str) -> Sequence[str]:
         sdk = site.client().sdk
-        agent = api_read(lambda: _agents(sdk, _L3_AGENT))[host]
-        api_write(lambda: sdk.network.update_agent(agent.id, description=REASON))
-        self._serve_elsewhere(site, sdk, host)
-        self._move(site, host)
-        own = (facts(site.look([host]), host, L3) or {}).get("ready", ())
-
-        def bound() -> str:
-            # A router that was created meanwhile may have become active here.
-            self._move(site, host)
-            still = api_read(lambda: _bound(sdk, host, own))
-            return f"Neutron to bind {len(still)} router ports to their new hosts" if still else ""
-
-        site.wait(self.name, _MOVE_S, bound, f"nines logs {host} {L3}")
-        api_write(lambda: sdk.network.update_agent(agent.id, admin_state_up=False))
-
-        def left() -> str:
-            self._move(site, host)
-            ready = (facts(site.look([host]), host, L3) or {"ready": ["?"]})["ready"]
-            return f"the L3 agent to remove {len(ready)} routers" if ready else ""
-
-        site.wait(self.name, _SYNC_S, left, f"nines logs {host} {L3}")
-        return ()
+        agent = _L3Agent(site, sdk, host)
+        agent.update(description=REASON)
+        return [*Dhcp(sdk, host).serve_elsewhere(site, self.name), *agent.drain()]
 
     def give(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
-        sdk = site.client().sdk
-        agent = api_read(lambda: _agents(sdk, _L3_AGENT))[host]
-        api_write(lambda: sdk.network.update_agent(agent.id, admin_state_up=True))
+        agent = _L3Agent(site, site.client().sdk, host)
+        for router in agent.undrain():
+            site.note(self.name, f"router {router} has no standby on {host}: the L3 agent could not start it", host)
+        agent.update(description="")
 
-        def left() -> str:
-            wanted = {each.id for each in api_read(lambda: list(sdk.network.agent_hosted_routers(agent.id)))}
-            missing = wanted - set((facts(site.look([host]), host, L3) or {}).get("ready", ()))
-            return f"{len(missing)} of {len(wanted)} routers to be ready" if missing else ""
 
-        site.wait(self.name, _SYNC_S, left, f"nines logs {host} {L3}")
-        api_write(lambda: sdk.network.update_agent(agent.id, description=""))
+class _L3Agent:
+    """The L3 agent of one host, during one drain or its end."""
 
-    def _serve_elsewhere(self, site: Site, sdk: Any, host: str) -> None:
-        agents = api_read(lambda: _agents(sdk, _DHCP_AGENT))
-        for network, other in (api_read(lambda: _additions(sdk, host)) or {}).items():
-            site.note(self.name, f"adding the DHCP agent on {other} to network {network}", host)
-            api_write(lambda o=other, n=network: sdk.network.add_dhcp_agent_to_network(agents[o].id, n))
+    def __init__(self, site: Site, sdk: Any, host: str) -> None:
+        self._site, self._sdk, self._host = site, sdk, host
+        self._agents = agents(sdk, _L3_AGENT)
+        self._others = [name for name in other_healthy(self._agents, host) if name in Network().hosts(site.cloud)]
 
-        def left() -> str:
-            missing = [n for n in api_read(lambda: _ports_missing(sdk, host)) if n]
-            return f"DHCP ports of {len(missing)} networks on other hosts" if missing else ""
+    def update(self, **attributes: object) -> None:
+        api_write(lambda: self._sdk.network.update_agent(self._agents[self._host].id, **attributes))
 
-        site.wait(self.name, _SYNC_S, left, "openstack network agent list --agent-type dhcp")
+    def drain(self) -> list[str]:
+        """Returns a note for each router that stays."""
+        site, host = self._site, self._host
+        self._add_standbys()
+        alone = settle(site, Network.name, _SYNC_S, self._without_standby, "routers to get a standby")
+        reasons = dict.fromkeys(self._tolerate(alone, "to get a standby"), "no other host could start it")
+        stuck = self._fail_over(alone)
+        reasons |= dict.fromkeys(self._tolerate(stuck, "to be active elsewhere"), "its standby did not take over")
+        moved = self._routers().keys() - alone - stuck - set(self._facts("active"))
+        bound = settle(site, Network.name, _MOVE_S, lambda: self._bound() & moved, "routers' ports to be rebound")
+        reasons |= dict.fromkeys(self._tolerate(bound, "to be rebound"), "Neutron still binds its ports there")
+        if reasons:
+            return [f"router {name} is down while {host} is: {reason}" for name, reason in reasons.items()]
+        # A router that was created meanwhile may have become active here.
+        self._fail_over()
+        self.update(admin_state_up=False)
+        left = settle(site, Network.name, _SYNC_S, self._running, "routers to be removed")
+        return [
+            f"router {name} stays: the L3 agent did not remove it" for name in self._tolerate(left, "to be removed")
+        ]
 
-    def _move(self, site: Site, host: str) -> None:
-        """Fail over every router that is active on this host."""
-        own = (facts(site.look([host]), host, L3) or {}).get("active", ())
-        for some in _batches(list(own)):
-            source = on_host("l3_failover.py")
-            site.run(host, Command(awaits="", argv=("python3", "-c", source, *some), timeout=30))
+    def undrain(self) -> list[str]:
+        """Returns the routers that did not start."""
+        self.update(admin_state_up=True)
 
-            def left(some: Sequence[str] = some) -> str:
-                active, _ = routers(site.look(self.hosts(site.cloud)), site.cloud)
-                still = unmoved(some, active, host)
-                return f"{', '.join(still)} to be active elsewhere" if still else ""
+        def pending() -> list[str]:
+            own = read_routers(self._site, Network.name, self._host, L3)
+            return [key for key, each in self._routers().items() if key not in own["vrrp" if each.is_ha else "ready"]]
 
-            remedy = f"see nines logs {host} {L3}, and check the links between the network hosts"
-            site.wait(self.name, _MOVE_S, left, remedy)
+        return self._tolerate(settle(self._site, Network.name, _SYNC_S, pending, "routers to be ready"), "to be ready")
+
+    def _routers(self) -> dict[str, Any]:
+        return _enabled(self._sdk, self._agents[self._host])
+
+    def _facts(self, key: str) -> list[str]:
+        return read_routers(self._site, Network.name, self._host, L3)[key]
+
+    def _running(self) -> set[str]:
+        return self._routers().keys() & self._facts("ready")
+
+    def _tolerate(self, stuck: Collection[str], awaits: str) -> list[str]:
+        """The labels of the routers that a wait has left. Raises WaitError if a host is at fault."""
+        enabled = self._routers() if stuck else {}
+        names = [label(each) for key, each in enabled.items() if key in stuck]
+        if host_at_fault(stuck, {key: each.project_id for key, each in enabled.items()}):
+            remedy = f"see nines logs HOST {L3} on each network host, and check the links between them"
+            raise timed_out(Network.name, awaits, names, remedy)
+        return names
+
+    def _add_standbys(self) -> None:
+        """For routers whose other agents are all dead or disabled."""
+        served = {name: set(_enabled(self._sdk, self._agents[name])) for name in (self._host, *self._others)}
+        for router, other in (additions(served, self._host, self._others) or {}).items():
+            self._site.note(Network.name, f"adding the L3 agent on {other} to router {router}", self._host)
+            api_write(lambda o=other, r=router: self._sdk.network.add_router_to_agent(self._agents[o].id, r))
+
+    def _stranded(self, own: Collection[str]) -> list[str]:
+        """A host whose routers are unknown is no standby."""
+        views = self._site.look(self._others) if own else {}
+        ready = {name: (facts(views, name, L3) or {}).get("vrrp", ()) for name in self._others}
+        alone = stranded(own, ready, self._others)
+        return alone and sorted(self._routers().keys() & alone)
+
+    def _without_standby(self) -> list[str]:
+        return self._stranded(self._facts("active"))
+
+    def _fail_over(self, skip: Collection[str] = ()) -> set[str]:
+        """Fails the active routers over, never one without a standby. Returns those that did not move."""
+        own, stuck = sorted((self._routers().keys() - skip) & set(self._facts("active"))), set[str]()
+        for first in range(0, len(own), AT_ONCE):
+            batch = own[first : first + AT_ONCE]
+            stuck |= settle(self._site, Network.name, _MOVE_S, lambda b=batch: self._stranded(b), "standby routers")
+            if not (batch := [router for router in batch if router not in stuck]):
+                continue
+            argv = ("python3", "-c", on_host("l3_failover.py"), *batch)
+            self._site.run(self._host, Command(awaits="", argv=argv, timeout=30))
+            left = settle(self._site, Network.name, _MOVE_S, lambda b=batch: self._unmoved(b), "routers to fail over")
+            if len(left) == AT_ONCE:
+                # Each further attempt would be an outage.
+                return stuck.union(own[first:])
+            stuck |= left
+        return stuck
+
+    def _unmoved(self, batch: Collection[str]) -> Collection[str]:
+        active, unknown = routers(self._site.look([self._host, *self._others]), self._site.cloud)
+        left = batch if self._host in unknown else unmoved(batch, active, self._host)
+        return left and self._routers().keys() & left
+
+    def _bound(self) -> set[str]:
+        """Routers with a port in use that is bound to this host. Agents report a failover some seconds late."""
+        owners = ["network:ha_router_replicated_interface", "network:router_gateway"]
+        ports = api_read(lambda: list(self._sdk.network.ports(device_owner=owners)))
+        bound = {port.device_id for port in ports if port.binding_host_id == self._host and port.is_admin_state_up}
+        return bound and bound & self._routers().keys()
 
 
 def _no_other_agent(kind: str, host: str) -> NinesError:
@@ -139,39 +195,7 @@ def _no_other_agent(kind: str, host: str) -> NinesError:
     )
 
 
-def _batches(routers: Sequence[str]) -> list[Sequence[str]]:
-    return [routers[first : first + AT_ONCE] for first in range(0, len(routers), AT_ONCE)]
-
-
-def _agents(sdk: Any, binary: str) -> dict[str, Any]:
-    return {agent.host: agent for agent in sdk.network.agents(binary=binary)}
-
-
-def _other_healthy(agents: Mapping[str, Any], host: str) -> list[str]:
-    return [name for name, each in agents.items() if name != host and each.is_alive and each.is_admin_state_up]
-
-
-def _additions(sdk: Any, host: str) -> dict[str, str] | None:
-    agents = _agents(sdk, _DHCP_AGENT)
-    served = {
-        name: {network.id for network in sdk.network.dhcp_agent_hosting_networks(agent.id)}
-        for name, agent in agents.items()
-    }
-    return additions(served, host, _other_healthy(agents, host))
-
-
-def _bound(sdk: Any, host: str, routers: Collection[str]) -> list[str]:
-    """Ports of these routers that are still bound to the host. Agents report a failover some seconds late."""
-    return [
-        port.id
-        for owner in ("network:ha_router_replicated_interface", "network:router_gateway")
-        for port in sdk.network.ports(device_owner=owner)
-        if port.device_id in routers and port.binding_host_id == host
-    ]
-
-
-def _ports_missing(sdk: Any, host: str) -> list[str]:
-    """Networks with a DHCP port on this host and no active one elsewhere."""
-    ports = list(sdk.network.ports(device_owner="network:dhcp"))
-    elsewhere = {port.network_id for port in ports if port.binding_host_id != host and port.status == "ACTIVE"}
-    return sorted({port.network_id for port in ports if port.binding_host_id == host} - elsewhere)
+def _enabled(sdk: Any, agent: Any) -> dict[str, Any]:
+    """The routers that the agent should run, by ID."""
+    bound = api_read(lambda: list(sdk.network.agent_hosted_routers(agent.id)))
+    return {each.id: each for each in bound if each.is_admin_state_up}

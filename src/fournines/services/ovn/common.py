@@ -41,6 +41,17 @@ def chassis_name(host: Host) -> str:
     return f"{host.name}-ovn"
 
 
+def gateway_config(cloud: Cloud, host: Host, monitor_port: int) -> dict[str, object]:
+    """For `onhost/ovn_routers.py`."""
+    return {
+        "monitor": (host.management, monitor_port),
+        "chassis": chassis_name(host),
+        "servers": [(each.management, CHASSIS_PORT) for each in cloud.services[DATABASE].hosts],
+        "authority": authority_file(cloud),
+        "certificate": CHASSIS_PEM,
+    }
+
+
 def remotes(cloud: Cloud, port: int) -> str:
     return ",".join(f"ssl:{host.management}:{port}" for host in cloud.services[DATABASE].hosts)
 

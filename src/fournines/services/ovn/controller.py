@@ -14,7 +14,7 @@ from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
 from fournines.model.offers import Complaint
 from fournines.model.resources import Directory, File, Resource, Unit, User
-from fournines.model.steps import Command
+from fournines.model.steps import Command, Disruption
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Certificate
@@ -80,6 +80,9 @@ class OvnController(OvnService):
         path = f"/etc/systemd/system/{UNIT}"
         yield File(path=path, content=common.daemon_unit(self.name, settings, after=openvswitch.UNIT))
         yield Unit(name=UNIT, reads=(path, authority_file(cloud)), reload_reads=(_CONFIG, _PROGRAM))
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield Disruption(units=(UNIT,), impact="DHCP, DNS and network changes on the host wait; traffic continues")
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         script = 'state=$(ovn-appctl -T 8 -t ovn-controller connection-status); echo "$state"; [ "$state" = connected ]'

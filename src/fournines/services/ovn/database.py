@@ -10,7 +10,7 @@ from fournines.model.cloud import Cloud, Failover, Host
 from fournines.model.columns import Letter
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit, User
-from fournines.model.steps import Command, Step
+from fournines.model.steps import Command, Disruption, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
 from fournines.services import Certificate, Said, Trial
@@ -60,6 +60,9 @@ class OvnDatabase(OvnService):
             yield File(path=server, content=_server(cloud, host, name), owner=USER)
             yield File(path=path, content=_unit(cloud, name, server))
             yield Unit(name=f"ovn-{name}.service", reads=(server, path, authority_file(cloud)))
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield Disruption(units=self.log_units, impact="network API requests may wait for a leader; traffic continues")
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         return _status("both OVN databases to have a leader", "health")

@@ -12,14 +12,13 @@ from collections.abc import Iterable, Mapping
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Strategy
 from fournines.model.ports import Port
 from fournines.model.resources import File, Resource, Unit
-from fournines.model.steps import Command, Http
+from fournines.model.steps import Command, Disruption, Http
 from fournines.programs import on_host
 from fournines.services import Remark, Said
 from fournines.services.openstack.neutron import l3_uplink
 from fournines.services.openstack.neutron.l3_uplink import PORT
 from fournines.services.ovn import common, controller
 from fournines.services.ovn.common import OvnService
-from fournines.services.tls import authority_file
 from fournines.state import Vault
 
 NAME = "ovn-gateway"
@@ -50,17 +49,14 @@ class OvnGateway(OvnService):
         yield File(path=path, content=common.daemon_unit("OVN gateway's uplink monitor", settings, controller.UNIT))
         yield Unit(name=_UNIT, reads=(_PROGRAM, _CONFIG, path))
 
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield Disruption(units=(_UNIT,), impact="")
+
     def health(self, cloud: Cloud, host: Host) -> Http:
         return Http(awaits="the uplink monitor to respond", url=f"http://{host.management}:{PORT}/", timeout=5)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        config = {
-            "monitor": (host.management, PORT),
-            "chassis": common.chassis_name(host),
-            "servers": [(each.management, common.CHASSIS_PORT) for each in cloud.services[common.DATABASE].hosts],
-            "authority": authority_file(cloud),
-            "certificate": common.CHASSIS_PEM,
-        }
+        config = common.gateway_config(cloud, host, PORT)
         argv = ("python3", "-IS", "-", json.dumps(config))
         return Command(awaits="the router list", argv=argv, stdin=on_host("ovn_routers.py"))
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.resources import Resource
-from fournines.model.steps import Command
+from fournines.model.steps import Command, Disruption
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services.openstack.common.base import OpenStack, Worker
@@ -44,6 +44,9 @@ class OvnMetadata(OvnService, OpenStack):
             after=(controller.UNIT,),
             leaves_children=True,
         )
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield Disruption(units=self.log_units, impact="the host's guests get no metadata until the agent is back")
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         return Command(

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Strategy
 from fournines.model.columns import Letter
 from fournines.model.resources import File, Resource, Unit
-from fournines.model.steps import Command
+from fournines.model.steps import Command, Disruption
 from fournines.services.ovn import common
 from fournines.services.ovn.common import OvnService
 from fournines.services.tls import authority_file
@@ -38,6 +38,9 @@ class OvnNorthd(OvnService):
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=path, content=common.daemon_unit(self.name, settings))
         yield Unit(name=_UNIT, reads=(path, authority_file(cloud)))
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield Disruption(units=(_UNIT,), impact="network changes may take effect late; traffic continues")
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         script = (

@@ -27,6 +27,7 @@ class NeutronDhcp(NeutronAgent):
     conf = "/etc/neutron/dhcp_agent.ini"
     oslo = ("neutron.dhcp.agent", METADATA_RATE_LIMIT_OSLO, *OSLO)
     packages = (binary,)
+    restart_impact = "new guests wait for DHCP; existing ones are still served"
     log_units = (f"{binary}.service",)
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:

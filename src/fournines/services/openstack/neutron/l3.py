@@ -26,7 +26,8 @@ class L3Options(Options):
 
 
 class NeutronL3(NeutronAgent):
-    """Facts: `ready` (IDs of the routers on this host), `active` (those that are active here)."""
+    """Facts: `ready` (IDs of the routers on this host), `active` (those that are active here), `vrrp` (those
+    whose keepalived runs, so that they can take over)."""
 
     name = "neutron-l3"
     roles = ("network",)
@@ -36,6 +37,7 @@ class NeutronL3(NeutronAgent):
     conf = "/etc/neutron/l3_agent.ini"
     oslo = ("neutron.l3.agent", METADATA_RATE_LIMIT_OSLO, *OSLO)
     packages = (binary, "conntrack")
+    restart_impact = "changes to routers and floating IPs wait; traffic continues"
     log_units = (f"{binary}.service",)
     primary = "router"
     options = L3Options

@@ -13,11 +13,11 @@ from collections.abc import Iterable, Mapping
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Http
+from fournines.model.steps import Check, Command, Disruption, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Remark, Said, Service
-from fournines.services.openstack.neutron import physical, provider_networks
+from fournines.services.openstack.neutron import physical, provider_networks, switch_restart
 from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.openstack.neutron.l3 import L3Options, NeutronL3
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
@@ -25,7 +25,7 @@ from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_
 from fournines.services.render import unit
 from fournines.state import Vault
 
-PORT = 9203
+PORT = switch_restart.MONITOR_PORT
 _UNIT = "l3-uplink.service"
 _PROGRAM = "/usr/local/lib/fournines/l3_uplink.py"
 _CONF = "/etc/fournines/l3-uplink.json"
@@ -49,6 +49,9 @@ class L3Uplink(Service):
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
         """Not deployed on a single network host, where routers cannot fail over."""
         return found if len(found := super().placed(hosts)) > 1 else ()
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield Disruption(units=(_UNIT,), impact="")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Http(awaits="the uplink monitor to respond", url=f"http://{host.management}:{PORT}/", timeout=5)

@@ -18,6 +18,7 @@ class NeutronMetadata(NeutronAgent):
     conf = "/etc/neutron/metadata_agent.ini"
     oslo = ("neutron.metadata.agent", *OSLO)
     packages = (binary,)
+    restart_impact = "metadata requests through the host fail until the agent is back"
     log_units = (f"{binary}.service",)
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:

@@ -16,11 +16,11 @@ from fournines.model.networks import EXTERNAL as EXTERNAL
 from fournines.model.offers import Complaint
 from fournines.model.ports import Port, Pulse
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command
+from fournines.model.steps import Check, Command, Disruption
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Service
-from fournines.services.openstack.neutron import backend, physical
+from fournines.services.openstack.neutron import backend, physical, switch_restart
 from fournines.services.openstack.neutron.onhost.openvswitch_beside import VXLAN_PORT
 from fournines.services.ovn.common import chassis_name
 from fournines.services.render import unit
@@ -81,6 +81,10 @@ class OpenVSwitch(Service):
         yield File(path=_SWITCH_UNIT, content=_switch_unit())
         yield Unit(name="ovsdb-server.service", reads=(_DATABASE_UNIT,))
         yield Unit(name=UNIT, reads=(_SWITCH_UNIT, _DATABASE_UNIT, _PROGRAM, _CONFIGURATION))
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield switch_restart.disruption(cloud, host, UNIT)
+        yield Disruption(units=self.helpers, impact="")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(
@@ -172,9 +176,10 @@ def _switch_unit() -> str:
         ],
         service=[
             ("Type", "simple"),
-            ("ExecStartPre", f"/usr/bin/python3 {_PROGRAM} datapath"),
+            ("ExecStartPre", f"/usr/bin/python3 -IS {_PROGRAM} datapath"),
             ("ExecStart", f"/usr/sbin/ovs-vswitchd unix:{_SOCKET} --pidfile {_LOGS} --mlockall"),
-            ("ExecStartPost", f"/usr/bin/python3 {_PROGRAM} bridges"),
+            ("ExecStartPost", f"/usr/bin/python3 -IS {_PROGRAM} bridges"),
+            ("ExecStop", f"-/usr/bin/timeout 10 /usr/bin/python3 -IS {_PROGRAM} save"),
             ("TimeoutStartSec", "120"),
             ("LimitMEMLOCK", "infinity"),
             *_COMMON_SETTINGS,

@@ -23,6 +23,7 @@ class NeutronOpenVSwitch(NeutronAgent):
     # The agent reads `polling_interval`, which only the macvtap namespace lists.
     oslo = ("neutron.ml2.ovs.agent", "neutron.ml2.macvtap.agent", *OSLO)
     packages = (binary,)
+    restart_impact = "new ports and security group changes on the host wait; traffic continues"
     log_units = (f"{binary}.service",)
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:

@@ -12,12 +12,14 @@ from fournines.services.openstack.neutron.onhost.openvswitch_commands import vsc
 DRAINED = Path("/var/lib/fournines/ovn-gateway-drained")
 WITHDRAWN = Path("/run/fournines-ovn-gateway-withdrawn")
 """Exists while another gateway has a better uplink."""
+RESTARTING = Path("/run/fournines-ovn-gateway-restarting")
+"""Exists around a restart of the switch."""
 IN_MAINTENANCE = "nines-maintenance"
 """Reaches the southbound database, and so is visible while the host is off."""
 
 
 def offered() -> bool:
-    return not DRAINED.exists() and not WITHDRAWN.exists()
+    return not any(marker.exists() for marker in (DRAINED, WITHDRAWN, RESTARTING))
 
 
 def publish(gateway: bool = True) -> None:

@@ -36,21 +36,24 @@ def _router(port: Row) -> str:
     return mapping(port["external_ids"]).get("neutron:router_name", str(port["_uuid"][1])).removeprefix("neutron-")
 
 
-def main(config: Row) -> None:
+def connect(config: Row) -> Server:
     for address, port in config["servers"]:
         with contextlib.suppress(OSError):
             server = Server((address, port), config, timeout=2)
             if server.state(_SOUTH)["connected"]:
-                ports = scheduled(server, config["chassis"])
-                break
-    else:
-        sys.exit("no member of the southbound database has quorum")
+                return server
+    sys.exit("no member of the southbound database has quorum")
+
+
+def active_routers(ports: "dict[str, tuple[str, bool]]") -> "list[str]":
     flows = run("ovs-ofctl", "--timeout=5", "dump-flows", "br-int", f"table={_LOCAL_OUTPUT}")
     cookies = {int(each, 16) for each in re.findall(r"cookie=(0x\w+)", flows)}
-    routers = {
-        "ready": sorted({router for router, here in ports.values() if here}),
-        "active": sorted({router for uuid, (router, _) in ports.items() if int(uuid[:8], 16) in cookies}),
-    }
+    return sorted({router for uuid, (router, _) in ports.items() if int(uuid[:8], 16) in cookies})
+
+
+def main(config: Row) -> None:
+    ports = scheduled(connect(config), config["chassis"])
+    routers = {"ready": sorted({router for router, here in ports.values() if here}), "active": active_routers(ports)}
     print(json.dumps((query(*config["monitor"]) or {}) | routers))
 
 

@@ -25,6 +25,16 @@ def keepalived(router: str) -> "int | None":
     return None
 
 
+def primaries() -> "list[str]":
+    """The routers whose keepalived runs, and last reported that it is active."""
+    found: list[str] = []
+    for state in sorted(CONFIGURATIONS.glob("*/state")):
+        with contextlib.suppress(FileNotFoundError):
+            if state.read_text().strip() == "primary" and keepalived(state.parent.name):
+                found.append(state.parent.name)
+    return found
+
+
 def resign(routers: "Iterable[str]") -> "list[str]":
     """Stops the keepalived of each router, and returns the routers that had one.
 

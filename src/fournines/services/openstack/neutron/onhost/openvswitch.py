@@ -2,7 +2,8 @@
 
     openvswitch.py datapath   before ovs-vswitchd starts: detect the datapath, and write it for Neutron's agents to
                               /run/fournines-found/openvswitch.conf
-    openvswitch.py bridges    once it runs: create the bridges that hold the host's interfaces
+    openvswitch.py bridges    once it runs: restore its flows, and create the bridges that hold the host's interfaces
+    openvswitch.py save       before it stops: save its flows (`openvswitch_flows.py`)
 
 The kernel datapath is detected by creating one. Without it ovs-vswitchd forwards in userspace (`netdev`), which has two
 consequences:
@@ -10,7 +11,10 @@ consequences:
 - It sees only traffic on its own bridges, so the tunnel address must be on a bridge too.
 - While it is down, so are the routers' networks. Another host takes the routers over before Neutron's agent restores
   the tunnels, and both would answer for the same addresses (8 to 10 s of outage, up to 36 s, instead of 3.5 s). So this
-  host gives up its routers when ovs-vswitchd starts.
+  host gives up its routers when ovs-vswitchd starts after a crash.
+
+In a clean restart, with either datapath, active routers stay: they may have no standby. Standby routers stop, or they
+would become active for lack of advertisements.
 
 When an interface becomes a bridge port, its addresses and routes move to the bridge. An interface that carries tunnels
 and other traffic, such as Corosync's or Ceph's, never becomes one: see `openvswitch_beside.py`.
@@ -23,7 +27,8 @@ import sys
 from typing import Any
 
 from fournines.services.onhost.host_links import OWN_PORTS, VXLAN_VETH
-from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, resign
+from fournines.services.openstack.neutron.onhost import openvswitch_flows
+from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, primaries, resign
 from fournines.services.openstack.neutron.onhost.openvswitch_beside import VXLAN_PORT, attach_beside, detach_beside
 from fournines.services.openstack.neutron.onhost.openvswitch_commands import (
     add_bridge,
@@ -52,15 +57,19 @@ def has_kernel_datapath() -> bool:
 
 
 def datapath(wanted: "dict[str, Any]") -> None:
-    kernel = has_kernel_datapath()
-    if not kernel:
-        resign(each.name.partition(".")[0] for each in CONFIGURATIONS.glob("*.pid.keepalived"))
-    vsctl("init", wait=False)
-    # TSO passes guests' TCP segments whole. Without it, nothing fills in their offloaded checksums.
-    tso = f"other_config:userspace-tso-enable={str(not kernel).lower()}"
-    vsctl(
-        "set", "Open_vSwitch", ".", tso, f"external_ids:system-id={wanted.get('chassis', wanted['host'])}", wait=False
+    snapshot = openvswitch_flows.claim()
+    kernel = detected_datapath() == "system" if snapshot else has_kernel_datapath()
+    if snapshot or not kernel:
+        routers = {each.name.partition(".")[0] for each in CONFIGURATIONS.glob("*.pid.keepalived")}
+        resign(routers.difference(snapshot["active_routers"] if snapshot else ()))
+    settings = (
+        # TSO passes guests' TCP segments whole. Without it, nothing fills in their offloaded checksums.
+        f"other_config:userspace-tso-enable={str(not kernel).lower()}",
+        # Always set: an interrupted restart may have left it on.
+        f"other_config:flow-restore-wait={str(bool(snapshot)).lower()}",
+        f"external_ids:system-id={wanted.get('chassis', wanted['host'])}",
     )
+    vsctl("init", "--", "set", "Open_vSwitch", ".", *settings, wait=False)
     # With netdev, internal ports vanish with ovs-vswitchd, along with what agents configured on them. veths survive.
     text = f"[DEFAULT]\novs_use_veth = {str(not kernel).lower()}\n\n[ovs]\ndatapath_type = {datapath_type(kernel)}\n"
     os.makedirs(os.path.dirname(DETECTED_CONF), exist_ok=True)
@@ -133,6 +142,7 @@ def ensure_tunnel_bridge(
 
 
 def bridges(wanted: "dict[str, Any]") -> None:
+    openvswitch_flows.restore()
     kind, devices = detected_datapath(), wanted.get("devices", {})
     release_devices(devices)
     for name, bridge in sorted(wanted["bridges"].items()):
@@ -152,7 +162,13 @@ def bridges(wanted: "dict[str, Any]") -> None:
         run("ovs-appctl", "tnl/neigh/aging", "30", check=False)
 
 
+def save(_: "dict[str, Any]") -> None:
+    # systemd also runs this after a crash, without MAINPID.
+    if os.environ.get("MAINPID"):
+        openvswitch_flows.save(primaries())
+
+
 if __name__ == "__main__":
     with open(CONFIGURATION) as file:
         content = json.load(file)
-    {"datapath": datapath, "bridges": bridges}[sys.argv[1]](content)
+    {"datapath": datapath, "bridges": bridges, "save": save}[sys.argv[1]](content)

@@ -53,9 +53,9 @@ def networks(config: "dict[str, Any]") -> "dict[str, Network]":
     return found
 
 
-def query(address: str, port: int) -> "dict[str, Any] | None":
+def query(address: str, port: int, timeout: float = 1) -> "dict[str, Any] | None":
     """A peer's status, or None if it does not respond."""
-    connection = http.client.HTTPConnection(address, port, timeout=1)
+    connection = http.client.HTTPConnection(address, port, timeout=timeout)
     try:
         connection.request("GET", "/")
         return json.loads(connection.getresponse().read())
