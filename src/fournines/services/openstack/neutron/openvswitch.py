@@ -182,6 +182,8 @@ def _switch_unit() -> str:
             ("ExecStop", f"-/usr/bin/timeout 10 /usr/bin/python3 -IS {_PROGRAM} save"),
             ("TimeoutStartSec", "120"),
             ("LimitMEMLOCK", "infinity"),
+            # The default of ovs-ctl. It also shortens a restart on a busy host.
+            ("Nice", "-10"),
             *_COMMON_SETTINGS,
         ],
     )
