@@ -107,6 +107,7 @@ def require_removable(site: Site, host: str) -> None:
     """Raises NinesError if a drain is known not to empty the host. Changes nothing."""
     if host not in Compute().hosts(site.cloud):
         return
+    Compute().possible(site, host, {})
     nova = Nova(site, host)
     stopped = [f"{each.text}: {each.reason}" for each in nova.guests() if each.kind == "immovable" and not each.running]
     if lines := [*immovable(site, host), *stopped, *_unconfirmed(nova, "&migration_type=resize")]:

@@ -38,7 +38,7 @@ def drop_if_stale(manager: object, name: str, current: Callable[[Any, str], Any]
     return guarded
 
 
-def accept_affinity_groups(manager: Any, violation: "type[Any]") -> Callable[..., None]:
+def accept_affinity_groups(manager: Any, violation: "type[Exception]") -> Callable[..., None]:
     """Wraps the late check of a server group's policy. New guests and anti-affinity are checked as before, and the
     scheduler still checks every move that is not forced."""
     original = manager._validate_instance_group_policy
@@ -47,7 +47,7 @@ def accept_affinity_groups(manager: Any, violation: "type[Any]") -> Callable[...
         try:
             original(context, instance, *arguments, **options)
         except violation as error:
-            if error.kwargs.get("policy") != "Affinity" or instance.host in (None, manager.host):
+            if vars(error)["kwargs"].get("policy") != "Affinity" or instance.host in (None, manager.host):
                 raise
 
     return validate
