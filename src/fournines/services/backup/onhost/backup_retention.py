@@ -58,7 +58,7 @@ def discard(store: Store, name: str) -> None:
 def prune(store: Store, cloud: str, keep: "int | None") -> bool:
     """Whether it deleted an archive. Today counts towards `keep` only if it has one."""
     sizes, now = store.sizes(), int(time.time())
-    stored = [{**each, "flags": _flags(each["name"], sizes)} for each in archives(cloud, sizes)]
+    stored: list[dict[str, Any]] = [{**each, "flags": _flags(each["name"], sizes)} for each in archives(cloud, sizes)]
     latest = max((each["time"] for each in stored if each["time"] <= now), default=None)
     names = expired(stored, latest, keep) if keep and latest else []
     for name in names:
