@@ -2,11 +2,13 @@
 
 import datetime as dt
 import json
+import re
 import subprocess
 
 import pytest
 from real_hosts import metal_cloud
 
+from fournines.cli.clouds import load
 from fournines.deploy import stages
 from fournines.model.resources import File, Unit
 from fournines.services.ceph.cluster import cephx
@@ -67,6 +69,31 @@ def test_only_the_switch_restarts_openstack_and_nothing_restarts_the_database_or
     switched = restarted(found["add"], found["switch"])
     assert switched >= {"keystone", "horizon", "nova-compute", "neutron-l3-agent", "cinder-volume", "ceph-radosgw"}
     assert not [unit for unit in switched if unit.startswith(("mariadb", "rabbitmq", "ceph-osd", "ceph-mon"))]
+
+
+def test_a_pair_rotates_its_database_administrator_without_a_restart(tmp_path):
+    pair, vault, new = load("pair"), Vault(tmp_path), f"nines_admin.{LABEL}"
+    first = stages.stages(pair, vault)
+    old = [
+        it for name, it in json.loads((tmp_path / "secrets.json").read_text()).items() if name.startswith("database ")
+    ]
+    for rotation, client, accepted in (
+        (ADDED, "nines_admin", ["nines_admin", new]),
+        (ADDED.switched(), new, ["nines_admin", new]),
+        (ADDED.switched().retired([]), new, [new]),
+    ):
+        vault.rotate(rotation)
+        found = stages.stages(pair, vault)
+        (stage,) = (each for each in found if each.name == "galera")
+        files = {each.path: each.content for each in stage.parts[0].resources if isinstance(each, File)}
+        init = files["/etc/mysql/fournines-init.sql"]
+        granted = dict(re.findall(r"TO '(.+)'@'%' IDENTIFIED BY '(.+)'", init))
+        assert list(granted) == accepted
+        assert f"user = {client}\npassword = {granted[client]}\n" in files["/etc/mysql/conf.d/fournines-standalone.cnf"]
+        assert len({step.host for step in stage.steps if "nines_admin" in step.name}) == 2
+        assert "mariadb" not in restarted(first, found)
+    assert "DROP USER IF EXISTS 'nines_admin'@'%';" in init
+    assert not any(map(repr(found).count, old))
 
 
 def test_a_gateways_own_options_follow_its_new_name(rotated):

@@ -214,6 +214,7 @@ class Galera(DiskService):
             return
         if disk := disk_of(cloud, self.name):
             yield from group.steps(disk, vault)
+            yield from standalone.steps(disk, vault)
             return
         for user in vault.generations("database").valid(_PROBE):
             password = _probe_password(vault, user)

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Command
+from fournines.model.steps import Command, Step
 from fournines.services import Certificate
 from fournines.services.failover import group
 from fournines.services.failover.disk import FailoverDisk
@@ -51,19 +51,52 @@ def certificate(disk: FailoverDisk) -> Certificate:
 
 
 def resources(cloud: Cloud, disk: FailoverDisk, options: GaleraOptions, vault: Vault) -> Iterable[Resource]:
-    authority, password = authority_file(cloud), vault.password("database administrator")
+    authority, admin = authority_file(cloud), vault.generations("database").name(_ADMIN)
     yield from group.resources(disk, vault)
     values = {"cloud": cloud, "options": options, "authority": authority, "pem": _PEM, "init": _INIT}
     yield File(path=CNF, content=template("standalone.cnf.j2", disk=disk, address=disk.address, **values))
     yield Directory(path="/etc/mysql/tls", owner="mysql", group="mysql", mode=0o700)
     yield pem_file(vault, certificate(disk), owner="mysql")
-    grant = f"GRANT ALL ON *.* TO '{_ADMIN}'@'%' IDENTIFIED BY '{password}' REQUIRE SSL WITH GRANT OPTION;\n"
-    yield File(path=_INIT, content=grant, group="mysql", mode=0o640, secret=True)
+    yield File(path=_INIT, content=_accounts(vault), group="mysql", mode=0o640, secret=True)
     client = f"[client]\nprotocol = tcp\nhost = {disk.address}\nssl-ca = {authority}\nssl-verify-server-cert = 1\n"
-    client += f"user = {_ADMIN}\npassword = {password}\n\n[mysql]\nconnect-timeout = 5\n"
+    client += f"user = {admin}\npassword = {_password(vault, admin)}\n\n[mysql]\nconnect-timeout = 5\n"
     yield File(path=_ADMIN_CNF, content=client, mode=0o600, secret=True)
     yield File(path=_UNIT, content=_unit(disk))
-    yield Unit(name="mariadb.service", reads=(CNF, _INIT, _UNIT), reload_reads=(_PEM, authority))
+    # `steps` applies a changed init file without a restart.
+    yield Unit(name="mariadb.service", reads=(CNF, _UNIT), reload_reads=(_PEM, authority))
+
+
+def steps(disk: FailoverDisk, vault: Vault) -> Iterable[Step]:
+    """Runs the init file on the active host. Through the socket, since the client's account may not exist yet."""
+    generations = vault.generations("database")
+    if (valid := generations.valid(_ADMIN)) == [_ADMIN]:
+        return
+    known = ", ".join(f"'{user}'" for user in (*valid, *generations.invalid(_ADMIN)))
+    query = f"SELECT GROUP_CONCAT(user ORDER BY user) FROM mysql.global_priv WHERE host = '%' AND user IN ({known})"
+    # A server that is not running here reads the file when it starts.
+    client = "systemctl is-active --quiet mariadb.service || exit 0; mariadb --no-defaults --skip-ssl -N -B"
+    check = ("sh", "-c", f'{client} -e "$1" | grep -qxF "$2"', "sh", query, ",".join(valid))
+    for host in disk.hosts:
+        yield Step(
+            name=f"rotate the database user {_ADMIN}",
+            host=host.name,
+            when="before",
+            done=Command(awaits=f"the database users {', '.join(valid)}", argv=check),
+            run=Command(awaits="", argv=("sh", "-c", f"{client} < {_INIT}"), timeout=120, secret=True),
+        )
+
+
+def _password(vault: Vault, user: str) -> str:
+    return vault.password(f"database administrator{user.removeprefix(_ADMIN)}")
+
+
+def _accounts(vault: Vault) -> str:
+    generations = vault.generations("database")
+    grants = (
+        f"GRANT ALL ON *.* TO '{user}'@'%' IDENTIFIED BY '{_password(vault, user)}' REQUIRE SSL WITH GRANT OPTION;\n"
+        for user in generations.valid(_ADMIN)
+    )
+    return "".join((*grants, *(f"DROP USER IF EXISTS '{user}'@'%';\n" for user in generations.invalid(_ADMIN))))
 
 
 def _unit(disk: FailoverDisk) -> str:
