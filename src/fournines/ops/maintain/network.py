@@ -149,7 +149,7 @@ class _L3Agent:
 
     def _stranded(self, own: Collection[str]) -> list[str]:
         """A host whose routers are unknown is no standby."""
-        views = self._site.look(self._others) if own else {}
+        views: Views = self._site.look(self._others) if own else {}
         ready = {name: (facts(views, name, L3) or {}).get("vrrp", ()) for name in self._others}
         alone = stranded(own, ready, self._others)
         return alone and sorted(self._routers().keys() & alone)
