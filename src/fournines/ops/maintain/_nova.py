@@ -31,6 +31,10 @@ class Nova:
 
         return api_read(read)
 
+    def put(self, path: str, body: object) -> None:
+        """Idempotent, and so retried like a read."""
+        api_read(lambda: self._request("PUT", path, DETAILS, body).raise_for_status())
+
     def send(self, method: str, path: str, body: object = None, version: str = DETAILS) -> tuple[int, str]:
         """The status and the error, if any. Status 0: no response, but Nova may have accepted the request."""
         try:

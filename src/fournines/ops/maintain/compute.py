@@ -187,5 +187,4 @@ def _mark(nova: Nova, reason: str | None) -> None:
     if reason and (_disabled_by_operator(found) or (found["status"], found["disabled_reason"]) == ("disabled", reason)):
         return
     body = {"status": "disabled", "disabled_reason": reason} if reason else {"status": "enabled"}
-    if error := nova.send("PUT", f"/os-services/{found['id']}", body)[1]:
-        raise NinesError(error, "nines status; then run it again", code="MAINTAIN-API-FAILED")
+    nova.put(f"/os-services/{found['id']}", body)
