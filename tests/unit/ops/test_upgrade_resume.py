@@ -137,6 +137,13 @@ def test_a_skipped_host_must_be_forced_down_and_follows_later_without_an_apply(c
     hosts.assert_upgraded()
 
 
+@pytest.mark.parametrize(("host", "skippable"), [("g2", True), ("c2", False)])
+def test_a_host_whose_plan_is_unknown_stops_a_new_upgrade(cloud, host, skippable):
+    (hosts := cloud()).unpacked = {host}
+    assert (f"--without {host}" in refusal(hosts).remedy) == skippable
+    assert hosts.log == []
+
+
 def test_a_pair_keeps_its_last_old_host_if_the_new_release_does_not_serve(cloud):
     (hosts := cloud("pair")).broken = {"cinder-api.service"}
     assert refusal(hosts).code == "DEPLOY-UNHEALTHY"

@@ -13,13 +13,13 @@ from fournines.deploy.transport import get_host, run_parallel
 from fournines.errors import HostError, NinesError
 from fournines.hosts import Fleet, run
 from fournines.model.cloud import Cloud
+from fournines.model.names import some
 from fournines.ops.upgrade.releases import major, project_of
 from fournines.parallel import parallel
 from fournines.programs import on_host
 from fournines.services import Remark, catalogue
 
 _BRIEF_S = 20.0
-_NAMES = 5
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -111,7 +111,3 @@ def remarks_of(said: Mapping[str, Mapping[str, Any]]) -> list[Remark]:
         (having("upgrade"), "an upgrade has not finished: nines upgrade", "UPGRADE-UNFINISHED"),
     )
     return [Remark(f"{hosts}: {text}", code=code) for hosts, text, code in lines if hosts]
-
-
-def some(names: Sequence[str]) -> str:
-    return ", ".join(names[:_NAMES]) + (f" and {len(names) - _NAMES} more" if len(names) > _NAMES else "")

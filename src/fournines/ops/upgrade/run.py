@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from fournines.deploy.rolling.runner import Runner
 from fournines.deploy.skip_hosts import skippable
-from fournines.errors import NinesError
+from fournines.errors import HostError, NinesError
 from fournines.model.steps import Command
 from fournines.ops.maintain.site import Site
 from fournines.ops.rolling import Converge, Tolerance, guarded, runner_for
@@ -94,12 +94,19 @@ class Upgrader:
         runner.run(self._procedure.migrations([*todo.values()], rounds[-1].suffix))
 
     def _plan(self, *, dry_run: bool) -> tuple[Mapping[str, Plans], list[_Round]]:
-        found = survey(self._site, self._stages, self._chosen, resuming=bool(self._begun), dry_run=dry_run)
+        cloud = self._site.cloud
+        try:
+            found = survey(self._site, self._stages, self._chosen, resuming=bool(self._begun), dry_run=dry_run)
+        except HostError as error:
+            if all(skippable(cloud.host(name)) for name in error.hosts):
+                flags = "".join(f" --without {name}" for name in sorted({*cloud.away, *error.hosts}))
+                error.remedy = "; ".join(filter(None, (error.remedy, f"or skip a dead host: nines upgrade{flags}")))
+            raise
         number = max((each.number for each in self._begun), default=0) + 1
         added = (_Round(number, it, self._further_hosts(it, found[it.name])) for it in self._chosen)
         rounds = [*self._begun, *(each for each in added if each.hosts)]
         require_forced_down(self._site, [each.project.name for each in rounds])
-        if any(self._first in each.hosts for each in rounds) and (names := outages(self._site.cloud, self._every)):
+        if any(self._first in each.hosts for each in rounds) and (names := outages(cloud, self._every)):
             self._site.note(OPERATION, f"outage: requests fail while these move or restart: {', '.join(names)}")
         return found, rounds
 
