@@ -24,8 +24,8 @@ SUITES = {
         ("hangs", "overload", "outlier"),
     ),
     "rolling": (
-        "standby and rolling restarts under load",
-        ("drain",),
+        "standby and rolling restarts under load; Pacemaker changes",
+        ("drain", "cib_change"),
     ),
     "options": (
         "Heat, active/backup volumes, a lab driven by SSH",
@@ -44,8 +44,8 @@ SUITES = {
         ("guests", "instance_ha", "unfenceable"),
     ),
     "everyday": (
-        "a customer's operations; encrypted volumes",
-        ("everyday", "encrypted_volumes"),
+        "a customer's operations; encrypted volumes; MFA",
+        ("everyday", "encrypted_volumes", "mfa"),
     ),
     "site": (
         "a site's networks, overrides, storage and identity",
@@ -86,6 +86,14 @@ SUITES = {
     "release": (
         "Placement, Cinder and Nova go to Debian's next suite",
         ("release",),
+    ),
+    "release-cells": (
+        "the same with two cells and a dead compute host",
+        ("release_cells",),
+    ),
+    "release-pair": (
+        "the same for daemons that Pacemaker runs",
+        ("release_pair",),
     ),
     "pair": (
         "two controllers in power losses, partitions and blackouts",
@@ -132,7 +140,7 @@ SUITES = {
         ("regions",),
     ),
     "upgrade": (
-        "a lab built by the release, upgraded by apply",
+        "labs built by the releases, upgraded by apply",
         ("upgrade",),
     ),
 }
@@ -143,7 +151,7 @@ def files(suite):
 
 
 if __name__ == "__main__":
-    listing = "\n".join(f"  {name:<12} {about}" for name, (about, _) in SUITES.items())
+    listing = "\n".join(f"  {name:<13} {about}" for name, (about, _) in SUITES.items())
     if len(sys.argv) != 2 or sys.argv[1] not in SUITES:
         sys.exit(f"--suite takes one of:\n{listing}")
     print(*files(sys.argv[1]), sep="\n")

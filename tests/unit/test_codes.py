@@ -14,6 +14,8 @@ SOURCE = Path(fournines.__file__).parent
 PACKAGES = sorted(path.parent.name for path in SOURCE.glob("*/__init__.py"))
 CODED = {"BmcError", "BrokenError", "Refusal", "Remark"} | {name for name in vars(errors) if name.endswith("Error")}
 SHAPE = re.compile(r"[A-Z][A-Z0-9]*(-[A-Z0-9]+)*")
+RETIRED = {"UPGRADE-CELLS", "UPGRADE-SUPERVISED"}
+"""Released codes that nothing raises any more. `nines explain` must still know them."""
 
 
 def nodes(folder):
@@ -41,7 +43,7 @@ def test_errors_and_status_lines_have_a_known_code(package):
 
 def test_every_code_is_used():
     used = {text for _, node in nodes(SOURCE) if isinstance(node, ast.Module) for text in literals(node)}
-    assert set(codes.catalogue()) - used == set()
+    assert set(codes.catalogue()) - used == RETIRED
 
 
 def test_codes_are_well_formed_and_differ_from_findings():

@@ -118,12 +118,11 @@ def failover_restart(site: Site, driver: StageDriver, name: str) -> Iterable[Pha
         )
 
 
-def restart_moved(site: Site, runner: Runner | None = None) -> None:
+def restart_moved(site: Site, runner: Runner) -> None:
     """Restart the daemons of Pacemaker's class `systemd`. `apply` only reloads them, which keeps their parent process.
 
     `runner`: that of the operation of which this is a part. Raises NinesError.
     """
-    runner = runner or Runner("restart", site.observer)
     for name in site.cloud.services:
         if isinstance(catalogue()[name], OpenStack) and moved_units(site.cloud, name):
             for phase in failover_restart(site, drivers(site.stages(), site.fleet, site.observer)[name], "restart"):

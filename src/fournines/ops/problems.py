@@ -62,4 +62,5 @@ def _unreadable(views: Views) -> Iterable[Remark]:
     for host, view in views.items():
         for name, member in view.services.items():
             if member.problem:
-                yield Remark(f"{name} on {host}: {member.problem}", True, "SERVICE-STATE-UNKNOWN", name, (host,))
+                text = f"{name} on {host}: {member.problem}"
+                yield Remark(text, trouble=True, code="SERVICE-STATE-UNKNOWN", subject=name, hosts=(host,))

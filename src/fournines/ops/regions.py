@@ -13,7 +13,7 @@ from fournines.hosts import run
 from fournines.hosts.fleet import fleet
 from fournines.model import regions
 from fournines.model.cloud import Cloud
-from fournines.ops.update.pending import some
+from fournines.model.names import some
 from fournines.parallel import parallel
 from fournines.services.tls import REGIONS_FILE
 from fournines.state import State, Vault, peers, snapshot, state_root

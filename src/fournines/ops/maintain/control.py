@@ -19,7 +19,7 @@ class Control(Duty):
     name = "control"
     mark = (PACEMAKER, "standby")
     # All controllers stay available while guests, routers and replicas move.
-    after = ("compute", "network", "gateway", "storage")
+    after = ("compute", "network", "gateway", "storage", "pacemaker-jobs")
 
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
         return tuple(host.name for host in cloud.services[PACEMAKER].hosts) if PACEMAKER in cloud.services else ()

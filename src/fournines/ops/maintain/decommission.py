@@ -21,11 +21,13 @@ from fournines.hosts import Fleet, Power
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
 from fournines.ops.facts import MON, OSD, members
+from fournines.ops.maintain.compute import require_removable
 from fournines.ops.maintain.run import enter, require_drainable
 from fournines.ops.maintain.site import ANSWER_S, Site
 from fournines.services.ceph.onhost.ceph_retire import NOT_OUT
 from fournines.services.ceph.osd import evacuation
 from fournines.services.openstack.common import database
+from fournines.services.openstack.nova.departures import unfinished_migrations
 from fournines.state import State
 
 _STAGE = "decommission"
@@ -62,6 +64,8 @@ def decommission(site: Site, host: str) -> bool:
     Returns False while Ceph moves the data: release the lock, call `await_backfill`, then this again.
     """
     running, cloud = _is_running(site, host), site.cloud
+    if running:
+        require_removable(site, host)
     if host in members(cloud, OSD) and (found := _ceph(site, host, "status"))["left"]:
         if running and found == {"left": NOT_OUT, "refused": ""}:
             require_drainable(site, host)
@@ -155,6 +159,10 @@ def _require_no_guests(site: Site, host: str) -> None:
     if count := int(site.run(asked, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
         remedy = f"migrate, evacuate or delete them: openstack server list --all-projects --host {host}"
         raise _refused(host, f"guests remain on it: {count}", remedy)
+    query = f"SELECT count(*) FROM {unfinished_migrations(repr(host))} AND m.status IN ('finished', 'confirming')"
+    if running and int(site.run(asked, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
+        remedy = f"have them confirmed or reverted: openstack server migration list --host {host}"
+        raise _refused(host, "resizes away from it are unconfirmed", remedy)
 
 
 def _refused(host: str, why: str, remedy: str) -> NinesError:

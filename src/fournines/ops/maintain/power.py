@@ -8,7 +8,9 @@ from collections.abc import Collection
 from fournines.errors import HostError, NinesError
 from fournines.events import Event
 from fournines.hosts import FENCE_SETTLE_S, Mains, Power
+from fournines.model.names import some
 from fournines.model.steps import Command
+from fournines.ops.facts import guests
 from fournines.ops.maintain import in_maintenance
 from fournines.ops.maintain.plan import majorities
 from fournines.ops.maintain.site import ANSWER_S, Site
@@ -62,8 +64,8 @@ def power_on_all(site: Site) -> list[str]:
 def power_off(site: Site, name: str, *, force: bool = False) -> bool:
     """Cut a host's power without a shutdown; returns whether it was on.
 
-    Raises NinesError, with nothing changed, unless the host is in maintenance and every quorum holds without it, or
-    `force` is given.
+    Raises NinesError, with nothing changed, unless the host is in maintenance, runs no guest and every quorum holds
+    without it, or `force` is given.
     """
     host = switch(site, name)
     if host.power() == "off":
@@ -93,6 +95,9 @@ def _require_spare(site: Site, name: str) -> None:
             f"nines maintain {name} first; for a host that hangs, add --force",
             code="POWER-NOT-IN-MAINTENANCE",
         )
+    if running := guests(views, site.cloud)[0].get(name):
+        message = f"guests that could not move still run on {name}: {some(running)}"
+        raise NinesError(message, f"nines maintain {name} says why; --force crashes them", code="POWER-GUESTS-RUN")
     if views[name].reachable and (lost := majorities(site.cloud, views, name)):
         message = f"quorum would be lost without {name}: {'; '.join(lost)}"
         raise NinesError(message, "see nines status, and bring the others back first", code="POWER-NO-QUORUM")

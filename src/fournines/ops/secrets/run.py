@@ -77,7 +77,7 @@ class Rotator:
                 rotation = rotation.switched()
             if rotation.phase == "switch":
                 self._enter(rotation, runner)
-                restart_moved(self.site)
+                restart_moved(self.site, runner)
             return self._retire(rotation, runner, probes)
 
     def retire(self) -> Rotated:
