@@ -75,7 +75,7 @@ def decommission(site: Site, host: str) -> bool:
     if running:
         for line in enter(site, host).left:
             site.note(_STAGE, line, host)
-    _require_no_guests(site, host)
+    _require_no_guests(site, host, running)
     if running:
         site.observer(Event("start", _STAGE, "shutting down", host))
         site.shut_down(host, "poweroff")
@@ -150,7 +150,7 @@ def await_backfill(site: Site, host: str) -> None:
     site.observer(Event("done", _STAGE, "the backfill has ended", host, time.monotonic() - began))
 
 
-def _require_no_guests(site: Site, host: str) -> None:
+def _require_no_guests(site: Site, host: str, running: bool) -> None:
     if host not in members(site.cloud, "nova-compute"):
         return
     servers = database.hosts(site.cloud, site.cloud.host(host).cell)

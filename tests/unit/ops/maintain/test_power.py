@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from maintenance_views import GONE, cloud, healthy
+from maintenance_views import GONE, cloud, healthy, member
 
 from fournines.errors import HostError, NinesError, WaitError
 from fournines.events import silent
@@ -103,6 +103,15 @@ def test_a_host_in_maintenance_keeps_its_power_while_a_quorum_needs_it(rack: Rac
     assert (caught.value.code, rack.fleet["n1"].state) == ("POWER-NO-QUORUM", "on")
     monkeypatch.setattr(Rack, "look", lambda self: views)
     assert power_off(rack, "n1")
+
+
+def test_a_drained_host_keeps_its_power_while_a_guest_runs_there(rack: Rack, monkeypatch) -> None:
+    views = healthy(rack.cloud, disabled={"g1": "nines maintain"})
+    views["g1"].services["compute-agent"] = member({"running": ["rescued"]})
+    monkeypatch.setattr(Rack, "look", lambda self: views)
+    with pytest.raises(NinesError, match="rescued") as caught:
+        power_off(rack, "g1")
+    assert (caught.value.code, rack.fleet["g1"].state) == ("POWER-GUESTS-RUN", "on")
 
 
 def test_a_host_without_a_bmc(rack: Rack) -> None:

@@ -13,8 +13,8 @@ import time
 from fournines.services.ceph.onhost.ceph_capacity import failure_domains, read_pools, read_usable, shortage
 from fournines.services.ceph.onhost.ceph_client import Cluster
 
-DRAIN_S = 900
-"""Backfill may take days and needs no supervision, so `apply` does not hold the cloud's lock for all of it."""
+DRAIN_S = 7 * 86400
+"""Backfill yields to client I/O, so a large disk takes days."""
 NOT_OUT = "some OSDs are not marked out"
 TOO_FULL = "placement groups are backfill_toofull, and writes stop if their OSDs fill further. Add disks first"
 
