@@ -69,7 +69,7 @@ def read(site: Site, since: float | None, without: Collection[str] = ()) -> Inve
         try:
             return _pool(site, client, pool, since, {**login, "options": {"key": key, "keyring": "/dev/null"}})
         except HostError as error:
-            raise _unreadable(f"cannot read the Ceph pool {pool}: {error.message}", "repair Ceph") from None
+            raise _unreadable(f"cannot read the Ceph pool {pool}: {_cause(error)}", "repair Ceph") from None
 
     backends = cinder_backends.in_own_ceph(cloud).items() if "cinder" in cloud.services else ()
     volumes = {name: own("cinder", each.user, each.pool) for name, each in backends}
@@ -103,16 +103,24 @@ def _foreign(site: Site, name: str, backend: cinder_backends.Backend, since: flo
     try:
         return _pool(site, members(site.cloud, "cinder")[0], backend.get("rbd_pool", "rbd"), since, login)
     except HostError as error:
-        site.note("restore", f"cannot read the backend {name}, so its volumes go into maintenance: {error.message}")
+        site.note("restore", f"cannot read the backend {name}, so its volumes go into maintenance: {_cause(error)}")
         return None
 
 
 def _pool(site: Site, host: str, pool: str, since: float | None, login: Mapping[str, object]) -> Pool:
     site.observer(Event("wait", "look" if since is None else "restore", f"the images of the pool {pool}", host))
     request = json.dumps({**login, "pool": pool, "since": since})
-    command = Command(awaits="", argv=("python3", "-c", on_host("rbd_inventory.py")), stdin=request, timeout=3600)
+    command = Command(
+        awaits="", argv=("python3", "-Wignore", "-c", on_host("rbd_inventory.py")), stdin=request, timeout=3600
+    )
     return {name: Image(**each) for name, each in json.loads(site.run(host, command)).items()}
 
 
 def _unreadable(message: str, remedy: str) -> NinesError:
     return NinesError(message, f"{remedy}, then run nines restore again", code="RESTORE-CEPH-UNREADABLE")
+
+
+def _cause(error: HostError) -> str:
+    """Without the program's text, which the message quotes."""
+    first, *rest = error.message.splitlines()
+    return ": ".join((first.partition(": python3")[0], *rest[-1:]))

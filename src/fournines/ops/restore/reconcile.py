@@ -19,8 +19,8 @@ from fournines.ops.restore.sql import Repair, literal, rows
 from fournines.services.openstack.common import database
 from fournines.state import State
 
-_HEAL = 'runuser -u nova -- nova-manage placement heal_allocations --instance "$0" >&2 || test $? = 4'
-"""Exit 4: nothing to do."""
+_HEAL = """su -s /bin/sh nova -c 'nova-manage placement heal_allocations --instance "$0"' "$0" >&2 || test $? = 4"""
+"""Exit 4: nothing to do. `su -c` starts a session; oslo.messaging fails if it cannot see its process group's leader."""
 
 
 def offline(
