@@ -84,7 +84,7 @@ class OpenVSwitch(Service):
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         yield switch_restart.disruption(cloud, host, UNIT)
-        yield Disruption(units=self.helpers, impact="")
+        yield Disruption(units=self.helpers, impact="new ports on the host wait; traffic continues")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(
