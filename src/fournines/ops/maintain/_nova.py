@@ -80,7 +80,7 @@ class Nova:
         if guest.kind == "immovable":
             return Move("stay", why=guest.reason)
         if guest.kind == "busy":
-            return Move("wait", why=f"its task {guest.task or 'build'} has not ended")
+            return Move("wait", why=f"it is still {guest.task or 'building'}")
         if not (server := self.server(guest.id)) or server[HOST] != self.host or Guest.parse(server) != guest:
             return Move("wait", why="its state is changing")
         move, group = plan(self.get, server, zones)
