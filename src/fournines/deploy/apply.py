@@ -185,6 +185,8 @@ def _run_stages(
     """
     stages, emit = tuple(each.stage for each in members.values()), runner.observer
     idle = {stage.name for stage in stages if _converged(stage, stages, left, states)}
+    # A step's check may have read, or been, a file that has changed since.
+    idle -= {it.service for state in states.values() for it in state.changes} & {it.name for it in stages if it.steps}
     # The guard has yet to pass their last restart.
     idle = {name for name in idle if not runner.interrupted(name)}
     with_health = {stage.name for stage in stages if any(part.health for part in stage.parts)}

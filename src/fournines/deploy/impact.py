@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -28,18 +29,20 @@ class Impact:
 
 def impacts(stages: Sequence[Stage], changes: Iterable[Change]) -> tuple[Impact, ...]:
     """In rolling order."""
-    restarts: dict[tuple[str, str], list[str]] = {}
+    actions: dict[tuple[str, str], dict[str, str]] = {}
     for change in changes:
-        if (change.kind, change.action) == ("unit", "restart"):
-            restarts.setdefault((change.service, change.host), []).append(change.subject)
+        if change.is_unit_action:
+            actions.setdefault((change.service, change.host), {})[change.subject] = change.action
     found: dict[tuple[str, tuple[str, ...], tuple[str, ...], tuple[str, ...]], list[str]] = {}
     for stage in stages:
         for part in stage.parts:
-            if units := restarts.get((stage.name, part.host)):
+            if (own := actions.get((stage.name, part.host))) and (units := part.interrupted(own)):
                 costs = part.disrupted_by(units)
-                first = tuple(dict.fromkeys(step.name for each in costs for step in each.before))
+                names = (step.name for each in costs for step in each.before)
+                # Without the host, so that 200 compute hosts share one entry.
+                first = tuple(dict.fromkeys(re.sub(rf" (of|on) {re.escape(part.host)}$", "", it) for it in names))
                 effects = tuple(dict.fromkeys(each.impact for each in costs if each.impact))
-                found.setdefault((stage.name, tuple(units), first, effects), []).append(part.host)
+                found.setdefault((stage.name, units, first, effects), []).append(part.host)
     return tuple(Impact(*key, tuple(hosts)) for key, hosts in found.items())
 
 

@@ -126,7 +126,7 @@ class Rollout:
 
     def _phase(self, hosts: Sequence[str]) -> Phase:
         parts = self._driver.parts
-        units = {host: tuple(self._pending_of(parts[host], "restart")) for host in hosts}
+        units = {host: parts[host].interrupted(self._pending[host]) for host in hosts}
         # A stage that only reloads, or that is on new hosts, cannot make a running cloud worse.
         guarded = any(units[it] and it in self._deployed for it in hosts) or self._runner.interrupted(self._stage.name)
         return Phase(

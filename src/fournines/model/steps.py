@@ -7,7 +7,7 @@ one service's part of a deployment.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import asdict, dataclass, replace
 from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Literal
@@ -186,6 +186,12 @@ class HostPart:
     """A restart affects no other host and no guest. Once the first such member is back, the rest restart in batches of
     a tenth of the stage."""
     disruptions: tuple[Disruption, ...] = ()
+
+    def interrupted(self, actions: Mapping[str, str]) -> tuple[str, ...]:
+        """The units whose work these actions end. A unit that only Pacemaker starts replaces its workers on reload."""
+        units = (each for each in self.resources if isinstance(each, Unit))
+        moved = {it.name for it in units if (it.enabled, it.running) == (False, None) and not it.reads}
+        return tuple(unit for unit, it in actions.items() if it == "restart" or (it == "reload" and unit in moved))
 
     def disrupted_by(self, units: Collection[str]) -> list[Disruption]:
         """The cost of restarting these units."""

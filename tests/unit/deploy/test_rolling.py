@@ -16,7 +16,8 @@ from fournines.deploy.rolling.phase import Phase, SkipHost
 from fournines.deploy.rolling.runner import Runner
 from fournines.errors import NinesError
 from fournines.events import silent
-from fournines.model.steps import Command, Disruption, Step
+from fournines.model.resources import File, Unit
+from fournines.model.steps import Command, Disruption, HostPart, Stage, Step
 
 
 class KilledError(BaseException):
@@ -113,6 +114,24 @@ def test_a_new_problem_stops_every_run_until_it_is_accepted(built):
     rolled(built, changed(built, "db"), problems=lambda: found, accepted=["DB:slow"])
     assert built.calls() == [*turn("c2", "db"), *turn("c3", "db")]
     assert Checkpoint(built.hosts, NAMES).section("apply") == {}
+
+
+def test_a_step_is_checked_again_once_its_files_have_changed(built):
+    path, flag = built.hosts["c1"].path("/etc/check"), built.flag("done")
+
+    def stage(check):
+        done, run = Command(awaits="", argv=("sh", str(path))), Command(awaits="", argv=("touch", str(flag)))
+        part = HostPart(host="c1", resources=(File(path="/etc/check", content=check),), health=None)
+        return Stage(name="a", after=(), parts=(part,), steps=(Step(name="s", host="c1", done=done, run=run),))
+
+    assert built.apply(stage("true")).steps == ()
+    assert built.apply(stage(f"test -e {flag}")).steps == (("c1", "s"),)
+
+
+def test_a_reload_interrupts_only_a_daemon_that_pacemaker_moves():
+    units = (Unit(name="moved", enabled=False, running=None), Unit(name="proxy"), Unit(name="api"))
+    part = HostPart(host="c1", resources=units, health=None)
+    assert part.interrupted({"moved": "reload", "proxy": "reload", "api": "restart"}) == ("moved", "api")
 
 
 def test_the_plan_states_the_impact(built):

@@ -177,7 +177,8 @@ class Pacemaker(Service):
             host=hosts[0].name,
             done=Command(
                 awaits="Pacemaker to run the VIP and fencing",
-                argv=("python3", _CIB_PROGRAM, "check"),
+                # Not the installed copy: during a plan, that may be an earlier release's.
+                argv=("python3", "-ISc", on_host("cib.py"), "check"),
                 stdin=desired,
                 timeout=20,
             ),
