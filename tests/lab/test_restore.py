@@ -243,6 +243,9 @@ def test_customers_keep_their_later_changes_while_a_compute_host_is_dead(site, p
             with pytest.raises(ConflictException, match="locked"):
                 bank.sdk.compute.reboot_server(deleted, "HARD")
             # The remedies of docs/restore.md.
+            (gone,) = (each["id"] for each in done["differences"] if (each["kind"], each["exists"]) == ("image", False))
+            assert admin.image.get_image(gone).name == "keeper-shelved"
+            admin.image.delete_image(gone)
             delete_guest(deleted)
             bank.sdk.compute.reboot_server(keeper, "HARD")
             wait_for(bank.sdk.compute.get_server, keeper, "ACTIVE")
