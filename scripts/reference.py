@@ -371,7 +371,7 @@ def command_line() -> Iterator[str]:
         if own := [row for row in rows[name] if row not in shared]:
             yield table(("Argument", "Description"), own)
         if common := [row[0] for row in rows[name] if row in shared]:
-            yield f"Common arguments: {'; '.join(common)}."
+            yield f"Also: {'; '.join(common)}."
     yield "## Exit codes"
     yield table(("Exit", "Meaning"), ((str(code), meaning) for code, meaning in EXIT_CODES.items()))
 

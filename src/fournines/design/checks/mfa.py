@@ -11,9 +11,9 @@ from fournines.services import overrides
 from fournines.services.openstack.keystone_identity import AUTH_METHODS
 
 METHODS = Code(
-    "OVERRIDE-AUTH-METHODS",
+    "OVERRIDE-MFA",
     "error",
-    "an override of Keystone's authentication methods weakens MFA rules",
+    "an override of auth.methods weakens MFA rules",
     "Keystone drops the methods that it has not loaded from each MFA rule. Without `totp`, the password alone meets "
     "the rule `password,totp`; a rule that loses all its methods is met by any login. Tokens and auth receipts store "
     "their methods by position in the list, so all controllers need the same one.",

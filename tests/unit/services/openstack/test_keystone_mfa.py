@@ -53,7 +53,7 @@ def test_controllers_share_the_keys_of_receipts_and_credentials(cloud, vault):
 )
 def test_an_override_that_may_drop_a_method_is_an_error(methods, weakens):
     found = findings(f"services.keystone={{config: {{auth: {{methods: {methods}}}}}}}")
-    assert found == ["OVERRIDE-AUTH-METHODS"] * weakens
+    assert found == ["OVERRIDE-MFA"] * weakens
 
 
 def test_receipt_keys_that_are_not_shared_are_an_error():

@@ -25,6 +25,10 @@ AVAILABLE_REGIONS = [('https://10.20.0.10:5000/v3', 'RegionOne')]
 DEFAULT_SERVICE_REGIONS = {'*': 'RegionOne'}
 TIME_ZONE = 'UTC'
 OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT = True
+OPENSTACK_KEYSTONE_MFA_TOTP_ENABLED = True
+AUTHENTICATION_PLUGINS = ['openstack_auth.plugin.totp.TotpPlugin',
+ 'openstack_auth.plugin.password.PasswordPlugin',
+ 'openstack_auth.plugin.token.TokenPlugin']
 OPENSTACK_CINDER_FEATURES = {'enable_backup': True}
 OPENSTACK_NEUTRON_NETWORK = {'enable_router': True,
  'enable_ha_router': True,

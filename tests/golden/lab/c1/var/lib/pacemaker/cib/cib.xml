@@ -147,6 +147,15 @@
         <nvpair id="rsc-options-failure-timeout" name="failure-timeout" value="60s" />
       </meta_attributes>
     </rsc_defaults>
+    <op_defaults>
+      <meta_attributes id="fournines-fence-stop" score="2">
+        <rule id="fournines-fence-stop-rule">
+          <rsc_expression id="fournines-fence-stop-class" class="stonith" />
+          <op_expression id="fournines-fence-stop-op" name="stop" />
+        </rule>
+        <nvpair id="fournines-fence-stop-on-fail" name="on-fail" value="ignore" />
+      </meta_attributes>
+    </op_defaults>
   </configuration>
   <status />
 </cib>
