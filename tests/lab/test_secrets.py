@@ -114,10 +114,9 @@ def test_live_migration_releases_the_old_ceph_keys(site, populated):
     demo, boot = site.json("demo"), guest(site)
     found, held = guests(populated), site.json("secrets")["held"]
     assert set(held["cinder"]) == {demo["server"], *(each["id"] for each in found.values() if each["volumes"])}
-    # A suspended guest resumes with the key that it was saved with.
-    holders = {name for name, each in found.items() if each["domains"]} - {"from-volume"} | {"suspended"}
+    holders = {name for name, each in found.items() if each["domains"]} - {"from-volume"}
     assert set(held["nova"]) == {found[name]["id"] for name in holders}
-    activate(populated, "rescued", "resized", "suspended")
+    activate(populated, "rescued", "resized")
     for host in ("g1", "g2"):
         site.nines("maintain", host, timeout=1200)
         site.nines("maintain", host, "--done")
@@ -127,5 +126,5 @@ def test_live_migration_releases_the_old_ceph_keys(site, populated):
     assert guest(site) == boot
     assert status_lines(site.wait_healthy(), "SECRETS-KEY-HELD") == []
     assert site.json("plan")["empty"]
-    activate(populated, "stopped")
+    activate(populated, "stopped", "suspended")
     site.assert_audit_ok()

@@ -12,14 +12,13 @@ from fournines.services.openstack.common import database
 from fournines.services.openstack.nova import guest_keys
 
 _UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
-_DOMAINS = "/run/libvirt/qemu/*.xml /var/lib/libvirt/qemu/save/*.save /var/lib/nova/instances/*/unrescue.xml"
-"""The definitions of running guests, and those with which suspended and rescued ones will start."""
-_RUNNING = f"""for file in {_DOMAINS}; do
-  if [ -e "$file" ]; then
-    sed '/^ *<.domain>/q' "$file" | grep -aoE "(<uuid>|<secret type=.ceph. uuid=.){_UUID}" | tr '\\n' ' '; echo
-  fi
+_RUNNING = """for file in "$NINES_ROOT"/run/libvirt/qemu/*.xml "$NINES_ROOT"/var/lib/nova/instances/*/unrescue.xml; do
+  [ -e "$file" ] || continue
+  lines=$(grep -h -e '<uuid>' -e '<secret type=.ceph' "$file") || [ ! -e "$file" ]
+  printf %s "$lines" | tr -d '\\n'; echo
 done"""
-"""A line for each: its UUID, then those of its secrets. In a saved guest, its memory follows the definition."""
+"""A line for each running guest, and for the definition that a rescued one returns to: its UUID, then those of its
+secrets. Fails if one cannot be read. A suspended guest gets the new key from libvirt's hook."""
 _ATTACHED = (
     "SELECT i.uuid, JSON_VALUE(b.connection_info, '$.data.secret_uuid') FROM nova.block_device_mapping b"
     " JOIN nova.instances i ON i.uuid = b.instance_uuid WHERE NOT b.deleted AND NOT i.deleted AND i.host IS NOT NULL"
