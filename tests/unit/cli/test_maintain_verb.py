@@ -30,7 +30,7 @@ def test_an_unreachable_cloud_is_refused(nines: Nines) -> None:
     result = nines("maintain", "s1")
     assert (result.code, result.codes, result.out) == (1, ["MAINTAIN-CLOUD-UNHEALTHY"], "")
     assert "s1" in result.err
-    assert "c1 is unreachable" in result.err
+    assert "s2 is unreachable" in result.err
 
 
 def test_an_unreadable_maintenance_state_is_reported_as_unknown(nines: Nines) -> None:

@@ -58,11 +58,13 @@ class Guard:
         began, waited = time.monotonic(), False
         remedy = "find the cause with nines status and nines logs; the same command then continues"
         while True:
-            new = new_problems(self.problems(scope, hosts), baseline, self.accepted)
-            texts = [*dict.fromkeys(it.text for it in new), *(f"the probe {it} fails" for it in self.failing_probes())]
-            if not texts:
+            passed, failing = time.monotonic() - began, self.failing_probes()
+            # An inspection would only load the hosts while their APIs are starting.
+            now = () if failing and passed < SETTLE_S else self.problems(scope, hosts)
+            new = new_problems(now, baseline, self.accepted)
+            if not (texts := [*dict.fromkeys(it.text for it in new), *(f"the probe {it} fails" for it in failing)]):
                 break
-            if (passed := time.monotonic() - began) >= SETTLE_S:
+            if passed >= SETTLE_S:
                 flags = " ".join(dict.fromkeys(f"--accept {each.code}:{each.subject}".rstrip(":") for each in new))
                 remedy += f"; to go on regardless: {flags}" if flags else ""
                 raise NinesError(f"stopped after {step}: {'; '.join(texts)}", remedy, code="ROLLOUT-STOPPED")

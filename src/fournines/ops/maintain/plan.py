@@ -14,8 +14,12 @@ from fournines.services import catalogue
 
 
 def related(cloud: Cloud, host: str) -> set[str]:
-    """The hosts that take over this one's work or hold its other replicas. A compute host has none in particular."""
-    return {each.name for it in _shared(cloud, host) for each in it.hosts if not each.compute_only} - {host}
+    """The hosts that take over this one's work, hold its other replicas or vote with it. Any host can take guests."""
+    found = {each.name for it in _shared(cloud, host) for each in it.hosts if not each.compute_only}
+    for it in cloud.services.values():
+        if it.tie_breaker and host in (voters := {each.name for each in (*it.hosts, it.tie_breaker)}):
+            found |= voters
+    return found - {host}
 
 
 def sole_services(cloud: Cloud, host: str) -> list[str]:

@@ -7,6 +7,7 @@ import re
 
 import pytest
 from maintenance_views import GONE, cloud, healthy, with_unhealthy
+from pair_support import tie_breaker_file
 
 from fournines.cli.clouds import load
 from fournines.model import Cloud
@@ -89,6 +90,13 @@ def test_a_dead_host_blocks_only_hosts_that_share_its_votes_or_replicas(example:
         for marks in ({}, {dead.name: ("any",)}):
             why = refusal(lab, {**healthy(lab), dead.name: GONE}, marks, host.name)
             assert bool(why and why.code != "MAINTAIN-NO-QUORUM") == peers, (dead.name, host.name)
+
+
+def test_a_tie_breaker_and_its_controllers_are_peers(tmp_path) -> None:
+    pair = load(str(tie_breaker_file(tmp_path)))
+    voter = pair.services["corosync"].tie_breaker.name
+    assert refusal(pair, {**healthy(pair), "c2": GONE}, {}, voter).code == "MAINTAIN-CLOUD-UNHEALTHY"
+    assert refusal(pair, healthy(pair), {voter: ("any",)}, "c1").code == "MAINTAIN-IN-PROGRESS"
 
 
 def test_a_sole_controller_is_drained_only_for_a_confirmed_outage() -> None:
