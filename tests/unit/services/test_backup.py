@@ -146,7 +146,8 @@ def test_a_full_disk_gets_no_archive_and_loses_only_leftovers_and_expired_ones(j
     ("size", "scratch_dump", "cause", "stays"),
     [
         (1 << 60, "", "not enough disk space", ["", ".unverified"]),
-        (1, "kill $PPID; exec sleep 600", "SIGTERM", ["", ".unverified"]),
+        # It first overfills the pipe, so that the signal arrives while the dump is read, and not during its start.
+        (1, "seq 300000; kill $PPID; exec sleep 600", "SIGTERM", ["", ".unverified"]),
         (1, "echo '(2);'", "differ after a restore: a.t", []),
         (1, "", "", [""]),
     ],

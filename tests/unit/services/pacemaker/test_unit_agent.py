@@ -73,6 +73,7 @@ def daemon(tmp_path):
     yield found
     found.api.shutdown()
     found.api.server_close()
+    found.database.shutdown(socket.SHUT_RDWR)  # close alone does not wake accept
     found.database.close()
 
 
