@@ -19,11 +19,13 @@ from fournines.hosts.fleet import fleet
 from fournines.model.cloud import Cloud
 from fournines.programs import on_host
 from fournines.services.ceph import cluster as ceph
+from fournines.services.ceph.options import is_external
 from fournines.services.openstack import cinder_backends
 from fournines.state import State, write_private
 
 TIMEOUT_S = 1800.0
 _MICROVERSIONS = {"nova": "compute 2.79", "cinder": "volume 3.64"}
+_CEPH_USERS = r"""all=$(ceph auth ls); echo "$all" | sed -n 's/^client\.//p'"""
 RbdImage = tuple[str, str]
 """(Ceph user, POOL/IMAGE[@SNAPSHOT])."""
 
@@ -106,6 +108,18 @@ class Access:
             except NinesError as error:
                 failure = f"{host.name}: {str(error).splitlines()[-1]}"
         return {key: {"error": failure} for key in images}
+
+    def ceph_users(self) -> set[str] | None:
+        """From the first monitor's host that responds. None if the cloud has no Ceph cluster of its own."""
+        if not ceph.used(self.cloud) or is_external(self.cloud):
+            return None
+        failure = ""
+        for host in self.cloud.services["ceph"].hosts:
+            try:
+                return set(self.on(host.name, "sh", "-ec", _CEPH_USERS, timeout=60).split())
+            except NinesError as error:
+                failure = one_line(error)
+        raise TripError(f"cannot list Ceph's users: {failure}")
 
     def write(self, volume_id: str) -> None:
         """Write new random data near the end of a volume, as its guest would."""

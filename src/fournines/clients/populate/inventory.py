@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 from urllib.parse import quote
 
-from fournines.clients.populate import layout
+from fournines.clients.populate import domains, layout
 from fournines.clients.populate.access import Access, RbdImage, one_line
 from fournines.clients.populate.compare import Inventory, Unreadable
 from fournines.clients.tempest.api import Api
@@ -22,7 +22,6 @@ from fournines.services.openstack.nova.options import NovaComputeOptions
 
 _Rows = Iterator[tuple[str, dict[str, Any]]]
 """(name, fields). The field `rbd` is replaced with that image's size and checksum."""
-_DOMAINS = "for state in running paused; do ids=$(virsh -q list --uuid --state-$state); echo $ids; done"
 
 
 def read(access: Access, observer: Observer) -> Inventory:
@@ -104,20 +103,14 @@ class _Reader:
                 found[f"{kind}/{name if unique else fields['id']}"] = {"project": project, **fields}
 
     def _add_domains(self, guests: list[dict[str, Any]]) -> None:
-        """Nova's status is only a database row. `domains` has the state of each QEMU process of a guest."""
+        def on(host: str) -> Any:
+            return _attempt(lambda: domains.parse(self._access.on(host, *domains.COMMAND, timeout=120)))
+
         hosts = sorted({each["host"] for each in guests} & {host.name for host in self._cloud.hosts})
-        outputs = parallel(lambda host: _attempt(lambda: self._access.on(host, "sh", "-ec", _DOMAINS)), hosts)
-        by_host = dict(zip(hosts, outputs, strict=True))
+        by_host = dict(zip(hosts, parallel(on, hosts), strict=True))
+        users = _attempt(self._access.ceph_users) if guests else None
         for guest in guests:
-            states = [
-                state if host == guest["host"] else f"{state} on {host}"
-                for host, output in by_host.items()
-                if isinstance(output, str)
-                for state, ids in zip(("running", "paused"), output.splitlines(), strict=True)
-                if guest["id"] in ids
-            ]
-            own = by_host.get(guest["host"])
-            guest["domains"] = own if isinstance(own, Unreadable) else states
+            guest.update(domains.fields(guest, by_host, users))
 
     def _project(self, api: Api) -> _Rows:
         token = api.session.auth.get_access(api.session)
