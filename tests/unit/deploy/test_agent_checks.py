@@ -188,6 +188,12 @@ def test_the_last_attempt_of_a_wait_is_not_cut_short(host: LocalHost) -> None:
     assert host.ask("wait", check=check.as_data(), bound=1.5)["seen"] == "joining\n"
 
 
+def test_a_wait_gives_a_slow_program_more_time(host: LocalHost) -> None:
+    """At its low priority on a busy host, a check can exceed its timeout in every attempt."""
+    check = Command(awaits="", argv=("sleep", "0.5"), timeout=0.2)
+    assert host.ask("wait", check=check.as_data(), bound=60)["ok"]
+
+
 def step(host: LocalHost, done: Command, run: Command, bound: float = 1) -> dict[str, Any]:
     return host.ask("run", name="x", command=run.as_data(), done=done.as_data(), bound=bound)
 

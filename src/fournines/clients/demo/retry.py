@@ -10,6 +10,7 @@ from typing import TypeVar
 from fournines.clients.tempest.api import StatusError
 from fournines.clients.verify.client import TripError, failures
 from fournines.events import Event, Observer
+from fournines.polling import Pacer
 
 BOUND = 600.0
 """Seconds to create or delete the demo. On cores at a third of their usual speed, a cloud's first guest took over
@@ -52,7 +53,7 @@ class Retry:
 
     def wait(self, what: str, poll: Callable[[], T | None]) -> T:
         """Poll until the result is not None. Raises TripError at the deadline."""
-        reported = time.monotonic()
+        reported, pacer = time.monotonic(), Pacer(self.interval or _POLL)
         while (found := self._try(poll)) is None:
             if self._expired():
                 raise TripError(f"timed out waiting for {what}")
@@ -60,7 +61,7 @@ class Retry:
             if now - reported > 2:
                 reported = now
                 self.observer(Event("wait", _STAGE, what, seconds=now - self.began))
-            time.sleep(self.interval or _POLL)
+            pacer.sleep()
         return found
 
     def _try(self, poll: Callable[[], T | None]) -> T | None:

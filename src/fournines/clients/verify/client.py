@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.model.cloud import Cloud
+from fournines.polling import Pacer
 from fournines.services.openstack.common.oslo import admin_password
 from fournines.state import Vault
 
@@ -47,10 +48,11 @@ class Client:
 
     def wait(self, done: Callable[[], bool], what: str) -> None:
         """Poll until `done`. Raises TripError at the deadline."""
+        pacer = Pacer(_POLL)
         while not done():
             if time.monotonic() + _POLL > self.until:
                 raise TripError(f"timed out waiting for {what}")
-            time.sleep(_POLL)
+            pacer.sleep(self.until)
 
 
 def regional(at: Client, name: str) -> str:

@@ -16,6 +16,7 @@ from fournines.errors import WaitError
 from fournines.events import Event, Observer, silent
 from fournines.model import cells
 from fournines.model.cloud import Cloud
+from fournines.polling import Pacer
 from fournines.state import Vault
 
 BOUND = 90.0
@@ -131,6 +132,7 @@ class _Run:
         began = time.monotonic()
         at = self._client()
         self._clients.append(at)
+        pacer = Pacer(_PAUSE)
         while True:
             this_try = time.monotonic()
             try:
@@ -144,7 +146,7 @@ class _Run:
                 return Verified(trip.name, True, detail, time.monotonic() - this_try)
             if time.monotonic() + _PAUSE >= self._until:
                 return Verified(trip.name, False, self.errors[trip.name], time.monotonic() - began)
-            time.sleep(_PAUSE)
+            pacer.sleep(self._until)
 
 
 def _line(error: Exception) -> str:

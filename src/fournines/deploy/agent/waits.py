@@ -14,6 +14,7 @@ from fournines.deploy.agent.programs import head, tail
 from fournines.deploy.agent.units import last_lines, read_stamps
 
 _MIN_ATTEMPT_S = 10.0
+_MAX_PAUSE_S = 4.0
 _ABORT_CHECK_S = 20.0
 
 
@@ -40,7 +41,8 @@ def wait_for(
                 finished, abort_checked = should_abort(), time.monotonic()
             if finished:
                 return {"ok": last["ok"], "seen": last["seen"], "seconds": round(spent, 3)}
-            time.sleep(min(pause, bound - spent))
+            # Checks compete for CPU with what they wait for. Slowing down adds at most a tenth to a long wait.
+            time.sleep(min(max(pause, min(spent / 10, _MAX_PAUSE_S)), bound - spent))
             pause = min(0.5, pause * 1.5)
 
 
@@ -60,7 +62,7 @@ def wait(machine: Machine, request: Data, channel: Channel) -> Data:
         looping = restarts.loops(restarts.states(units))
         return bool(looping and port_holders(looping))
 
-    result = wait_for(check, float(request["bound"]), channel, port_blocked)
+    result = wait_for(check, float(request["bound"]), channel, port_blocked, backoff=check["kind"] == "command")
     taken = port_holders(() if result["ok"] else units)
     return {**result, "ok": result["ok"] and not taken, "holders": taken}
 

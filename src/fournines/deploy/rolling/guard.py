@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
+from fournines.polling import Pacer
 
 SETTLE_S = 300.0
 """How long a new problem may last after a batch."""
@@ -55,7 +56,7 @@ class Guard:
         self, step: str, scope: str, hosts: Collection[str], baseline: Collection[str], emit: Observer, *, outage: bool
     ) -> None:
         """Raise NinesError if the cloud stays worse than the baseline. `outage`: failed requests were expected."""
-        began, waited = time.monotonic(), False
+        began, waited, pacer = time.monotonic(), False, Pacer(_POLL_S)
         remedy = "find the cause with nines status and nines logs; the same command then continues"
         while True:
             passed, failing = time.monotonic() - began, self.failing_probes()
@@ -70,7 +71,7 @@ class Guard:
                 raise NinesError(f"stopped after {step}: {'; '.join(texts)}", remedy, code="ROLLOUT-STOPPED")
             emit(Event("wait", "guard", f"the end of: {'; '.join(texts)}", seconds=passed))
             waited = True
-            time.sleep(_POLL_S)
+            pacer.sleep()
         if waited:
             emit(Event("done", "guard", "no new problem", seconds=time.monotonic() - began))
         if len(errors := self.failed_requests()) > self.tolerated and not outage:

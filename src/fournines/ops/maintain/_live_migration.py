@@ -10,6 +10,7 @@ from fournines.errors import WaitError
 from fournines.events import Event
 from fournines.ops.maintain._guests import Guest
 from fournines.ops.maintain._nova import Nova
+from fournines.polling import Pacer
 from fournines.services.instance_ha.onhost.server_groups import IN_PROGRESS, Move, is_recent
 
 AT_ONCE = 2
@@ -41,6 +42,7 @@ class LiveMigration:
 
     def run(self) -> None:
         """Raises WaitError if a stalled migration cannot be aborted."""
+        pacer = Pacer(_POLL_S)
         while True:
             # Records first, so that a guest that is arriving is in one of the lists. Those of departed guests count
             # too: a shutdown before the source has cleaned up would leave their allocations in Placement.
@@ -53,7 +55,7 @@ class LiveMigration:
                 if not awaited or time.monotonic() - self._progressed > TASK_S:
                     return
                 self._report(awaited)
-            time.sleep(_POLL_S)
+            pacer.sleep()
 
     def _start_next(self, guests: Sequence[Guest]) -> str:
         """Returns what is awaited; empty if nothing is left to do."""

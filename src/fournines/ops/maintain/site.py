@@ -20,6 +20,7 @@ from fournines.hosts.streams import stream
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command, Stage
 from fournines.ops.facts import HealthProblem, health_problems
+from fournines.polling import Pacer
 from fournines.state import Vault
 
 ANSWER_S = 600.0
@@ -107,13 +108,13 @@ class Site:
 
         Raises WaitError with `remedy` after `bound` seconds.
         """
-        began = time.monotonic()
+        began, pacer = time.monotonic(), Pacer(_POLL_S)
         while text := left():
             passed = time.monotonic() - began
             if passed > bound:
                 raise WaitError(f"{stage}: timed out after {passed:.0f} s waiting for {text}", remedy, code="TIMEOUT")
             self.observer(Event("wait", stage, text, seconds=passed))
-            time.sleep(_POLL_S)
+            pacer.sleep()
 
     def wait_healthy(self, stage: str, host: str) -> None:
         """Wait until the host's services are healthy, except for problems that other hosts share. Raises WaitError."""
