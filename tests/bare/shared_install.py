@@ -15,6 +15,9 @@ from pathlib import Path
 _HOOK = "etc/apt/apt.conf.d/99shared-install"
 _INSTALLED = "run/shared-install"
 """The hook creates this file on the donor, and blocks apt until it is removed."""
+_PY3COMPILE = "usr/sbin/py3compile"
+"""Hides Debian's program until the hook compiles all modules at once. One run for each package takes minutes longer."""
+_COMPILE = f"rm -f /{_PY3COMPILE}; python3 -m compileall -qq -j 0 -x '/tests?/' /usr/lib/python3/dist-packages"
 _HOST_SPECIFIC = (
     _HOOK,
     "etc/hostname",
@@ -46,14 +49,16 @@ def shared_install(rack, followers):
                 lock = locks.enter_context(open(_root(machine) / "var/lib/dpkg/lock-frontend", "a"))  # noqa: SIM115
                 fcntl.lockf(lock, fcntl.LOCK_EX)
             wait = f"touch /{_INSTALLED}; while [ -e /{_INSTALLED} ]; do sleep 0.2; done"
-            (_root(rack.machine(donor)) / _HOOK).write_text(f'DPkg::Post-Invoke {{ "{wait}"; }};\n')
+            (_root(rack.machine(donor)) / _HOOK).write_text(f'DPkg::Post-Invoke {{ "{_COMPILE}; {wait}"; }};\n')
+            (_root(rack.machine(donor)) / _PY3COMPILE).symlink_to("/usr/bin/true")
             copies.append(pool.submit(_share, rack.machine(donor), machines, locks, stop))
         try:
             yield
         finally:
             stop.set()
     for donor in followers:
-        (_root(rack.machine(donor)) / _HOOK).unlink(missing_ok=True)
+        for path in (_HOOK, _PY3COMPILE):
+            (_root(rack.machine(donor)) / path).unlink(missing_ok=True)
     for each in copies:
         each.result()
 
