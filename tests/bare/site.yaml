@@ -52,8 +52,6 @@ hosts:
 
 timers:  # five hosts share the cores of one test machine
   member_start: 900
-  agent_report: 30  # this and the next are Neutron's own defaults
-  agent_down: 75
 
 services:
   nova-compute: {allow_emulation: true}  # a test machine seldom has KVM

@@ -122,7 +122,7 @@ def _open_ports(spec: Spec) -> tuple[Port, ...]:
 def _timers(spec: Spec, corosync: Placement | None) -> Timers | None:
     defaults = profile_of(spec.provider.kind).timers
     try:
-        own = defaults.but(spec.timers)
+        own = defaults.configured(spec.timers)
     except ValidationError as error:
         lines = (f"timers.{'.'.join(map(str, each['loc']))}: {each['msg']}" for each in error.errors())
         raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None

@@ -81,7 +81,8 @@ class Timers(BaseModel):
     rabbit_ticktime: WholeSeconds
     """Seconds of silence, plus or minus 25 %, before RabbitMQ declares a peer down (Erlang's `net_ticktime`)."""
     etcd_heartbeat: Seconds
-    """Seconds between the etcd leader's heartbeats (`heartbeat-interval`)."""
+    """Seconds between the etcd leader's heartbeats (`heartbeat-interval`). Defaults to 0.1 if `etcd_election` is
+    below 1."""
     etcd_election: Seconds
     """Seconds without a heartbeat before an etcd election (`election-timeout`). Each member waits 1 to 2 times this."""
     osd_heartbeat_interval: WholeSeconds
@@ -121,11 +122,13 @@ class Timers(BaseModel):
     """Estimate: seconds until a crashed or hung Open vSwitch runs again with its guests' flows restored. Measured at up
     to 5.6 s in three lab drills; assumed for real hosts."""
     agent_report: WholeSeconds
-    """Seconds between a Neutron agent's heartbeats (`report_interval`)."""
+    """Seconds between a Neutron agent's heartbeats (`report_interval`). If only `agent_down` is set, it defaults to
+    at most a fifth of that, but at least 5."""
     agent_down: WholeSeconds
     """Seconds without a heartbeat before Neutron stops scheduling to an agent (`agent_down_time`)."""
     service_report: WholeSeconds
-    """Seconds between the heartbeats of Nova and Cinder services (`report_interval`)."""
+    """Seconds between the heartbeats of Nova and Cinder services (`report_interval`). Its default follows
+    `service_down` in the same way."""
     service_down: WholeSeconds
     """Seconds without a heartbeat before Nova and Cinder stop scheduling to a service (`service_down_time`)."""
     member_start: WholeSeconds
@@ -137,6 +140,21 @@ class Timers(BaseModel):
         known = Timers.model_fields
         overrides = {name: value for name, value in changes.items() if value is not None or name not in known}
         return Timers.model_validate(self.model_dump() | overrides) if overrides else self
+
+    def configured(self, section: Mapping[str, Any]) -> Timers:
+        """These defaults with a cloud file's `timers`. A timeout without its heartbeat interval shortens that too."""
+        own = self.but(section)
+        longest = {
+            ("agent_report", "agent_down"): max(5, own.agent_down // 5),
+            ("service_report", "service_down"): max(5, own.service_down // 5),
+            ("etcd_heartbeat", "etcd_election"): 0.1 if own.etcd_election < 1 else self.etcd_heartbeat,
+        }
+        intervals = {
+            interval: min(getattr(self, interval), seconds)
+            for (interval, timeout), seconds in longest.items()
+            if section.get(interval) is None and getattr(own, timeout) != getattr(self, timeout)
+        }
+        return own.but(intervals)
 
     @staticmethod
     def configures(name: str) -> bool:
@@ -346,8 +364,9 @@ METAL = Timers(
     database_read=10,
     rpc_response=30,
     rabbit_ticktime=15,
-    etcd_heartbeat=0.1,
-    etcd_election=1,
+    # etcd shares its disk and cores with the database, and holds only locks and leases of 20 s or more.
+    etcd_heartbeat=0.2,
+    etcd_election=2,
     osd_heartbeat_interval=6,
     osd_heartbeat_grace=10,
     osd_mon_report_interval=2,
@@ -361,10 +380,11 @@ METAL = Timers(
     guest_check_fall=8,
     guest_start=60,
     switch_back=6,
-    agent_report=5,
-    # Heartbeats pass through RabbitMQ, so losing a broker delays them by `bus_failover`.
-    agent_down=25,
-    service_report=5,
-    service_down=25,
+    # A heartbeat that is lost with a controller delays the next one by `rpc_response`. No failover of guests or
+    # routers waits for these.
+    agent_report=30,
+    agent_down=75,
+    service_report=15,
+    service_down=60,
     member_start=300,
 )

@@ -25,8 +25,8 @@ _NAME = "watchdog"
 _PROGRAM = f"/usr/local/lib/fournines/{_NAME}.py"
 _CONF = f"/etc/fournines/{_NAME}.json"
 _UNIT = f"/etc/systemd/system/fournines-{_NAME}"
-_STALE_FACTOR = 10
-"""The restart threshold, as a multiple of `service_down`."""
+_GRACE_S = 180
+"""How long a daemon is down, by `service_down`, before it is restarted."""
 
 
 class Watchdog(Service):
@@ -70,7 +70,7 @@ class Watchdog(Service):
                 unit=[("After", "mariadb.service")],
                 service=[
                     ("Type", "oneshot"),
-                    ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} {_STALE_FACTOR * down} {down}"),
+                    ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} {down + _GRACE_S} {down}"),
                     ("StandardInput", f"file:{_CONF}"),
                     ("Nice", "10"),
                     ("LogLevelMax", "notice"),

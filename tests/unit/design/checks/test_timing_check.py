@@ -108,7 +108,7 @@ def test_active_backup_failover_includes_the_disk_takeover(good: str, findings: 
     assert "62.5 s until the broker" in found["default timers"].why
     clients = {each.subject: each for each in findings(text, "TIME-CLIENT")}
     assert "broker is down for 62.5 s" in clients["rpc_response"].why
-    assert "67.5 s apart (fence, disk_takeover)" in clients["agent_down"].why
+    assert "92.5 s apart (fence, disk_takeover)" in clients["agent_down"].why
 
 
 @pytest.mark.parametrize(
@@ -117,8 +117,8 @@ def test_active_backup_failover_includes_the_disk_takeover(good: str, findings: 
         (METAL.but({"database_read": 4}), "database_read", "5 s (evs_suspect + evs_install)"),
         (METAL.but({"connect": 12}), "database_read", "12 s (connect)"),
         (METAL.but({"rabbit_ticktime": 25}), "rpc_response", "31.2 s (rabbit_ticktime)"),
-        (METAL.but({"agent_down": 15}), "agent_down", "23.8 s apart (rabbit_ticktime)"),
-        (METAL.but({"service_report": 10}), "service_down", "28.8 s apart (rabbit_ticktime)"),
+        (METAL.but({"agent_down": 45}), "agent_down", "48.8 s apart (rabbit_ticktime)"),
+        (METAL.but({"service_down": 30}), "service_down", "33.8 s apart (rabbit_ticktime)"),
         (METAL.but({"osd_heartbeat_grace": 290}), "HAProxy for glance and radosgw", "up to 310 s"),
     ],
 )
@@ -135,7 +135,7 @@ def test_a_network_with_one_dhcp_agent_waits_for_rescheduling(good: str, finding
     assert "DHCP" not in str(budgets(findings(good))), "two agents serve each network concurrently"
     one_agent = good.replace("services:\n", "services:\n  neutron: {dhcp_agents_per_network: 1}\n")
     found = budgets(findings(one_agent))["default timers"]
-    assert all(value in found.why for value in ("62 s until", "DHCP agent", "15 s (dhcp)"))
+    assert all(value in found.why for value in ("187 s until", "DHCP agent", "15 s (dhcp)"))
     assert "agent_down" in found.why.partition("contributors:")[2]
     one_host = (
         one_agent.replace("net[1-3]", "net1")
@@ -162,9 +162,9 @@ def test_the_rpc_timeout_is_the_rendered_one(tmp_path: Path) -> None:
         ("fence_timeout", 10, "fence (10 s)"),
         ("evs_inactive", 3, "evs_suspect (3 s)"),
         ("osd_heartbeat_grace", 6, "osd_heartbeat_interval (6 s)"),
-        ("etcd_election", 0.4, "5 x etcd_heartbeat (0.1 s)"),
-        ("agent_down", 9, "2 x agent_report (5 s)"),
-        ("service_down", 9, "2 x service_report (5 s)"),
+        ("etcd_election", 0.4, "5 x etcd_heartbeat (0.2 s)"),
+        ("agent_down", 9, "2 x agent_report (30 s)"),
+        ("service_down", 9, "2 x service_report (15 s)"),
         ("database_read", 2, "database_connect (3 s)"),
         ("check_interval", 0.4, "check_fast_interval (0.5 s)"),
         ("api_check_interval", 0.4, "check_fast_interval (0.5 s)"),
