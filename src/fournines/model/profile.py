@@ -102,10 +102,6 @@ class Profile:
     keystone_cache_seconds: int
     keystone_hash_rounds: int
     """bcrypt's cost."""
-    single_threaded_etcd: bool
-    """`GOMAXPROCS=1`."""
-    slow_rabbitmq_ticks: bool
-    """Quorum queues tick, and brokers send heartbeats, less often than by default: less CPU when idle."""
 
     # Ceph
     osd_memory_megabytes: int
@@ -156,8 +152,6 @@ LAB = Profile(
     rabbitmq_disk_free_megabytes=200,
     keystone_cache_seconds=600,
     keystone_hash_rounds=4,
-    single_threaded_etcd=True,
-    slow_rabbitmq_ticks=True,
     osd_memory_megabytes=896,
     small_ceph=True,
     pg_autoscaler=False,
@@ -183,8 +177,6 @@ METAL = Profile(
     rabbitmq_disk_free_megabytes=None,
     keystone_cache_seconds=60,
     keystone_hash_rounds=12,
-    single_threaded_etcd=False,
-    slow_rabbitmq_ticks=False,
     osd_memory_megabytes=4096,
     small_ceph=False,
     pg_autoscaler=True,

@@ -75,7 +75,7 @@ class Etcd(Service):
         yield File(path=_ENV, content="".join(f"ETCD_{key}={value}\n" for key, value in _env(cloud, host, options)))
         # This alias of Debian's unit would prevent ours from being enabled.
         yield Absent(path="/etc/systemd/system/etcd2.service")
-        yield File(path=_UNIT, content=_unit(cloud))
+        yield File(path=_UNIT, content=_unit())
         yield Directory(path="/etc/fournines")
         yield pem_file(vault, client, readers=GROUP)
         # Read only at a member's first start. The cluster stores the member list, so a change restarts nothing.
@@ -214,7 +214,7 @@ def _tls(cloud: Cloud) -> Mapping[str, str]:
     }
 
 
-def _unit(cloud: Cloud) -> str:
+def _unit() -> str:
     return unit(
         "etcd",
         unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
@@ -223,8 +223,8 @@ def _unit(cloud: Cloud) -> str:
             ("User", "etcd"),
             ("Group", "etcd"),
             ("ExecStartPre", f"/usr/bin/python3 -IS {_PROGRAM} start {_MEMBER}"),
-            # With more, Go wakes a second thread at every heartbeat.
-            *([("Environment", "GOMAXPROCS=1")] if cloud.profile.single_threaded_etcd else []),
+            # One core is ample for locks. With more, Go wakes a second thread at every heartbeat.
+            ("Environment", "GOMAXPROCS=1"),
             ("EnvironmentFile", _ENV),
             ("EnvironmentFile", f"-{_FIRST_START}"),
             ("ExecStart", "/usr/bin/etcd"),

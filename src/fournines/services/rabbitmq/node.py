@@ -28,11 +28,10 @@ def name(cloud: Cloud, host: Host) -> str:
 def advanced(cloud: Cloud) -> str:
     """Settings that rabbitmq.conf cannot express. A queue leader polls all its replicas at every tick, and brokers send
     ten heartbeats a second although these are evaluated only every 5 s. With slower ticks, the idle brokers of a lab
-    (225 queues) use 0.6 times the CPU."""
+    (225 queues) use 0.6 times the CPU, and `rabbitmqctl list_queues` lags by up to 20 s."""
     terms = [f"{{kernel, [{{net_ticktime, {round(cloud.timers.rabbit_ticktime)}}}]}}"]
     terms += streams.advanced(cloud)
-    if cloud.profile.slow_rabbitmq_ticks:
-        terms += ["{rabbit, [{quorum_tick_interval, 20000}]}", "{aten, [{heartbeat_interval, 500}]}"]
+    terms += ["{rabbit, [{quorum_tick_interval, 20000}]}", "{aten, [{heartbeat_interval, 500}]}"]
     return f"[{', '.join(terms)}].\n"
 
 

@@ -7,6 +7,7 @@ import os
 import socket
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Mapping
 from pathlib import Path
@@ -648,3 +649,22 @@ def test_only_cluster_and_supervision_services_survive_an_ejection() -> None:
     assert (
         stays == {"corosync", "haproxy", "haproxy-local", "memcached", "outlier", "pacemaker", "watchdog"} | independent
     )
+
+
+def test_the_verdict_on_the_certificate_stays_until_haproxy_gives_another(ran, monkeypatch):
+    monkeypatch.setattr(program, "REFRESH_S", 0)
+    # No timeout, which a busy test machine would reach.
+    connect = socket.create_connection
+    monkeypatch.setattr(socket, "create_connection", lambda address, timeout: connect(address))
+
+    def respond(body):
+        with server.accept()[0] as connection:
+            connection.recv(4096)
+            connection.sendall(body and b"HTTP/1.1 200 OK\r\n\r\n" + body)
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        host = program.Outlier(CONFIG | {"health": f"http://127.0.0.1:{server.getsockname()[1]}/"})
+        for body, unfit in ((b"", ""), (b"untrusted", "certificate"), (b"", "certificate"), (b"ok", "")):
+            threading.Thread(target=respond, args=(body,), daemon=True).start()
+            host.evaluate(Scripted(HEALTHY, HEALTHY_PEERS))
+            assert json.loads(program.FACTS.read_text())["unfit"] == unfit

@@ -41,7 +41,8 @@ CONSOLE = Endpoint(
     "/vnc_auto.html",
     # A GET would be cut off after the first bytes, and log an error each time.
     check="HEAD /vnc_auto.html",
-    check_every_s=10,
+    # The proxy forks for each connection. A client that cannot connect is redispatched meanwhile.
+    check_every_s=30,
     idle_s=3600,
     keep_alive=True,
 )

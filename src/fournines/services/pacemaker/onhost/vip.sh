@@ -157,7 +157,10 @@ NFT
 
 # The network interface that has the VIP; empty if this host is not the holder.
 holding_interface() {
-    ip -oneline -$VERSION address show to "$OCF_RESKEY_ip" | awk '$2 != "lo" { print $2; exit }'
+    local name
+    while read -r _ name _; do
+        [ "$name" = lo ] || { echo "$name"; return; }
+    done <<<"$(ip -oneline -$VERSION address show to "$OCF_RESKEY_ip")"
 }
 
 # The interface of the most specific network that contains the VIP.
@@ -270,7 +273,7 @@ monitor() {
     fi
     # Both sides of a split pair have quorum. The loser claims the VIP before it is fenced, and neighbours would keep
     # sending to it until their ARP entries expire.
-    if grep -qs two_node $NODES; then announce 1; fi
+    if [[ -e $NODES && $(<$NODES) = *two_node* ]]; then announce 1; fi
 }
 
 case $1 in

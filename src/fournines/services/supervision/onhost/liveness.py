@@ -45,7 +45,8 @@ def unresponsive(address: str, question: str) -> bool:
 
 def processes(unit: str) -> list[str]:
     try:
-        return (UNITS / unit / "cgroup.procs").read_text().split()
+        with open(f"{UNITS}/{unit}/cgroup.procs", "rb", buffering=0) as file:
+            return file.readall().decode().split()
     except OSError:
         return []
 

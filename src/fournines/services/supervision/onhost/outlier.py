@@ -32,6 +32,7 @@ import sys
 import time
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 from fournines.services.onhost.boot_state import is_booting
 from fournines.services.supervision.onhost.outlier_canary import Canary, ForeignProcesses
@@ -69,7 +70,9 @@ waits 5 s, and if it finds no fence device yet, it retries at the next change.""
 FRESH_S = 1.0
 """How long a peer's report is valid. After a longer gap, its loss measurement restarts."""
 INTERVAL_S = 0.25
-"""Interval between evaluations, each of which includes a query of HAProxy."""
+"""Interval between evaluations."""
+REFRESH_S = 1.0
+"""Interval between queries of HAProxy, which checks its certificate that often, and between writes of equal facts."""
 NEEDED_AFTER_S = 5.0
 """How long too few peers must be in service before this host returns despite its condition."""
 FULL_AFTER_S = 3.0
@@ -190,7 +193,10 @@ class Outlier:
         self._servers: list[str] = config["servers"]
         self._first: list[str] = config["first"]
         self._units: list[str] = config["units"]
-        self._health: str = config["health"]
+        self._health = urlsplit(config["health"])
+        self._untrusted = False
+        self._queried_at = self._written_at = -math.inf
+        self._written: dict[str, Any] = {}
         self._disks: list[str] = config["disks"]
         self._reserve: int = config["room"]
         self._full = ""
@@ -262,8 +268,8 @@ class Outlier:
         )
         self._check_cpu(slowdown, now, may_refuse=may_refuse, must_return=must_return)
         unfit = ALONE if now < self._alone_until else CPU if self._starved else ""
-        self._set_attribute(self._out_reason if peers.out else unfit or self._certificate())
-        self._write_facts(peers.out, shares)
+        self._set_attribute(self._out_reason if peers.out else unfit or self._certificate(now))
+        self._write_facts(peers.out, shares, now)
 
     def _check_cpu(self, slowdown: float, now: float, *, may_refuse: bool, must_return: bool) -> None:
         if slowdown >= BUSY:
@@ -317,15 +323,15 @@ class Outlier:
             ["sh", "-c", f'for unit; do systemctl start "$unit"; done; exec {opens}', "sh", *self._units]
         )
 
-    def _certificate(self) -> str:
+    def _certificate(self, now: float) -> str:
         """Returns "certificate" if HAProxy fails to verify its own. Without a response, the last verdict stays."""
-        import urllib.request  # Lazily: this import takes longer than all of `check`.
-
-        try:
-            with urllib.request.urlopen(self._health, timeout=0.3) as answer:  # noqa: S310 - this host's own
-                return "certificate" if answer.read(64).strip() == b"untrusted" else ""
-        except (OSError, ValueError):
-            return "certificate" if self._unfit == "certificate" else ""
+        if now - self._queried_at >= REFRESH_S:
+            self._queried_at, address = now, (self._health.hostname, self._health.port)
+            with contextlib.suppress(OSError), socket.create_connection(address, timeout=0.3) as connection:
+                connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+                body = b"".join(iter(lambda: connection.recv(4096), b"")).partition(b"\r\n\r\n")[2].strip()
+                self._untrusted = {b"ok": False, b"untrusted": True}.get(body, self._untrusted)
+        return "certificate" if self._untrusted else ""
 
     def _set_attribute(self, unfit: str) -> None:
         """Update Pacemaker's node attribute if it changed. A failure, as while Pacemaker starts, is retried."""
@@ -341,8 +347,11 @@ class Outlier:
             print(f"unfit: {unfit or 'cleared'}", flush=True)
         self._unfit, self._last_error = unfit, ""
 
-    def _write_facts(self, out: bool, shares: dict[str, float | None]) -> None:
+    def _write_facts(self, out: bool, shares: dict[str, float | None], now: float) -> None:
         facts = {"out": out, "unfit": self._unfit or "", "lost": shares, "full": self._full}
+        if facts == self._written and now - self._written_at < REFRESH_S:
+            return
+        self._written, self._written_at = facts, now
         new = FACTS.with_suffix(".new")
         new.write_text(json.dumps(facts), encoding="utf-8")
         os.replace(new, FACTS)

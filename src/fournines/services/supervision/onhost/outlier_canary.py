@@ -24,7 +24,8 @@ class ForeignProcesses:
     """CPU usage outside `own`, the cloud's units on this host; `*` may stand for the instance of a template."""
 
     def __init__(self, own: Sequence[str]) -> None:
-        self._own = own
+        self._fixed = [CGROUPS, *(CGROUPS / "system.slice" / unit for unit in own if "@" not in unit)]
+        self._templates = [f"system.slice/*.slice/{unit}" for unit in own if "@" in unit]
         self._used: dict[Path, int] = {}
         self._read_at = -INTERVAL_S
         self._dominate = False
@@ -43,13 +44,12 @@ class ForeignProcesses:
 
     def _read(self) -> dict[Path, int]:
         """Cgroup -> microseconds."""
-        groups, units = [CGROUPS], CGROUPS / "system.slice"
-        for unit in self._own:
-            groups += units.glob(f"*.slice/{unit}") if "@" in unit else [units / unit]
+        groups = [*self._fixed, *(group for each in self._templates for group in CGROUPS.glob(each))]
         used: dict[Path, int] = {}
         for group in groups:
-            with contextlib.suppress(OSError):
-                used[group] = int((group / "cpu.stat").read_text(encoding="ascii").split()[1])
+            # A buffered text file takes more system calls, for each of some 40 units.
+            with contextlib.suppress(OSError), open(f"{group}/cpu.stat", "rb", buffering=0) as file:
+                used[group] = int(file.read(64).split()[1])
         return used
 
 
