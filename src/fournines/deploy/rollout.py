@@ -62,6 +62,7 @@ class Rollout:
         for change in changes:
             self._pending[change.host][change.subject] = change.action
         self._phases: list[Callable[[], None]] = [
+            self._undo_handovers,
             lambda: self._steps("before"),
             self._start,
             lambda: self._steps("started"),
@@ -82,6 +83,14 @@ class Rollout:
             raise
         self._driver.emit("done", seconds=time.monotonic() - began)
         return self._done
+
+    def _undo_handovers(self) -> None:
+        """A member that a killed run has drained may fail its health check, and cannot take over from the next one.
+
+        This may need daemons that are not running yet, so the apply tries again at its end.
+        """
+        with contextlib.suppress(NinesError):
+            self._runner.undo_handovers({self._stage.name: self._driver})
 
     def _start(self) -> None:
         """Start and stop units. Afterwards, every member that is not stale is healthy."""

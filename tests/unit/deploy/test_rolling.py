@@ -87,16 +87,17 @@ def test_a_failed_handover_prevents_the_restart(built):
     assert built.calls() == ["c1 leave db"]
 
 
-def test_the_next_apply_undoes_the_handover_of_a_killed_one(built):
+@pytest.mark.parametrize(("host", "rest"), [("c2", turn("c3", "db")), ("c3", [])])
+def test_the_next_apply_first_undoes_the_handover_of_a_killed_one(built, host, rest):
     def kill(event):
-        if (event.host, event.text) == ("c3", "restart db.service"):
+        if (event.host, event.text) == (host, "restart db.service"):
             raise KilledError
 
     with pytest.raises(KilledError):
         rolled(built, changed(built, "db"), observer=kill)
-    assert built.calls()[-1] == "c3 restart db.service"
+    assert built.calls()[-1] == f"{host} restart db.service"
     rolled(built, changed(built, "db"))
-    assert built.calls() == ["c3 join db"]
+    assert built.calls() == [f"{host} join db", *rest]
 
 
 def test_a_new_problem_stops_every_run_until_it_is_accepted(built):
