@@ -117,7 +117,7 @@ class Corosync(Service):
         )
 
     def spared(self, cloud: Cloud, host: Host) -> Spared | None:
-        return drbd.ok_to_stop(cloud, host.name)
+        return drbd.ok_to_stop(cloud, host.name) or restart.drainable(cloud, host)
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         """systemd restarts Pacemaker along with Corosync."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.steps import Command, Disruption, Step
+from fournines.model.steps import Command, Disruption, Spared, Step
 from fournines.programs import on_host
 from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.onhost.cib_transition import SETTLE_S
@@ -32,6 +32,13 @@ def disruption(cloud: Cloud, host: Host, unit: str) -> Disruption:
     )
     impact = moving and f"API requests fail while these move to another controller: {moving}"
     return Disruption(units=(unit,), impact=impact, exclusive=True, before=(drain,), after=(undrain,))
+
+
+def drainable(cloud: Cloud, host: Host) -> Spared | None:
+    """Defers a restart whose drain would be refused, so that the apply goes on to start the other nodes."""
+    if "pacemaker" not in cloud.services or len(cloud.services["pacemaker"].hosts) == 1:
+        return None
+    return Spared(host=host.name, check=_command(host, "drainable", "another online Pacemaker node"), must=True)
 
 
 def move_vip(cloud: Cloud, host: Host) -> Step:

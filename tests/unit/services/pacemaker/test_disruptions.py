@@ -81,4 +81,6 @@ def test_the_only_good_copy_is_not_drained(replicated, facts):
 def test_a_restart_asks_the_peer(replicated, name):
     spared = catalogue()[name].spared(replicated, replicated.host("c1"))
     assert (spared.host, spared.must, spared.check.argv[3:]) == ("c2", True, ("galera=1", "rabbitmq=2"))
-    assert catalogue()[name].spared(edited(file=CLOUDS / "pair.yaml"), replicated.host("c1")) is None
+    shared = catalogue()[name].spared(edited(file=CLOUDS / "pair.yaml"), replicated.host("c1"))
+    # Corosync's stage precedes the one that would start the peer's Pacemaker.
+    assert (shared and (shared.must, *shared.check.argv[3:])) == {"corosync": (True, "drainable", "c1")}.get(name)

@@ -2,6 +2,7 @@
 
     pacemaker_drain.py drain|drained NODE        put it into standby, or check that
                        undrain|undrained NODE    wait until it has rejoined and undo that, or check that
+                       drainable NODE            check that another node can take over
                        move-vip NODE             move only the VIPs, if another node can take them
 
 A shutdown of Pacemaker would move them too, but the node is fenced if that outlasts systemd's stop timeout. The standby
@@ -17,12 +18,15 @@ from fournines.services.pacemaker.onhost.cib_transition import (
     SETTLE_S,
     begin,
     child,
+    failed,
     finish,
     is_guarded,
+    outstanding,
     parse,
     program,
     query,
     settle,
+    transition,
 )
 
 MOVE = "vip-move"
@@ -61,16 +65,23 @@ def drained(node: str) -> bool:
     return own is not None and own.get("standby") == "true" and own.get("resources_running") == "0"
 
 
-def drain(node: str) -> None:
+def require_peer(node: str) -> None:
     if not any(each.get("standby") == "false" for name, each in online().items() if name != node):
         sys.exit(f"refused: no other node can take over from {node}; all are offline or in standby")
+
+
+def drain(node: str) -> None:
+    require_peer(node)
     begin(cib := query(), cib)
     set_standby(node, True)
     finish()
 
 
 def undrained(node: str) -> bool:
-    return node in online() and not in_standby(cib := query(), node) and not is_guarded(cib)
+    """Includes that its clones have started: they must serve before the next node is drained."""
+    if node not in online() or in_standby(cib := query(), node) or is_guarded(cib):
+        return False
+    return not outstanding(cib, transition(cib), failed(cib))
 
 
 def undrain(node: str) -> None:
@@ -98,5 +109,12 @@ def move_vip(node: str) -> None:
 
 
 if __name__ == "__main__":
-    verbs = {"drain": drain, "drained": drained, "undrain": undrain, "undrained": undrained, "move-vip": move_vip}
+    verbs = {
+        "drainable": require_peer,
+        "drain": drain,
+        "drained": drained,
+        "undrain": undrain,
+        "undrained": undrained,
+        "move-vip": move_vip,
+    }
     sys.exit(not is_stopped() and verbs[sys.argv[1]](sys.argv[2]) is False)
