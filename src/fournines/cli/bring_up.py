@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -62,21 +62,34 @@ class RunningCloud:
 
 
 def bring_up(
-    cloud: Cloud, state: State, observer: Observer, began: float, *, guest: bool, regions: Sequence[Cloud] = ()
+    cloud: Cloud,
+    state: State,
+    observer: Observer,
+    began: float,
+    *,
+    guest: bool,
+    regions: Sequence[Cloud] = (),
+    accepted: Collection[str] = (),
 ) -> RunningCloud:
     """Idempotent. The caller holds the lock. Raises HostError, WaitError, NinesError.
 
     `began` is the monotonic time from which the duration counts. `guest`: start the demo guest, in a lab that can.
-    `regions`: other labs, with which this one shares an image.
+    `regions`: other labs, with which this one shares an image. `accepted`: new problems that stop no restart.
     """
     built, demo_guest = _attempt(
-        cloud, state, observer, guest and cloud.provider == "lab" and demo.possible(cloud), regions
+        cloud, state, observer, guest and cloud.provider == "lab" and demo.possible(cloud), regions, accepted
     )
     return RunningCloud(built, demo_guest, time.monotonic() - began)
 
 
 def _attempt(
-    cloud: Cloud, state: State, observer: Observer, guest: bool, regions: Sequence[Cloud], attempts_left: int = ATTEMPTS
+    cloud: Cloud,
+    state: State,
+    observer: Observer,
+    guest: bool,
+    regions: Sequence[Cloud],
+    accepted: Collection[str],
+    attempts_left: int = ATTEMPTS,
 ) -> tuple[Built, Guest | None]:
     """Retries if a lab host was powered off meanwhile: peers that lost a host may fence it just after it returns."""
     try:
@@ -89,7 +102,9 @@ def _attempt(
             lab.up(cloud, packages, masked, state, observer, _small_cloud)
         else:
             power_on_all(Site(cloud, hosts, state.vault(), observer))
-        built = build.build(hardware.gather(cloud, hosts, state), state, hosts, observer, always_verify=True)
+        built = build.build(
+            hardware.gather(cloud, hosts, state), state, hosts, observer, always_verify=True, accepted=accepted
+        )
         return built, ensure(cloud, state, observer) if guest else None
     except (HostError, WaitError) as error:
         off = _powered_off_hosts(state)
@@ -98,7 +113,7 @@ def _attempt(
             raise
         note = f"{', '.join(off)} powered off, possibly fenced; retrying after: {error.message}"
         observer(Event("note", "hosts", note))
-        return _attempt(cloud, state, observer, guest, regions, attempts_left - 1)
+        return _attempt(cloud, state, observer, guest, regions, accepted, attempts_left - 1)
 
 
 def _slow_cpu_hint(cloud: Cloud) -> str:

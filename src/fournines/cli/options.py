@@ -104,5 +104,5 @@ def speed_option(show_default: str | Literal[True] = True) -> Any:
 
 AcceptOption = Annotated[
     list[str] | None,
-    typer.Option("--accept", metavar="CODE", help="Build despite this finding of `nines check`. Repeatable."),
+    typer.Option("--accept", metavar="CODE", help="Build despite this finding or new problem. Repeatable."),
 ]

@@ -34,7 +34,7 @@ class FakeBuild:
     def up(self, cloud: Cloud, *rest: object) -> None:
         self.done.append("hosts")
 
-    def build(self, cloud: Cloud, *rest: object, always_verify: bool) -> object:
+    def build(self, cloud: Cloud, *rest: object, always_verify: bool, accepted: object) -> object:
         self.done.append("services")
         data = {"cloud": cloud.name, "changed": False}
         return SimpleNamespace(cloud=cloud, text=lambda: "did nothing", as_json=lambda: data, verified=())

@@ -18,11 +18,11 @@ GOOD = Path(__file__).parents[2] / "support/good.yaml"
 
 @pytest.fixture
 def built(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The names of the clouds that reached the faked build. No host or BMC is contacted."""
+    """The cloud names and accepted problems that reached the faked build. No host or BMC is contacted."""
     seen: list[str] = []
 
-    def fake_build(cloud: Cloud, state: State, *rest: object, always_verify: bool) -> object:
-        seen.append(cloud.name)
+    def fake_build(cloud: Cloud, state: State, *rest: object, always_verify: bool, accepted: list[str]) -> object:
+        seen.extend([cloud.name, *accepted])
         return SimpleNamespace(
             cloud=cloud, text=lambda: "did nothing", as_json=lambda: {"cloud": cloud.name}, verified=()
         )
@@ -92,6 +92,11 @@ def test_accepting_only_some_errors_is_not_enough(nines: Nines, built: list[str]
         assert not built
         assert not (tmp_path / "state").exists()
     assert "SPOF-FEED" not in nines("up", str(cloud), *ACCEPTED[:2]).err
+
+
+def test_the_remedy_of_a_stopped_restart_works_with_up(nines: Nines, built: list[str], cloud: Path) -> None:
+    result = nines("up", str(cloud), *ACCEPTED, "--accept", "HEARTBEAT-STALE:neutron")
+    assert (result.code, built[1:]) == (0, ["HEARTBEAT-STALE:neutron"])
 
 
 def test_an_unknown_code_suggests_a_similar_one(nines: Nines, built: list[str], cloud: Path) -> None:

@@ -28,6 +28,7 @@ def up(
 
     Idempotent, also after an interrupted run. A lab that shares its Keystone builds the other regions too.
     """
+    from fournines import codes
     from fournines.cli.bring_up import RunningCloud, bring_up
     from fournines.cli.clouds import allow_wipe, load_located
     from fournines.cli.findings import refuse
@@ -46,8 +47,9 @@ def up(
         if resolved.regions and not resolved.profile.operator_hosts
         else []
     )
+    problems = [each for each in accept or () if each.partition(":")[0] in codes.catalogue()]
     for region in ((resolved, places), *dependent):
-        refuse(*region, accept or ())
+        refuse(*region, [each for each in accept or () if each not in problems])
     for other, _ in dependent:
         # Now, so that Horizon trusts it from the start.
         with State(other.name).lock("up"):
@@ -57,7 +59,7 @@ def up(
     for each in clouds:
         state = State(each.name)
         with cloud_lock(each, state, fleet(each, state), "up"), watch(f"up {each.name}") as observer:
-            built.append(bring_up(each, state, observer, began, guest=not no_guest, regions=clouds))
+            built.append(bring_up(each, state, observer, began, guest=not no_guest, regions=clouds, accepted=problems))
     running, *regions = built
     if as_json:
         more = {"regions": [each.as_json() for each in regions]} if regions else {}
