@@ -145,6 +145,7 @@ def _restore(request: Request, given: str | None, archive: Archive, readers: Seq
                 restored = replace(restored, repairs=[*restored.repairs, *reconcile.online(site, restored.corrections)])
         except NinesError as error:
             # No later command could tell what was locked or lost.
+            restored = replace(restored, repairs=[*restored.repairs, *reconcile.left_to_operator(restored.corrections)])
             typer.echo(_report(restored, situation), err=True)
             resume = "".join(("nines apply", *(f" --without {name}" for name in request.without)))
             error.remedy = "; ".join(filter(None, (error.remedy, f"the databases are restored: {resume} resumes")))

@@ -130,3 +130,12 @@ def test_pacemakers_daemons_finish_their_jobs_before_standby(cloud):
     )
     assert [duty.name for duty in duties(moved, "c1")] == ["pacemaker-jobs", "control", "jobs", "api"]
     assert [duty.name for duty in duties(cloud, "c1")] == ["control", "jobs", "api"]
+
+
+@pytest.mark.parametrize(
+    ("reason", "disabled"), [("nines maintain", []), ("nines restart", []), ("bad disk", [("c1",)])]
+)
+def test_a_restore_ends_only_our_own_drains(cloud, sql, reason, disabled):
+    sql(declared(cloud, "cinder-backup", "c1", reason).before[0].run.stdin)
+    sql(catalogue()["cinder"].database.after_restore)
+    assert sql("SELECT host FROM cinder.services WHERE disabled") == disabled

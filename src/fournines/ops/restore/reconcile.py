@@ -74,6 +74,17 @@ def online(site: Site, corrections: Iterable[guests.Correction]) -> Iterator[Rep
                 yield Repair("port", port, detail, needs_operator=bool(problem))
 
 
+def left_to_operator(corrections: Iterable[guests.Correction]) -> Iterator[Repair]:
+    """In place of `online`, if the APIs did not come up."""
+    for each in corrections:
+        if each.host:
+            detail = (
+                "needs, if it had no host in the backup: nova-manage placement heal_allocations, and for each port "
+                f"openstack port set --host {each.host}"
+            )
+            yield Repair("guest", each.guest, detail, needs_operator=True)
+
+
 def ownerless(site: Site, region: Cloud) -> Iterator[Repair]:
     """The guests and volumes of another region whose projects the restored Keystone lacks. Raises NinesError."""
     other = replace(site, cloud=region, fleet=fleet(region, State(region.name)))

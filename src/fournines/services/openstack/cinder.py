@@ -96,6 +96,7 @@ class Cinder(OpenStack):
         conf=_CONF,
         migrate="cinder-manage db sync",
         purge=f"cinder-manage db purge {RETENTION_DAYS}",
+        after_restore=cinder_jobs.ENABLE_BACKUPS,
     )
     upgrade = Upgrade(
         packages=("cinder-",), check="cinder-status upgrade check", online="cinder-manage db online_data_migrations"

@@ -16,6 +16,11 @@ _BACKUP_S = 3600.0
 _UNOWNED_S = 300.0
 """Cinder does not record which daemon uploads, reimages or retypes a volume. Such a job counts on every member for this
 long, and an upload also while Glance receives data from its project."""
+ENABLE_BACKUPS = (
+    "UPDATE cinder.services SET disabled = 0, disabled_reason = NULL"
+    " WHERE disabled_reason IN ('nines maintain', 'nines restart')"
+)
+"""For a database that was backed up during a drain. Nothing else would enable that host's daemon again."""
 
 
 def volumes(cloud: Cloud, host: Host) -> Disruption:
