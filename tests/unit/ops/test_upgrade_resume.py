@@ -8,11 +8,13 @@ import pytest
 from edited_cloud import edited
 from simulated_upgrade import Hosts, Topology
 
+from fournines.deploy.driver import StageDriver
 from fournines.deploy.rolling.checkpoint import PATH
 from fournines.deploy.stages import stages
 from fournines.errors import NinesError
 from fournines.ops.moved import restart_moved
 from fournines.ops.rolling import runner_for
+from fournines.ops.secrets import run as secrets
 from fournines.ops.update.onhost import package_updates
 from fournines.state import Vault
 
@@ -163,3 +165,27 @@ def test_status_finds_an_unfinished_upgrade_in_the_checkpoint(cloud, tmp_path, m
         hosts.upgrade(kill_at=point)
         file.write_text(hosts.checkpoint)
         assert package_updates.upgrading() == expected
+
+
+def test_no_heat_engine_stops_before_its_stacks_were_awaited(monkeypatch, tmp_path):
+    heat = edited("services.heat={}", file=CLOUDS / "lab.yaml")
+    source = edited(
+        "site.openstack={suite: forky, services: [heat]}", "services.heat={}", file=CLOUDS / "metal-example.yaml"
+    )
+    heat = replace(heat, package_source=source.package_source)
+    hosts = Hosts(Topology(heat, stages(heat, Vault(tmp_path))), monkeypatch)
+    monkeypatch.setattr(StageDriver, "run_step", lambda _, step, **__: hosts.acted("step", step.name))
+    assert hosts.upgrade() == ["heat"]
+    for host in ("c2", "c3"):
+        earlier = hosts.log[: hosts.log.index(("stop", host, "heat-engine.service"))]
+        assert ("step", f"finish the stack operations of {host}") in earlier
+
+
+def test_a_new_rotation_ignores_the_checkpoint_of_a_finished_one(cloud, monkeypatch, tmp_path):
+    hosts = cloud("active-backup")
+    hosts.vault = Vault(tmp_path)
+    restart_moved(hosts, runner_for(hosts, "secrets"))
+    assert runner_for(hosts, "secrets").unfinished
+    monkeypatch.setattr(secrets, "require_applied", lambda *_: None)
+    secrets.Rotator(hosts, None, None, None)._begun(())
+    assert not runner_for(hosts, "secrets").unfinished

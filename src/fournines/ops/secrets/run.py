@@ -101,6 +101,8 @@ class Rotator:
             message, remedy = f"{cloud.name} has no secrets of the kind {foreign[0]}", f"choose from {some(possible)}"
             raise NinesError(message, remedy, code="SECRETS-NOT-OURS")
         require_applied(self.site, self.site.stages())
+        # The last rotation may have been killed between its end in the vault and that in the checkpoint.
+        runner_for(self.site, _STAGE).finish()
         return rotation.added(kinds or possible, dt.datetime.now(dt.UTC))
 
     def _retire(self, rotation: Rotation, runner: Runner, probes: Probes) -> Rotated:

@@ -229,7 +229,8 @@ class _Update:
         if host in self._outage:
             # The marks cannot be read before its services are back.
             self._site.wait_healthy(STAGE, host)
-        if host in self._drained:
+        # The marks of an interrupted run may have been unreadable at first, while its host was booting.
+        if host in self._drained or not self._fresh(host):
             leave(self._site, host)
         if host in self._skipped:
             self._hosts[host].forget()

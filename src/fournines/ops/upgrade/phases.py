@@ -181,9 +181,15 @@ class Procedure:
     def _take_over(self, project: Project, host: str, others: Sequence[str]) -> None:
         """See `Upgrade.together`. Daemons that fail over are never of two releases."""
         together = {*project.upgrade.together}
+        leaving = [each for other in others for each in self._daemons(project, other)]
+        # They have had all new jobs since this host's daemons stopped.
+        for each in leaving:
+            for disruption in each.interruption(together.intersection(each.stationary)).disruptions:
+                for step in disruption.before:
+                    each.driver.run_step(step, optional=step.advisory)
         for each in self._daemons(project, host):
             each.start(together.intersection(each.stationary))
-        for each in (each for other in others for each in self._daemons(project, other)):
+        for each in leaving:
             each.stop(together.intersection(each.stationary))
 
     def _check(self, project: Project) -> None:

@@ -133,3 +133,10 @@ def test_an_update_that_an_earlier_release_left_unfinished_goes_first(world):
     world.update("n1")
     assert world.log == ["reboot g2", "drain n1", "reboot n1"]
     assert (world.marked, [*world.folder.iterdir()]) == (set(), [])
+
+
+def test_a_host_whose_marks_were_unreadable_during_its_reboot_returns_to_service(world, monkeypatch):
+    world.phases, world.marked = {"g2": "restarted"}, {"g2"}
+    monkeypatch.setattr(run, "in_maintenance", lambda *_: {})
+    world.update("g2")
+    assert (world.marked, world.phases) == (set(), {})
