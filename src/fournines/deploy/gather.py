@@ -17,7 +17,9 @@ from fournines.model.steps import Check, Obstacle, Stage, Step
 LOOK_TIMEOUT = 180.0
 """Long enough for a blackout: all hosts start all daemons at once on slow cores, and the agent has lower priority."""
 CHECKS_S = 30.0
-"""Seconds for all checks of a host, which run concurrently."""
+"""Seconds for each of a host's checks, which run concurrently."""
+_RAMP_S = 75.0
+"""Seconds over which an overloaded host may spread their starts."""
 AGENT = "host"
 """Owner of changes that belong to no service: a pending daemon-reload, a leftover policy-rc.d."""
 
@@ -195,6 +197,7 @@ def _gather_host(wanted: DesiredState, asked: _Questions, fleet: Fleet) -> HostS
             "resources": wanted.data(),
             "checks": {name: check.as_data() for name, check in checks.items()},
             "limit": CHECKS_S,
+            "ramp": _RAMP_S,
         },
         timeout=LOOK_TIMEOUT,
     )

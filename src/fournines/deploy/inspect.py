@@ -32,7 +32,9 @@ _RETRY_FACTOR = 3
 """A check that timed out runs once more, with its timeout multiplied by this."""
 _RETRY_S = 30.0
 """Seconds for that second run."""
-LONGEST = 2 * BOUND - _CHECKS_S + _RETRY_S
+_RAMP_S, _GRACE_S = 25.0, 45.0
+"""Seconds over which an overloaded host spreads its checks, and by which it may then exceed BOUND."""
+LONGEST = 2 * BOUND - _CHECKS_S + _RETRY_S + _GRACE_S
 """Seconds for a host's two runs."""
 _STARVED_S = 4.0
 """A check that fails after this many seconds may have been starved of CPU, through no fault of its service."""
@@ -182,7 +184,7 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = 
             checks[f"certificate {one.name}"] = served
     data = {key: check.as_data() for key, check in checks.items()}
     try:
-        seen, off = _evaluate(fleet, host, data, _CHECKS_S)
+        seen, off = _evaluate(fleet, host, data, _CHECKS_S, patient=retry)
     except HostError as error:
         return _unreachable(host, error)
     if retry and (late := [key for key, result in seen.items() if _timed_out(result)]):
@@ -198,13 +200,16 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = 
 
 
 def _evaluate(
-    fleet: Fleet, host: Host, checks: Mapping[str, Mapping[str, Any]], limit: float
+    fleet: Fleet, host: Host, checks: Mapping[str, Mapping[str, Any]], limit: float, *, patient: bool = False
 ) -> tuple[dict[str, CheckResult], float]:
     """One agent run: the results by name, and the offset of the host's clock. Raises HostError."""
-    request: dict[str, Any] = {"op": "look", "resources": [], "checks": checks, "limit": limit}
+    ramp, grace = (_RAMP_S, _GRACE_S) if patient else (0, 0)
+    request: dict[str, Any] = {"op": "look", "resources": [], "checks": checks, "limit": limit, "ramp": ramp}
     parsed = [name for name in checks if not name.startswith("health ")]
     sent = time.time()
-    response = call(get_host(fleet, host.name), request, timeout=limit + BOUND - _CHECKS_S, prompt=True, parsed=parsed)
+    response = call(
+        get_host(fleet, host.name), request, timeout=limit + BOUND - _CHECKS_S, prompt=True, parsed=parsed, grace=grace
+    )
     off = clock_off(sent, time.time(), *response["clock"])
     return {key: CheckResult(**value) for key, value in response["checks"].items()}, off
 

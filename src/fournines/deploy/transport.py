@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import contextlib
 import json
+import math
 import subprocess
 import threading
+import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from typing import Any, TypeVar, cast
@@ -21,6 +23,7 @@ from fournines.programs import STDIN_LOADER, framed
 from fournines.state.masking import mask
 
 PROGRESS_EVERY_S = 10.0
+_ALIVE_S = 10.0
 _COMMAND = ("python3", "-IS", "-c", STDIN_LOADER)
 _NICE_DEFAULT, _NICE_PROMPT = 10, 4
 """Niceness. The host's services take priority, but a status query must get through on an overloaded host, where it
@@ -55,6 +58,7 @@ def call(
     progress: Progress | None = None,
     prompt: bool = False,
     parsed: Collection[str] = (),
+    grace: float = 0,
 ) -> Data:
     """Run one agent operation (see `agent/`) on a host and return its result.
 
@@ -62,10 +66,11 @@ def call(
     errors; for `parsed`, see `redacted`.
 
     Raises HostError if the host is unreachable, or the agent refuses, crashes, sends invalid output or takes longer
-    than `timeout` seconds. Waiting for one of the `AT_ONCE` sessions does not count.
+    than `timeout` seconds. Waiting for one of the `AT_ONCE` sessions does not count. An agent that is still reporting
+    progress by then is slow, not dead, and gets `grace` seconds more.
     """
     with _sessions:
-        return _call(host, request, timeout, progress, prompt, parsed)
+        return _call(host, request, timeout, progress, prompt, parsed, grace)
 
 
 def _call(
@@ -75,6 +80,7 @@ def _call(
     progress: Progress | None,
     prompt: bool,
     parsed: Collection[str],
+    grace: float,
 ) -> Data:
     try:
         process = subprocess.Popen(
@@ -85,9 +91,20 @@ def _call(
         )
     except OSError as error:
         raise HostError(host.name, f"cannot connect: {error}", code="HOST-UNREACHABLE") from error
-    timed_out = threading.Event()
+    timed_out, heard_at = threading.Event(), -math.inf
+
+    def heard(text: str, seconds: float) -> None:
+        nonlocal heard_at
+        heard_at = time.monotonic()
+        if progress is not None:
+            progress(text, seconds)
 
     def expire() -> None:
+        nonlocal timeout
+        if time.monotonic() - heard_at < _ALIVE_S:
+            timeout += grace
+            if alarm.finished.wait(grace):
+                return
         timed_out.set()
         process.kill()
 
@@ -100,7 +117,7 @@ def _call(
     feeder.start()
     reader.start()
     try:
-        response = _listen(host, process, progress)
+        response = _listen(host, process, heard)
         # ssh or nsenter may linger after the response; the timer limits that too.
         status = process.wait()
     finally:
@@ -148,7 +165,7 @@ def _collect(process: subprocess.Popen[bytes], into: list[bytes]) -> None:
         del into[:-50]
 
 
-def _listen(host: Host, process: subprocess.Popen[bytes], progress: Progress | None) -> Data | None:
+def _listen(host: Host, process: subprocess.Popen[bytes], progress: Progress) -> Data | None:
     """The final response; None if the stream ends without one."""
     assert process.stdout is not None  # noqa: S101
     for line in process.stdout:
@@ -166,8 +183,7 @@ def _listen(host: Host, process: subprocess.Popen[bytes], progress: Progress | N
             )
         data = cast(Data, message)
         if "progress" in data:
-            if progress is not None:
-                progress(mask(str(data["progress"]["text"])), float(data["progress"]["seconds"]))
+            progress(mask(str(data["progress"]["text"])), float(data["progress"]["seconds"]))
         elif data.keys() & {"result", "error"}:
             return data
     return None

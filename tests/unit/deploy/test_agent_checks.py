@@ -158,6 +158,15 @@ def test_checks_of_one_look_run_at_once_and_within_its_limit(host: LocalHost) ->
     assert answer["seconds"] < 50
 
 
+def test_an_overloaded_host_runs_one_check_per_core(monkeypatch, tmp_path) -> None:
+    monkeypatch.setattr("os.cpu_count", lambda: 1)
+    monkeypatch.setattr("os.getloadavg", lambda: (9, 9, 9))
+    monkeypatch.setattr("fournines.deploy.agent.checks._STAGGER_S", 60)
+    alone = f"mkdir {tmp_path}/lock && sleep 0.1 && rmdir {tmp_path}/lock"
+    checks = {name: Command(awaits="", argv=("sh", "-c", alone, name)).as_data() for name in "abc"}
+    assert [each["ok"] for each in evaluate_all(checks, 60, ramp=60).values()] == [True] * 3
+
+
 def test_wait_streams_progress_then_the_result(host: LocalHost) -> None:
     flag = host.path("/flag")
     updates: list[tuple[str, float]] = []

@@ -53,6 +53,14 @@ def test_no_result(script: str, code: str, message: str) -> None:
     assert time.monotonic() - began < 30
 
 
+def test_only_an_agent_that_reports_progress_gets_the_grace_period() -> None:
+    progress = """echo '{"progress": {"text": "", "seconds": 0}}'"""
+    slow = Shell("c1", progress + """; sleep 5; echo '{"result": {"ok": true}}'""")
+    assert call(slow, {"op": "look"}, timeout=4, grace=120) == {"ok": True}
+    with pytest.raises(HostError, match=r"within 0\.2 s$"):
+        call(Shell("c1", "exec sleep 60"), {"op": "look"}, timeout=0.2, grace=120)
+
+
 @pytest.mark.parametrize(
     ("output", "code", "remedy"),
     [

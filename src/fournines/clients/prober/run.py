@@ -57,7 +57,9 @@ HEARTBEAT_S = 0.02
 STALL_S = 0.1
 _WARM = 6
 """Warm-up requests per read probe: two for each of three controllers."""
-_WARM_S = 20
+_WARM_AT_ONCE = 2
+"""Probes. All at once overload a busy Keystone, the APIs retry their validations, and the baseline starts in that."""
+_WARM_ONE_S, _WARM_S = 20, 50
 _REFRESH_S = 1.0
 UNDO_S = 60
 """The timeout for deleting the resources that one request created."""
@@ -360,9 +362,12 @@ async def _warm(session: Session, plan: Plan) -> None:
     Only read probes are used, since a write would have no sample to account for it. Failures show up in the baseline.
     """
 
+    slots = asyncio.Semaphore(_WARM_AT_ONCE)
+
     async def warm_up(probe: ApiProbe) -> None:
-        for seq in range(_WARM):
-            await probe.once(session, seq)
+        async with slots, asyncio.timeout(_WARM_ONE_S):
+            for seq in range(_WARM):
+                await probe.once(session, seq)
 
     every = [api_probe(beat.probe) for beat in plan.beats]
     reads = [probe for probe in every if not (probe.writes or probe.lasting)]

@@ -1,6 +1,6 @@
 """A round trip through each API as a client makes it: create, read and delete, through the VIP.
 
-Each service has one module here, found automatically. `run.verify` runs all of them concurrently.
+Each service has one module here, found automatically. `run.verify` runs all of them.
 """
 
 from __future__ import annotations

@@ -1,11 +1,12 @@
-"""Runs all round trips concurrently, and retries each until it succeeds or the deadline passes."""
+"""Runs the round trips, a few at a time, and retries each until it succeeds or the deadline passes."""
 
 from __future__ import annotations
 
+import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import closing
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from typing import Any
 
@@ -23,6 +24,8 @@ BOUND = 90.0
 """Seconds for all round trips to succeed, allowing for a cloud that has just recovered."""
 GUEST_BOUND = 300.0
 """The least number of seconds for a round trip that creates a guest."""
+_AT_ONCE = 3
+"""Concurrent attempts. On a busy cloud, all at once make each other time out, again and again."""
 _PAUSE = 0.5
 _REPORT_S = 1.0
 
@@ -119,6 +122,7 @@ class _Run:
         self._until = until
         self._client = clients(cloud, vault, until)
         self._clients: list[Client] = []
+        self._slots = threading.Semaphore(_AT_ONCE)
         self._failures = failures()
         self.errors: dict[str, str] = {}
         """Service -> the error of its last failed attempt."""
@@ -128,16 +132,27 @@ class _Run:
         for each in self._clients:
             each.close()
 
+    @contextmanager
+    def _slot(self) -> Generator[None]:
+        """Waits for a third of the remaining time at most, so that hung APIs do not fail healthy ones."""
+        acquired = self._slots.acquire(timeout=max(0, self._until - time.monotonic()) / 3)
+        try:
+            yield
+        finally:
+            if acquired:
+                self._slots.release()
+
     def attempt(self, trip: Trip) -> Verified:
         began = time.monotonic()
         at = self._client()
         self._clients.append(at)
         pacer = Pacer(_PAUSE)
         while True:
-            this_try = time.monotonic()
             try:
-                trip.clean(at)
-                detail = trip.go(at) + on_public_vips(at, trip.name)
+                with self._slot():
+                    this_try = time.monotonic()
+                    trip.clean(at)
+                    detail = trip.go(at) + on_public_vips(at, trip.name)
             except self._failures as error:
                 # The deadline cuts requests short, so an earlier error is more informative.
                 if trip.name not in self.errors or time.monotonic() < self._until:

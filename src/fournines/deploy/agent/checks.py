@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import fnmatch
 import json
+import os
 import socket
 import threading
 import time
@@ -18,6 +19,8 @@ from fournines.deploy.agent.programs import head
 from fournines.deploy.agent.units import unit_states
 
 MAX_OUTPUT = 64 * 1024
+_STAGGER_S = 3.0
+"""The longest wait of one check for a core: the running ones may be hung rather than busy."""
 
 
 def evaluate(check: Data, limit: float = 3600.0) -> Data:
@@ -27,9 +30,10 @@ def evaluate(check: Data, limit: float = 3600.0) -> Data:
     return (fail_restart_loops({"": check}, seen) if seen[""]["ok"] else seen)[""]
 
 
-def evaluate_all(checks: dict[str, Data], limit: float) -> dict[str, Data]:
+def evaluate_all(checks: dict[str, Data], limit: float, ramp: float = 0) -> dict[str, Data]:
     """Run named checks concurrently. Identical checks, and batched ones with the same argv, run only once.
 
+    On an overloaded host they would all time out, so there one runs per core for the first `ramp` seconds.
     Does not detect restart loops: see `fail_restart_loops`.
     """
     runs: dict[str, list[str]] = {}
@@ -38,16 +42,23 @@ def evaluate_all(checks: dict[str, Data], limit: float) -> dict[str, Data]:
         runs.setdefault(json.dumps(identity, sort_keys=True), []).append(name)
     seen: dict[str, Data] = {}
 
-    def run_group(names: list[str]) -> None:
+    cores = os.cpu_count() or 1
+    slots, ramp_end = threading.Semaphore(cores), time.monotonic() + (ramp if os.getloadavg()[0] > cores else 0)
+
+    def run_group(names: list[str], has_slot: bool) -> None:
         group = [checks[name] for name in names]
         if group[0].get("batch"):
             seen.update(zip(names, evaluate_run(group, limit), strict=False))
         else:
             seen.update(dict.fromkeys(names, evaluate_run(group, limit)[0]))
+        if has_slot:
+            slots.release()
 
-    threads = [threading.Thread(target=run_group, args=(names,), daemon=True) for names in runs.values()]
-    for thread in threads:
-        thread.start()
+    threads: list[threading.Thread] = []
+    for names in runs.values():
+        has_slot = slots.acquire(timeout=max(0, min(_STAGGER_S, ramp_end - time.monotonic())))
+        threads.append(threading.Thread(target=run_group, args=(names, has_slot), daemon=True))
+        threads[-1].start()
     for thread in threads:
         thread.join()
     return fail_inactive_units(checks, seen)

@@ -58,9 +58,8 @@ def differences(machine: Machine, resources: list[Data], installed: dict[str, st
 def look(machine: Machine, request: Data, channel: Channel) -> Data:
     began, clock = time.monotonic(), time.time()
     seen: dict[str, Data] = {}
-    checking = threading.Thread(
-        target=lambda: seen.update(evaluate_all(request["checks"], float(request["limit"]))), daemon=True
-    )
+    limit, ramp = float(request["limit"]), float(request.get("ramp", 0))
+    checking = threading.Thread(target=lambda: seen.update(evaluate_all(request["checks"], limit, ramp)), daemon=True)
     checking.start()
     resources: list[Data] = request["resources"]
     wanted = names_in(resources)
@@ -68,7 +67,8 @@ def look(machine: Machine, request: Data, channel: Channel) -> Data:
     changes = differences(machine, resources, installed)
     refuse_unknown_options(machine, resources, channel, incomplete=len(installed) < len(set(wanted)))
     facts: Data = {"room": free_space(machine, resources), "versions": installed, "deployed": deployed(machine)}
-    checking.join()
-    fail_restart_loops(request["checks"], seen)
+    with channel.heartbeat(lambda: "its checks"):
+        checking.join()
+        fail_restart_loops(request["checks"], seen)
     seconds = round(time.monotonic() - began, 3)
     return {"changes": changes, "checks": seen, "seconds": seconds, **facts, "clock": [clock, time.time()]}

@@ -259,3 +259,21 @@ def test_every_daemon_must_be_up() -> None:
         all_up([daemon("c1"), daemon("c2", "down")], wanted)
     with pytest.raises(TripError, match=r"cinder-scheduler on c2 \(not listed\)"):
         all_up([daemon("c1")], wanted)
+
+
+def test_hung_apis_delay_a_healthy_one_but_do_not_fail_it(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
+    running, released = [], threading.Event()
+
+    def trip(name: str) -> SimpleNamespace:
+        def go(_: object) -> str:
+            running.append(name)
+            if len(running) == 4:
+                released.set()
+            assert released.wait(60)
+            return ""
+
+        return SimpleNamespace(name=name, creates_guest=False, clean=lambda _: None, go=go)
+
+    trips = {name: trip(name) for name in ("keystone", "a", "b", "c")}
+    monkeypatch.setattr("fournines.clients.verify.run.catalogue", lambda: trips)
+    assert [each.ok for each in verify(cloud_at(1, "a", "b", "c"), state.vault(), silent, 2)] == [True] * 4
