@@ -189,6 +189,9 @@ class Rack:
         for key in ("ssh_host_ed25519_key", "ssh_host_ed25519_key.pub"):
             (upper / "etc/ssh" / key).unlink()
         layers.make_key(upper / "etc/ssh/ssh_host_ed25519_key", f"root@{name}")
+        # The hosts' daemons set thousands of timers a second, and an interrupt is expensive in a VM. Coalescing halves
+        # the interrupts.
+        write("etc/systemd/system.conf.d/timer-slack.conf", "[Manager]\nTimerSlackNSec=10ms\n")
         # A container has no login console.
         (upper / "etc/systemd/system").mkdir(parents=True)
         (upper / "etc/systemd/system/console-getty.service").symlink_to("/dev/null")
