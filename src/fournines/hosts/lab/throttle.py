@@ -40,6 +40,8 @@ while [ -e "$flag" ]; do sleep 1; done
 echo "$usual" >"$file"
 """
 _TIMEOUT_S = 600
+_BOOT_TIMEOUT_S = 240
+"""Far below the units' start timeout: on saturated cores, a throttled host's daemons would reach it and start over."""
 _SETTLE_TIMEOUT_S = 90
 
 
@@ -48,8 +50,8 @@ def during_boot(
 ) -> None:
     """Start the throttle and return. `share`: the host's relative weight. `inside` wraps a command for the host."""
     if lowered := _weights(group, share):
-        limits = [str(_TIMEOUT_S), str(_SETTLE_TIMEOUT_S if loads_late else 0)]
-        booted = inside(["timeout", str(_TIMEOUT_S), "systemctl", "is-system-running", "--wait"])
+        limits = [str(_BOOT_TIMEOUT_S), str(_SETTLE_TIMEOUT_S if loads_late else 0)]
+        booted = inside(["timeout", str(_BOOT_TIMEOUT_S), "systemctl", "is-system-running", "--wait"])
         args = [*lowered, str(init), *limits, str(group.unified / "cpu.stat"), *booted]
         group.start(["sh", "-c", _BOOT, "nines", *args], EXEC)
 
