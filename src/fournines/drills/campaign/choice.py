@@ -17,7 +17,8 @@ from typing import TypeVar
 
 from fournines.drills.campaign.double import Aimed, doubled
 from fournines.drills.campaign.kinds import Kind
-from fournines.drills.windows import LONGEST_S, Windows
+from fournines.drills.faults import HEALED_AFTER_S
+from fournines.drills.windows import Windows
 from fournines.model.timers import Timers
 
 SPEEDS = (0.25, 0.5, 0.75)
@@ -125,7 +126,9 @@ def holds(timers: Timers) -> tuple[float, float]:
     """(shortest, longest) hold time: from what a drill needs to confirm that an outage has ended, to the cloud's
     slowest reaction to a lost member."""
     shortest = Windows().steady
-    return shortest, min(max(shortest, timers.network_reassigned()), LONGEST_S)
+    # A bad request late in the hold restarts it, and both must end before the host heals itself.
+    longest = (HEALED_AFTER_S - Windows().served) / 2
+    return shortest, min(max(shortest, timers.network_reassigned()), longest)
 
 
 def _target(kind: Kind, rng: Random) -> str:
