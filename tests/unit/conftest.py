@@ -15,6 +15,12 @@ from fournines.cli import app
 from fournines.state import Vault, masking
 
 
+def pytest_collection_finish():
+    """Every full garbage collection would otherwise scan all modules and thousands of collected tests."""
+    gc.freeze()
+    gc.set_threshold(20_000)
+
+
 @pytest.fixture
 def nines(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Iterator[Nines]:
     """Runs command lines in this process, on a terminal of 80 columns, with a state folder of its own."""

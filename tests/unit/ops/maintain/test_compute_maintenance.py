@@ -54,6 +54,7 @@ def seen() -> list[Event]:
 def at(small: Cloud, tmp_path: Path, seen: list[Event], monkeypatch: pytest.MonkeyPatch) -> FakeSite:
     nova = FakeNova(g1=20, g2=20)
     monkeypatch.setattr(_live_migration, "time", nova)
+    monkeypatch.setattr("fournines.polling.time", nova)
     monkeypatch.setattr(_cold_migration, "time", nova)
     return FakeSite(small, {}, Vault(tmp_path), seen.append, nova)
 

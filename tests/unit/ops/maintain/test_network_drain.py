@@ -116,6 +116,7 @@ def neutron(clouds, duty, monkeypatch):
     model = Neutron(clouds[duty.name])
     for module in (_router_waits, site):
         monkeypatch.setattr(module, "time", model)
+    monkeypatch.setattr("fournines.polling.time", model)
     return model
 
 
