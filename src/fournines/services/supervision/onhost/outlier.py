@@ -193,7 +193,7 @@ class Outlier:
         self._servers: list[str] = config["servers"]
         self._first: list[str] = config["first"]
         self._units: list[str] = config["units"]
-        self._health = urlsplit(config["health"])
+        self._health = urlsplit(str(config["health"]))
         self._untrusted = False
         self._queried_at = self._written_at = -math.inf
         self._written: dict[str, Any] = {}
