@@ -213,7 +213,7 @@ def configuration(
 
     fenced = [(host, host.bmc) for host in (*hosts, *others) if host.bmc and hosts != (host,)]
     # Each monitor costs 0.3 CPU seconds: once a minute for a hundred hosts would be half a core.
-    monitor_interval = f"{max(300, 12 * len(fenced))}s"
+    monitor_interval = f"{max(60, 12 * len(fenced))}s"
     for host, bmc in fenced:
         fence = f"fence-{host.name}"
         redfish = bmc.protocol == "redfish"

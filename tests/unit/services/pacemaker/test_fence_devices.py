@@ -20,7 +20,7 @@ from fournines.services.pacemaker.cib import configuration
 from fournines.state import Vault
 
 
-@pytest.mark.parametrize(("computes", "seconds"), [(2, 300), (97, 1200)])
+@pytest.mark.parametrize(("computes", "seconds"), [(2, 60), (97, 1200)])
 def test_monitor_interval_grows_with_the_number_of_hosts(computes: int, seconds: int) -> None:
     cloud = load("lab")
     members = cloud.services["pacemaker"].hosts

@@ -41,8 +41,7 @@ CONSOLE = Endpoint(
     "/vnc_auto.html",
     # A GET would be cut off after the first bytes, and log an error each time.
     check="HEAD /vnc_auto.html",
-    # The proxy forks for each connection. A client that cannot connect is redispatched meanwhile.
-    check_every_s=30,
+    check_every_s=10,
     idle_s=3600,
     keep_alive=True,
 )

@@ -52,7 +52,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-c1-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-c1-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-c1-monitor" name="monitor" interval="60s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-c2" class="stonith" type="fence_bmc">
@@ -68,7 +68,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-c2-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-c2-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-c2-monitor" name="monitor" interval="60s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-c3" class="stonith" type="fence_bmc">
@@ -84,7 +84,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-c3-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-c3-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-c3-monitor" name="monitor" interval="60s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-g1" class="stonith" type="fence_bmc">
@@ -100,7 +100,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-g1-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-g1-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-g1-monitor" name="monitor" interval="60s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-g2" class="stonith" type="fence_bmc">
@@ -116,7 +116,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-g2-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-g2-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-g2-monitor" name="monitor" interval="60s" timeout="60s" />
         </operations>
       </primitive>
     </resources>

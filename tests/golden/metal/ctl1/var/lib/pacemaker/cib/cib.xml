@@ -52,7 +52,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-ctl1-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-ctl1-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-ctl1-monitor" name="monitor" interval="84s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-ctl2" class="stonith" type="fence_bmc">
@@ -68,7 +68,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-ctl2-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-ctl2-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-ctl2-monitor" name="monitor" interval="84s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-ctl3" class="stonith" type="fence_bmc">
@@ -84,7 +84,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-ctl3-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-ctl3-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-ctl3-monitor" name="monitor" interval="84s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-cmp01" class="stonith" type="fence_bmc">
@@ -100,7 +100,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-cmp01-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-cmp01-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-cmp01-monitor" name="monitor" interval="84s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-cmp02" class="stonith" type="fence_bmc">
@@ -116,7 +116,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-cmp02-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-cmp02-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-cmp02-monitor" name="monitor" interval="84s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-cmp03" class="stonith" type="fence_bmc">
@@ -132,7 +132,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-cmp03-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-cmp03-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-cmp03-monitor" name="monitor" interval="84s" timeout="60s" />
         </operations>
       </primitive>
       <primitive id="fence-cmp04" class="stonith" type="fence_bmc">
@@ -148,7 +148,7 @@
         </instance_attributes>
         <operations>
           <op id="fence-cmp04-start" name="start" interval="0s" timeout="60s" />
-          <op id="fence-cmp04-monitor" name="monitor" interval="300s" timeout="60s" />
+          <op id="fence-cmp04-monitor" name="monitor" interval="84s" timeout="60s" />
         </operations>
       </primitive>
     </resources>
