@@ -25,6 +25,34 @@ EXAMPLES = (
     (("test_cells",), "cells", "10.84."),
 )
 """(prefixes of test files, the example cloud that they run on, its subnets)."""
+POPULATED_TIMERS = """
+timers:
+  agent_report: 30
+  agent_down: 120
+  service_report: 20
+  service_down: 90
+  rpc_response: 60
+  corosync_token: 5
+  corosync_consensus: 6
+  monitor_interval: 5
+  monitor_patience: 5
+  check_interval: 2
+  check_timeout: 3
+  connect: 2
+  api_check_interval: 5
+  evs_suspect: 5
+  evs_inactive: 15
+  etcd_heartbeat: 0.5
+  etcd_election: 5
+  rabbit_ticktime: 30
+  mon_lease: 5
+  osd_heartbeat_interval: 6
+  osd_heartbeat_grace: 20
+  guest_check_interval: 3
+  guest_check_timeout: 3
+"""
+"""Close to upstream's defaults. The lab's own heartbeats leave two slow cores no time for customers, and a planned
+operation must not rely on fast failure detection."""
 
 
 @pytest.fixture(scope="session")
@@ -58,6 +86,8 @@ def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pyt
         assert number == 2
     if any(item.path.name == "test_metering.py" for item in request.session.items):
         text = with_services(text, "  ceilometer: {interval_seconds: 60}\n  aodh: {}\n")
+    if any("populated" in getattr(item, "fixturenames", ()) for item in request.session.items):
+        text = text.replace("disks: {a: {}, b: {}}", "disks: {a: {}}") + POPULATED_TIMERS
     if "heat" in marks:
         text = with_services(text, "  heat: {}\n")
     return write_edited(text, path, ("name: lab\n", "name: test\n"), ("10.71.", f"10.{NUMBER}."))
@@ -67,7 +97,7 @@ def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pyt
 def built_lab(file: Path, lab_state: None, request: pytest.FixtureRequest) -> Generator[RunningLab]:
     lab, keep = RunningLab(file), request.config.getoption("--keep")
     if not keep:
-        lab.nines("down")
+        lab.purge()
     try:
         if not (keep and "NINES_TEST_CLOUD" in os.environ):
             lab.nines("up", timeout=1500)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import json
 import re
+import shutil
 import subprocess
 import tempfile
 import time
@@ -116,6 +117,11 @@ class RunningLab:
         done.stderr = errors
         assert done.returncode in exits, f"nines {' '.join(args)}: exit {done.returncode}\n{done.stdout}{done.stderr}"
         return done
+
+    def purge(self) -> None:
+        """Take the lab down and delete its state, so that no test inherits a rotated vault or a population."""
+        self.nines("down")
+        shutil.rmtree(self.state.folder, ignore_errors=True)
 
     def wait_healthy(self, within_s: float = 300) -> dict[str, Any]:
         """Wait until the status is ok, and return it. On busy cores Ceph often reports a slow op for a minute."""

@@ -42,7 +42,7 @@ def released(file, lab_state, tmp_path_factory, request):
     subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
     renamed = ("name: lab\n", "name: test\n"), ("10.71.", f"10.{NUMBER}.")
     old_file = write_edited((source / "clouds/lab.yaml").read_text(), source / "test.yaml", *renamed)
-    lab.nines("down")
+    lab.purge()
     try:
         up = subprocess.run(
             [sys.executable, "-P", "-m", "fournines.cli", "up", old_file],
