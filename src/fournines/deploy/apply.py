@@ -191,6 +191,7 @@ def _run_stages(
     idle = {name for name in idle if not runner.interrupted(name)}
     with_health = {stage.name for stage in stages if any(part.health for part in stage.parts)}
     deployed = {host for host, state in states.items() if state.deployed}
+    healthy = {name for state in states.values() for name, check in state.health.items() if check.ok}
     done: dict[str, Done] = {}
     rechecks: dict[frozenset[str], Future[set[str]]] = {}
     """The stages that had made changes -> the idle stages that were still converged after those."""
@@ -214,7 +215,7 @@ def _run_stages(
                     order.done(name)
                     continue
                 mine = [change for change in left if change.service == name]
-                rollout = rollouts[name] = Rollout(members[name], mine, runner, deployed)
+                rollout = rollouts[name] = Rollout(members[name], mine, runner, deployed, was_healthy=name in healthy)
                 if name not in idle:
                     running[pool.submit(rollout.run)] = name
                     continue

@@ -4,7 +4,7 @@ A member is one `HostPart`. It is stale when a file that one of its running unit
 restarts stale members. Two exceptions to its rules let an apply repair a bad configuration on several members:
 
 - Stale members that stay unhealthy are restarted first, and do not wait for each other.
-- If all members are stale and none is healthy after a minute, all are restarted together.
+- If all members are stale, and none was healthy before the apply or is after a minute, all are restarted together.
 """
 
 from __future__ import annotations
@@ -48,15 +48,24 @@ class Rollout:
     """One run of one stage.
 
     `changes`: its pending unit actions. `deployed`: the hosts that were deployed before this apply.
+    `was_healthy`: a member passed its check before this apply. The service may then be serving although the check now
+    fails, from load or with its own new files.
     """
 
     def __init__(
-        self, driver: StageDriver, changes: Iterable[Change], runner: Runner, deployed: Collection[str] = ()
+        self,
+        driver: StageDriver,
+        changes: Iterable[Change],
+        runner: Runner,
+        deployed: Collection[str] = (),
+        *,
+        was_healthy: bool = False,
     ) -> None:
         self._driver = driver
         self._stage = driver.stage
         self._runner = runner
         self._deployed = deployed
+        self._was_healthy = was_healthy
         self._done = Done()
         self._pending: dict[str, dict[str, str]] = {host: {} for host in driver.parts}
         for change in changes:
@@ -118,7 +127,7 @@ class Rollout:
         stale = [part for part in stage.parts if self._pending_of(part, "restart", "reload")]
         grace = min(DOWN_S, stage.bound)
         unhealthy = driver.unhealthy(stale, grace)
-        if unhealthy and len(unhealthy) == len(stage.parts):
+        if unhealthy and len(unhealthy) == len(stage.parts) and not (self._was_healthy and unhealthy[1:]):
             driver.emit("note", f"all members are stale and unhealthy after {grace:g} s: restarting them together")
             on_each(unhealthy, lambda part: self._act(part, "restart", "reload"))
             on_each(unhealthy, self._await_health)

@@ -367,6 +367,22 @@ def test_all_members_restart_together_if_none_is_healthy(lab: Lab, monkeypatch: 
     assert sorted(lab.calls()) == [f"{name} restart db.service" for name in NAMES]
 
 
+def test_members_whose_check_fails_only_with_the_new_files_restart_one_at_a_time(lab: Lab) -> None:
+    lab.apply(lab.stage("db"))
+    seen = []
+
+    def fail_until_restarted(event: Event) -> None:
+        sick = lab.flag(f"sick-db.service-{event.host}")
+        if event.text == "update file /etc/db.conf":
+            sick.touch()
+        elif event.text in ("restart db.service", "healthy"):
+            sick.unlink(missing_ok=True)
+            seen.append((event.host, event.text))
+
+    apply((lab.stage("db", content="new\n", bound=1),), lab.hosts, fail_until_restarted, lab.journal)
+    assert seen == [(name, text) for name in NAMES for text in ("restart db.service", "healthy")]
+
+
 def test_a_failed_start_names_host_unit_and_journal(lab: Lab) -> None:
     lab.hosts["c2"].set_unit("db.service", fails=True)
     with pytest.raises(HostError) as caught:
