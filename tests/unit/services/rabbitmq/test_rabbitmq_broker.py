@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 import os
 import re
+import subprocess
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from fournines.deploy import inspect
 from fournines.model import Cloud
 from fournines.services.rabbitmq.onhost import rabbitmq_broker
 from fournines.services.rabbitmq.service import PORT, Rabbitmq
@@ -157,6 +160,25 @@ def test_nothing_is_forgotten_in_a_new_cloud(peers: FakePeers) -> None:
     peers.respond("[rabbit@c1,rabbit@c2] [rabbit@c1,rabbit@c2]")
     assert prepare_start() == 0, "it was never a member"
     assert not any("forget" in line for line in peers.log())
+
+
+@pytest.mark.parametrize(
+    ("error", "seconds", "listening", "unknown"),
+    [
+        (subprocess.TimeoutExpired(["erl", "x" * 500], 45), 45, False, True),
+        (OSError("{badrpc,timeout}"), 5, True, True),
+        (OSError("{badrpc,nodedown}"), 8, True, True),
+        (OSError("{badrpc,nodedown}"), 8, False, False),
+        (OSError("{badrpc,nodedown}"), 1, True, False),
+    ],
+)
+def test_a_slow_query_does_not_count_as_a_dead_broker(error, seconds, listening, unknown, monkeypatch, capsys):
+    monkeypatch.setattr(rabbitmq_broker, "evaluate", Mock(side_effect=error))
+    monkeypatch.setattr(rabbitmq_broker, "time", Mock(monotonic=Mock(side_effect=[0, seconds])))
+    monkeypatch.setattr(rabbitmq_broker, "is_listening", lambda _: listening)
+    rabbitmq_broker.facts("rabbit@c1")
+    view = inspect._service_view(None, Mock(ok=True, seen=capsys.readouterr().out))
+    assert view.facts_timed_out == unknown
 
 
 def test_alarms_are_reported_once_with_their_host(

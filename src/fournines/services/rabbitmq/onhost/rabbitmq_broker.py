@@ -20,6 +20,8 @@ import time
 
 FORCE_BOOT_AFTER_S = 30.0
 """Seconds that brokers get after a blackout to work out which of them stopped last."""
+CALL_S = 4
+"""The timeout of one remote call. A broker that is down fails a query sooner."""
 PORT = 5671
 """The client port. A broker opens it only once it runs, not while it waits for its peers."""
 DISTRIBUTION = "/etc/rabbitmq/distribution.config"
@@ -113,10 +115,12 @@ def evaluate(node: str, expression: str, timeout: float) -> str:
     return done.stdout
 
 
-def call(node: str, *functions: str) -> list[str]:
+def call(node: str, *functions: str, timeout: float = 10) -> list[str]:
     """The result of each `module:function()` on the running broker, as Erlang text. Raises OSError."""
-    calls = ", ".join("rpc:call('{}', {}, {}, [], 4000)".format(node, *each.split(":")) for each in functions)
-    output = evaluate(node, f'[io:format("~0p~n", [Result]) || Result <- [{calls}]]', 10).strip().splitlines()
+    calls = ", ".join(
+        "rpc:call('{}', {}, {}, [], {})".format(node, *each.split(":"), CALL_S * 1000) for each in functions
+    )
+    output = evaluate(node, f'[io:format("~0p~n", [Result]) || Result <- [{calls}]]', timeout).strip().splitlines()
     if len(output) != len(functions) or any("badrpc" in line for line in output):
         raise OSError("\n".join(output)[-300:])
     return output
@@ -126,15 +130,18 @@ def facts(node: str) -> int:
     """Prints `running` and `partitions` (lists of hosts), and `alarms` of all brokers (list of [host, resource])."""
     found: dict[str, object] = {"running": [], "partitions": [], "alarms": []}
     functions = "rabbit_nodes:list_running", "rabbit_node_monitor:partitions", "rabbit_alarm:get_alarms"
+    began = time.monotonic()
     try:
-        running, partitions, alarms = call(node, *functions)
+        running, partitions, alarms = call(node, *functions, timeout=45)
         # Such as {{resource_limit,memory,rabbit@c2},[]}.
         limits = re.findall(r"resource_limit,(\w+),'?rabbit@([\w.-]+)", alarms)
         found["alarms"] = sorted({(host, resource) for resource, host in limits})
         found["running"] = sorted(re.findall(r"rabbit@([\w.-]+)", running))
         found["partitions"] = re.findall(r"rabbit@([\w.-]+)", partitions)
     except (OSError, subprocess.SubprocessError) as error:
-        found["error"] = str(error)[:200]
+        # Erlang reports a TLS handshake that timed out as `nodedown`.
+        slow = time.monotonic() - began >= CALL_S and is_listening(node)
+        found["error"] = ("timed out: " if slow else "") + str(error)[-200:]
     print(json.dumps(found))
     return 0
 
