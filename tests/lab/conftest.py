@@ -119,6 +119,7 @@ def lab(built_lab: RunningLab, unrecoverable: list[str], request: pytest.Fixture
     if unrecoverable:
         pytest.fail(f"the lab is unrecoverable since {unrecoverable[0]}", pytrace=False)
     if (status := built_lab.nines("status", exits=(0, 1))).returncode:
+        print(status.stdout)
         unrecoverable.append(request.node.nodeid)
         diagnostics = f"state before `up`:\n{status.stdout}\n{built_lab.diagnostics()}"
         try:

@@ -1,15 +1,21 @@
-"""Polls the demo guest while a test performs an operation."""
+"""Pings the demo guest while a test performs an operation.
+
+Its web server is asked only before and after. Emulated on busy cores, it can need over a second for each request, which
+would look like an outage.
+"""
 
 from __future__ import annotations
 
 import contextlib
+import socket
 import threading
 import time
 from collections.abc import Generator
 from ipaddress import IPv4Address
 
 from fournines.clients.demo.ask import ask
-from fournines.errors import NinesError
+
+ECHO_REQUEST = bytes.fromhex("0800 f7fe 0001 0000")
 
 
 class Responses:
@@ -22,10 +28,15 @@ class Responses:
         self._thread = threading.Thread(target=self._poll)
 
     def _poll(self) -> None:
-        while not self._stop.wait(0.1):
-            with contextlib.suppress(OSError, NinesError):
-                ask(self.address, timeout=1)
-                self.times.append(time.monotonic())
+        with socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP) as icmp:
+            icmp.connect((str(self.address), 0))
+            icmp.setblocking(False)
+            while not self._stop.wait(0.1):
+                with contextlib.suppress(OSError):
+                    icmp.send(ECHO_REQUEST)
+                    while True:
+                        if icmp.recv(100)[20] == 0:
+                            self.times.append(time.monotonic())
 
     @property
     def longest_gap(self) -> float:
@@ -46,3 +57,4 @@ class Responses:
             self._thread.join()
         ask(self.address, timeout=30)
         self.times.append(time.monotonic())
+        print(f"the guest's longest gap: {self.longest_gap:.1f} s")

@@ -21,6 +21,7 @@ from fournines.clients.demo.ask import ask
 from fournines.clients.populate import Population
 from fournines.drills.faults import named
 from fournines.drills.targets import resolve
+from fournines.ops.facts import routers
 
 pytestmark = [
     pytest.mark.lab,
@@ -79,17 +80,19 @@ def test_the_other_compute_host_moves_all_guests_that_can_move(lab: RunningLab, 
     lab.assert_audit_ok()
 
 
-def test_a_network_host_fails_over_its_routers(lab: RunningLab) -> None:
+def test_a_network_host_fails_over_its_routers(lab: RunningLab, sdk: Any) -> None:
     demo = lab.json("demo")
-    (host,) = resolve("router", lab.views(), lab.cloud)
+    (floating,) = sdk.network.ips(floating_ip_address=demo["address"])
+    (host,) = routers(lab.views(), lab.cloud)[0][floating.router_id]
     responses = Responses(IPv4Address(demo["address"]))
     with responses.recording():
         with ending_maintenance(lab, host):
             assert lab.json("maintain", host)["duties"] == ["network"]
-            facts = lab.views()[host].services["neutron-l3"].facts
+            views = lab.views()
+            facts = views[host].services["neutron-l3"].facts
             assert facts is not None
             assert facts["ready"] == facts["active"] == []
-            assert resolve("router", lab.views(), lab.cloud) != (host,)
+            assert resolve("router", views, lab.cloud) != (host,)
         facts = lab.views()[host].services["neutron-l3"].facts
         assert facts is not None
         assert facts["ready"] != []

@@ -81,7 +81,6 @@ def test_maintenance_live_migrates_a_guest_with_its_addresses(lab, sdk, guest):
         with responses.recording():
             lab.nines("maintain", source)
             assert ask(guest.address, timeout=30).boot_id == boot
-        print(f"the guest's longest gap: {responses.longest_gap:.1f} s")
         assert sdk.compute.get_server(guest.server).compute_host != source
         wait_until(lambda: len(members_behind(guest)) == 2, "both members to answer")
     finally:

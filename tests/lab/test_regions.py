@@ -70,7 +70,6 @@ def test_guests_run_while_the_identity_region_is_dark(lab, two):
     with responses.recording(), dark(lab):
         services = two.json("status", exits=(1,))["hosts"]["d1"]["services"]
         assert (services["keystone"]["ok"], services["galera"]["ok"]) == (False, True)
-    print(f"the guest's longest gap: {responses.longest_gap:.1f} s")
     assert responses.longest_gap < 10
     assert ask(address, timeout=30).boot_id == boot
     two.wait_healthy()
