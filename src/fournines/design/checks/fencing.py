@@ -16,6 +16,7 @@ from ipaddress import IPv4Address
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed, verb
 from fournines.design.checks._parts import KEYS, Part, affected, single_dependencies
+from fournines.design.predict.racks import unfenceable_racks
 from fournines.model.cloud import Bmc, Cloud, Host
 
 _SOURCE = "Pacemaker Explained, chapter Fencing"
@@ -78,7 +79,16 @@ SHARED = Code(
     "(Gill et al. 2011).",
     "Monitor it and treat its failure as an outage, or move some BMCs to a second out-of-band switch.",
 )
-
+RACK = Code(
+    "FENCE-RACK",
+    "note",
+    "the guests of a lost rack wait for an operator",
+    "A rack that loses all power or all uplinks takes its BMCs with it. From outside, the two look the same, and in "
+    "the second case the guests still run. Instance HA cannot confirm that their hosts are off, so it evacuates none "
+    "of them, however much room the other racks have.",
+    "Have someone on call who can verify that the hosts are off and run `nines lost HOST`. Tell customers to spread "
+    "their guests over racks.",
+)
 IPMI = Code(
     "FENCE-IPMI",
     "warning",
@@ -93,7 +103,7 @@ IPMI = Code(
 
 class Fencing(Check):
     name = "fencing"
-    codes = (NONE, COMPUTE, FEED, PATH, NAMED, SHARED, IPMI)
+    codes = (NONE, COMPUTE, FEED, PATH, NAMED, SHARED, RACK, IPMI)
 
     def check(self, design: Design) -> Iterable[Finding]:
         if not design.cloud.profile.production_checks:
@@ -108,6 +118,7 @@ class Fencing(Check):
         yield from _dns_names([*controllers, *computes])
         yield from _same_switch(design, controllers, computes)
         yield from _shared(controllers, computes)
+        yield from _same_rack(design.cloud)
         yield from _exposed_ipmi(design.cloud)
 
 
@@ -168,6 +179,16 @@ def _same_power(design: Design, controllers: Sequence[Host], computes: Sequence[
                 ("hosts", one, "bmc", "feeds"),
                 fix=f"add a second feed to hosts.{one}.feeds, or set hosts.{one}.bmc.feeds to a separate feed",
             )
+
+
+def _same_rack(cloud: Cloud) -> Iterable[Finding]:
+    if racks := unfenceable_racks(cloud):
+        yield RACK.found(
+            f"{verb(racks, 'rack', 'racks')} {listed(racks)}",
+            "a rack fails together with its BMCs, so its compute hosts cannot be fenced. Their guests stay down until "
+            "an operator confirms that the hosts are off.",
+            ("racks", racks[0]),
+        )
 
 
 def _same_address(cloud: Cloud) -> Iterable[Finding]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fournines.design.predict import identity
 from fournines.design.predict.placement_groups import LARGE
+from fournines.design.predict.racks import unfenceable_racks
 from fournines.design.predict.visible import offered, self_hosted
 from fournines.model.cloud import Cloud
 from fournines.services.ceph.options import options as ceph_options
@@ -22,6 +23,11 @@ def remarks(cloud: Cloud) -> list[str]:
         found.append(
             f"{undeclared} of {len(cloud.hosts)} hosts have no declared rack, feeds or switches (nines explain "
             "DOMAIN-UNKNOWN). Their shared failures are not counted, so the figures are optimistic."
+        )
+    if unfenceable_racks(cloud):
+        found.append(
+            "The guests of a lost rack stay down until an operator confirms that its hosts are off (nines explain "
+            "FENCE-RACK). The figure for one running guest does not count that wait."
         )
     if public := [each.network for each in cloud.public_vips if each.network != "management"]:
         found.append(

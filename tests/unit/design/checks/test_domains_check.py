@@ -111,7 +111,7 @@ def test_ten_thousand_hosts_are_checked_quickly_with_short_findings(tmp_path: Pa
     begun = time.process_time()
     found = [each for check in (Quorum(), Fencing(), Strategies(), Domains()) for each in check.check(design)]
     assert time.process_time() - begun < 5
-    assert {each.code for each in found} == {"FENCE-COMPUTE", "FENCE-SHARED", "DOMAIN-UNKNOWN"}
+    assert {each.code for each in found} == {"FENCE-COMPUTE", "FENCE-RACK", "FENCE-SHARED", "DOMAIN-UNKNOWN"}
     assert all(len(each.why) < 500 for each in found)
 
 

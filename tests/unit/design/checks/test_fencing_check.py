@@ -25,8 +25,9 @@ _CTL = bmc("10.20.9.[11-13]")
 _CMP = [bmc(f"10.20.9.[{first}-{first + 1}]") for first in (41, 43, 45)]
 
 
-def test_a_good_design_has_a_note_only(good: str, findings: Findings):
-    (found,) = [each for each in findings(good) if each.code.startswith("FENCE")]
+def test_a_good_design_has_only_notes(good: str, findings: Findings):
+    rack, found = sorted((each for each in findings(good) if each.code.startswith("FENCE")), key=lambda it: it.code)
+    assert (rack.code, rack.severity, rack.loc) == ("FENCE-RACK", "note", ("racks", "r1"))
     assert (found.code, found.severity, found.subject) == ("FENCE-SHARED", "note", "switch oob")
     assert "ctl1" in found.why or "ctl[1-3]" in found.why
     assert found.loc == ("hosts", "ctl1", "bmc", "switches")
@@ -87,7 +88,7 @@ def test_compute_hosts_without_bmc_are_one_finding(modified: Modified, findings:
 def test_network_and_storage_hosts_need_no_bmc(first: int, modified: Modified, findings: Findings):
     last = 23 if first == 21 else 32
     text = modified((bmc(f"10.20.9.[{first}-{last}]"), ""))
-    assert {each.code for each in findings(text) if each.code.startswith("FENCE")} == {"FENCE-SHARED"}
+    assert {each.code for each in findings(text) if each.code.startswith("FENCE")} == {"FENCE-RACK", "FENCE-SHARED"}
 
 
 def test_a_lab_has_no_fencing_findings(findings: Findings):

@@ -50,6 +50,12 @@ def test_a_cloud_without_fence_devices_gets_a_remark(tmp_path: Path, unfenced: s
         assert any("FENCE-NONE" in remark for remark in remarks(load(file, catalogue()))) == expected
 
 
+def test_the_guests_of_a_lost_rack_get_a_remark_if_another_rack_could_take_them():
+    for name, expected in (("medium", True), ("small", False)):
+        cloud = load(GOOD.parents[2] / f"clouds/{name}.yaml", catalogue())
+        assert any("FENCE-RACK" in remark for remark in remarks(cloud)) == expected
+
+
 def test_vip_daemon_and_galera_failovers_need_no_fencing(tmp_path: Path, unfenced: str):
     found = losses_of(tmp_path, unfenced)
     assert {found["haproxy", "hosts"].coverage, found["haproxy", "daemons"].coverage} == {0.99}

@@ -11,6 +11,7 @@ from fournines.design.document.blocks import Block, Bullets, Paragraph, Span, Te
 from fournines.design.document.subject import Subject
 from fournines.design.document.wording import abridged, count, grouped, roles
 from fournines.design.faulttree.streams import YEAR_S
+from fournines.design.predict.racks import unfenceable_racks
 
 
 def blocks(subject: Subject) -> Iterator[Block]:
@@ -27,7 +28,7 @@ def blocks(subject: Subject) -> Iterator[Block]:
         yield Paragraph("The hosts are containers. Racks, feeds, switches and failure rates are treated as real.")
     items: list[tuple[str, Text]] = [
         ("Prediction", _prediction(subject)),
-        ("Single points of failure", _spofs(subject)),
+        ("Single points of failure", (_spofs(subject), _rack_loss(subject))),
         ("Findings", _findings(subject)),
         *(("Drills", (Span(each.verdict, each.tone), f". {each.caveat}".strip())) for each in subject.drills),
     ]
@@ -53,6 +54,12 @@ def _spofs(subject: Subject) -> Text:
     if all(host.rack and host.feeds and host.switches for host in subject.cloud.hosts):
         return Span("none", "good"), " among the hosts, disks, racks, feeds and switches."
     return Span("none known", "unsure"), ", but some hosts have no declared rack, feeds or switches."
+
+
+def _rack_loss(subject: Subject) -> Text:
+    if not unfenceable_racks(subject.cloud):
+        return ""
+    return " A rack is one for its own guests: they stay down until an operator confirms that its hosts are off."
 
 
 def _findings(subject: Subject) -> Text:
