@@ -46,7 +46,8 @@ def parsed(result: CliResult) -> Any:
 def test_json_has_each_service_with_its_figures(nines: Nines) -> None:
     found = parsed(nines("predict", "lab", "--json", *QUICK))
     assert [*found] == ["cloud", "sla", "services", "remarks", "sla_met", "remedies"]
-    assert found["remarks"] == []
+    (remark,) = found["remarks"]
+    assert "FENCE-RACK" in remark
     assert (found["cloud"], found["sla"]) == ("lab", 0.9999)
     assert tuple(each["name"] for each in found["services"]) == SERVICES
     for each in found["services"]:
