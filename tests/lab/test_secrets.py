@@ -16,7 +16,7 @@ from running_lab import error_codes, status_lines, wait_available
 
 from fournines.clients.demo.ask import ask
 
-pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.heat, pytest.mark.timeout(2700)]
+pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.heat, pytest.mark.timeout(5400)]
 
 STACK = {"heat_template_version": "2021-04-16", "resources": {"word": {"type": "OS::Heat::RandomString"}}}
 

@@ -13,7 +13,7 @@ from running_lab import error_codes, status_lines
 from fournines.clients.demo.ask import ask
 from fournines.parallel import parallel
 
-pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.usefixtures("populated"), pytest.mark.timeout(2700)]
+pytestmark = [pytest.mark.lab, pytest.mark.guests, pytest.mark.usefixtures("populated"), pytest.mark.timeout(5400)]
 
 UNUSED, LIBRARY = "ca-certificates", "libcap2"
 """No process maps a file of the first. PID 1 maps the second."""

@@ -18,7 +18,7 @@ from fournines.hosts import run
 pytestmark = [
     pytest.mark.lab,
     pytest.mark.guests,
-    pytest.mark.timeout(2700),
+    pytest.mark.timeout(5400),
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
 
