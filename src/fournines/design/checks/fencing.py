@@ -83,8 +83,8 @@ RACK = Code(
     "FENCE-RACK",
     "note",
     "the guests of a lost rack wait for an operator",
-    "A rack that loses all power or all uplinks takes its BMCs with it. From outside, the two look the same, and in "
-    "the second case the guests still run. Instance HA cannot confirm that their hosts are off, so it evacuates none "
+    "A rack that loses all power takes its BMCs with it. From outside, that looks the same as a network partition, "
+    "in which the guests still run. Instance HA cannot confirm that their hosts are off, so it evacuates none "
     "of them, however much room the other racks have.",
     "Have someone on call who can verify that the hosts are off and run `nines lost HOST`. Tell customers to spread "
     "their guests over racks.",
