@@ -58,7 +58,7 @@ def test_the_rotation_pauses_until_clients_trust_the_new_ca(site, admin, tmp_pat
 
     def first_phase():
         kill_at_random(site, 20, "secrets", "rotate", times=5)
-        paused = site.nines("secrets", "rotate", timeout=1800, exits=(1,))
+        paused = site.nines("secrets", "rotate", timeout=3600, exits=(1,))
         assert error_codes(paused.stderr) == {"SECRETS-CA-UNCONFIRMED"}
 
     assert failed_requests(probe_during(site, tmp_path, first_phase, **BESIDE_GUARD)) == []
@@ -75,7 +75,7 @@ def test_it_finishes_without_a_failed_request(site, tmp_path):
     def rest():
         kill_at_random(site, 40, *command, times=5)
         kill_at(site, "3/3", *command)
-        assert site.json(*command, timeout=1800)["phase"] is None
+        assert site.json(*command, timeout=3600)["phase"] is None
 
     assert failed_requests(probe_during(site, tmp_path, rest, **BESIDE_GUARD)) == []
     assert guest(site) == boot

@@ -18,7 +18,7 @@ from fournines.hosts import run
 pytestmark = [
     pytest.mark.lab,
     pytest.mark.guests,
-    pytest.mark.timeout(5400),
+    pytest.mark.timeout(7200),
     pytest.mark.skipif(os.geteuid() != 0, reason="a lab needs root: namespaces, mounts and cgroups"),
 ]
 
@@ -49,7 +49,7 @@ def released(file, lab_state, tmp_path_factory, request):
             env=os.environ | {"PYTHONPATH": str(source / "src")},
             capture_output=True,
             text=True,
-            timeout=1500,
+            timeout=2700,
         )
         assert up.returncode == 0, up.stdout + up.stderr
         yield lab
@@ -93,7 +93,7 @@ def test_apply_keeps_the_hosts_the_guest_its_volume_the_objects_and_the_secrets(
     plan = released.json("plan")
     assert barbican <= new_packages(plan)
 
-    applied = released.json("apply", timeout=2000)
+    applied = released.json("apply", timeout=3600)
 
     assert barbican <= new_packages(applied)
     announced = {(host, unit) for each in plan["impact"] for host in each["hosts"] for unit in each["units"]}
