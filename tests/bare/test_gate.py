@@ -53,6 +53,15 @@ def guest(site):
     return found["host"], ask(address, timeout=60)
 
 
+def daemon_logs(site, failures):
+    """The last log lines of each `DAEMON on HOST` in the failures. CI keeps only the output, not the hosts."""
+    named = sorted({*re.findall(rf"([\w-]+) on ({'|'.join(HOSTS)})\b", " ".join(failures))})
+    journals = (site.on(host, "journalctl", f"--unit={daemon}", "--lines=300") for daemon, host in named)
+    # oslo.log indents the frames of a traceback.
+    lines = [line[:240] for journal in journals for line in journal.splitlines() if "   " not in line]
+    return "\n".join([*failures, *lines[-40:]])
+
+
 def run_drill(site, *args):
     """Run a drill, assert that all audits ran and passed, and return the report.
 
@@ -65,7 +74,7 @@ def run_drill(site, *args):
             break
     assert done.stdout, done.stderr
     report = json.loads(done.stdout)
-    assert failed_audits(report) == []
+    assert failed_audits(report) == [], daemon_logs(site, failed_audits(report))
     assert {audit["name"] for audit in report["audits"]} >= AUDITS
     assert report["fidelity"] == "container"
     return report
