@@ -105,6 +105,13 @@ def test_stops_are_awaited_and_hopeless_starts_are_not(scheduled, running, faili
         assert (f"{what} of {name} on c1" in left) != hopeless
 
 
+@pytest.mark.parametrize(("interval", "awaited"), [(60000, []), (0, ["monitor of fence-c1 on c2"])])
+def test_a_pending_probe_is_awaited_but_not_the_stale_record_of_a_recurring_monitor(interval, awaited) -> None:
+    history = f'<lrm_rsc_op operation="monitor" call-id="-1" op-status="-1" interval="{interval}"/>'
+    node = f'<node_state uname="c2" crmd="17"><lrm_resource id="fence-c1">{history}</lrm_resource></node_state>'
+    assert cib_transition.outstanding(parse(f"<cib><status>{node}</status></cib>"), graph([], False), set()) == awaited
+
+
 FENCED = """<configuration><crm_config/><resources><primitive id="vip" class="ocf"/>
 <primitive id="fence-c1" class="stonith"/><primitive id="fence-g1" class="stonith"/></resources><constraints/>
 </configuration>"""

@@ -113,6 +113,8 @@ def outstanding(cib: Element, graph: Element, failing: "set[str]") -> "list[str]
         if node.get("crmd") not in ("0", "offline")
         for resource in node.iter("lrm_resource")
         for each in resource.iterfind("lrm_rsc_op[@op-status='-1']")
+        # If a recurring monitor's first run fails, its pending record stays, even after the resource has moved.
+        if each.get("interval", "0") == "0"
     }
     fencing = fenced(graph)
     return [
