@@ -54,11 +54,11 @@ def guest(site):
 
 
 def daemon_logs(site, failures):
-    """The last log lines of each `DAEMON on HOST` in the failures. CI keeps only the output, not the hosts."""
+    """The last warnings of each `DAEMON on HOST` in the failures. CI keeps only the output, not the hosts."""
     named = sorted({*re.findall(rf"([\w-]+) on ({'|'.join(HOSTS)})\b", " ".join(failures))})
-    journals = (site.on(host, "journalctl", f"--unit={daemon}", "--lines=300") for daemon, host in named)
-    # oslo.log indents the frames of a traceback.
-    lines = [line[:240] for journal in journals for line in journal.splitlines() if "   " not in line]
+    journals = (site.on(host, "journalctl", f"--unit={daemon}", "--since=-20min", "-ocat") for daemon, host in named)
+    noise = re.compile("   | INFO ")  # a traceback's frames, and routine lines such as an agent's polling
+    lines = [line[:400] for journal in journals for line in journal.splitlines() if not noise.search(line)]
     return "\n".join([*failures, *lines[-40:]])
 
 
