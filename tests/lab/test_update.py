@@ -95,11 +95,11 @@ def test_a_host_whose_guest_cannot_move_is_skipped_and_blocks_no_other(lab, popu
     populated.build()
     host, boots = guests(populated)["rescued"]["host"], boot_ids(lab)
     offer(lab, {host: LIBRARY, "n1": UNUSED})
-    result = lab.json("update", timeout=1800)
+    result = lab.json("update", host, "n1", timeout=1800)
     assert [each["host"] for each in result["updated"]] == ["n1"]
     assert list(result["skipped"]) == [host]
     assert any(populated.id("guest/rescued") in reason for reason in result["skipped"][host])
     assert boot_ids(lab) == boots
     assert {each.status for each in sdk.compute.services(binary="nova-compute")} == {"enabled"}
-    assert list(lab.json("update", "--dry-run")["pending"]) == [host]
+    assert list(lab.json("update", host, "n1", "--dry-run")["pending"]) == [host]
     lab.assert_audit_ok()
