@@ -7,7 +7,11 @@ from typing import Any
 
 import pytest
 
-from fournines.services.openstack.patches.onhost.nova_compute import accept_affinity_groups, drop_if_stale
+from fournines.services.openstack.patches.onhost.nova_compute import (
+    accept_affinity_groups,
+    drop_if_moved,
+    drop_if_stale,
+)
 
 
 class Manager:
@@ -41,6 +45,13 @@ def test_a_guest_starts_only_with_unchanged_host_and_task_state(
     # Keyword arguments, as in an RPC call.
     start(context=None, instance=guest("g1", "powering-on"), hard=True)
     assert manager.started == started
+
+
+@pytest.mark.parametrize(("host", "result"), [("g1", "attached"), (None, "attached"), ("g3", None)])
+def test_a_volume_is_not_attached_to_an_evacuated_guest(host, result):
+    manager = SimpleNamespace(host="g1", attach_volume=lambda context, bdm, instance: "attached")
+    attach = drop_if_moved(manager, "attach_volume", lambda *_: guest(host, "rebooting"))
+    assert attach(SimpleNamespace(elevated=dict), bdm=None, instance=guest("g1", None)) == result
 
 
 class ViolationError(Exception):

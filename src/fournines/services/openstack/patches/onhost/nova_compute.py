@@ -18,6 +18,13 @@ from typing import Any
 from fournines.services.openstack.patches.onhost.nova_node import recover_node_uuid
 
 GUARDED_METHODS = ("start_instance", "stop_instance", "reboot_instance", "rescue_instance", "rebuild_instance")
+HOST_BOUND_METHODS = (
+    *("pause_instance", "unpause_instance", "suspend_instance", "resume_instance", "unrescue_instance"),
+    *("live_migration", "resize_instance", "finish_resize", "revert_resize", "finish_revert_resize"),
+    *("shelve_instance", "reserve_block_device_name", "attach_volume", "detach_volume", "detach_interface"),
+)
+"""Requests whose task state may change while they wait. Even a failing one would set the guest to ERROR, or delete
+an attachment that it uses on its new host."""
 
 
 def drop_if_stale(manager: object, name: str, current: Callable[[Any, str], Any]) -> Callable[..., object]:
@@ -34,6 +41,23 @@ def drop_if_stale(manager: object, name: str, current: Callable[[Any, str], Any]
             return original(context, instance, *arguments, **options)
         print(f"dropped stale {name} for {instance.uuid}, which is on {now.host}", file=sys.stderr, flush=True)
         return None
+
+    return guarded
+
+
+def drop_if_moved(manager: Any, name: str, current: Callable[[Any, str], Any]) -> Callable[..., object]:
+    """Wraps the manager's method `name` to drop an RPC request for a guest that has since moved to another host."""
+    original = getattr(manager, name)
+
+    @wraps(original)
+    def guarded(context: Any, *arguments: Any, **options: Any) -> object:
+        # RPC passes only keywords. Nova itself handles a deleted guest.
+        if instance := options.get("instance"):
+            host = current(context.elevated(read_deleted="yes"), instance.uuid).host
+            if host not in (None, instance.host, manager.host):
+                print(f"dropped stale {name} for {instance.uuid}, which is on {host}", file=sys.stderr, flush=True)
+                return None
+        return original(context, *arguments, **options)
 
     return guarded
 
@@ -65,6 +89,8 @@ def main(*more: Callable[[], None]) -> "int | None":
     def serve_guarded(server: Any, **options: Any) -> None:
         for name in GUARDED_METHODS:
             setattr(server.manager, name, drop_if_stale(server.manager, name, objects.Instance.get_by_uuid))
+        for name in HOST_BOUND_METHODS:
+            setattr(server.manager, name, drop_if_moved(server.manager, name, objects.Instance.get_by_uuid))
         violation = import_module("nova.exception").GroupAffinityViolation
         server.manager._validate_instance_group_policy = accept_affinity_groups(server.manager, violation)
         serve(server, **options)
