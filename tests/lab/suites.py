@@ -43,6 +43,10 @@ SUITES = {
         "the default lab's up; routers and instance HA",
         ("guests", "instance_ha", "unfenceable"),
     ),
+    "evacuation": (
+        "a compute host dies with guests in every state",
+        ("evacuation",),
+    ),
     "everyday": (
         "a customer's operations; encrypted volumes; MFA",
         ("everyday", "encrypted_volumes", "mfa"),

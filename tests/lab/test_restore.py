@@ -222,8 +222,7 @@ def test_customers_keep_their_later_changes_while_a_compute_host_is_dead(site, p
 
     def evacuated():
         guests = [*admin.compute.servers(all_projects=True)]
-        left = {each.vm_state for each in guests if each.compute_host == dead} & {"active", "stopped", "error"}
-        return not left and not any(each.task_state for each in guests)
+        return not any(each.compute_host == dead or each.task_state for each in guests)
 
     site.power(dead).power_off()
     try:

@@ -99,6 +99,8 @@ class FakeNova:
             case ["servers", name, "migrations"]:
                 own = (each for each in self.records if each["instance_uuid"] == name)
                 return {"migrations": [each for each in own if each["status"] in ("queued", "running")]}
+            case ["servers", _, "os-instance-actions"]:
+                return {"instanceActions": [{"action": "create"}]}
             case ["os-migrations"]:
                 found = [each for each in self.records if all(each.get(key, to) == to for key, to in query.items())]
                 return {"migrations": found[::-1][: int(query.get("limit", 1000))]}

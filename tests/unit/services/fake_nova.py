@@ -77,7 +77,7 @@ class World(Nova):
         """The guest's disk hangs."""
         self.drop_rate = self.random.choice([0, 0.3])
         """Probability that a daemon drops an evacuation without recording it."""
-        self.after(600, lambda: setattr(self, "careless", 0))
+        self.after(600, lambda: setattr(self, "drop_rate", 0))
         self.server = {"id": "a", "OS-EXT-SRV-ATTR:host": "g1"}
         self.save(vm_state="active", task_state=None)
         self.hosts["g1"].process = self.hosts["g1"].defined = True

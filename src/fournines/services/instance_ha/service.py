@@ -8,9 +8,10 @@ or through Masakari if the cloud has it (`masakari.py`).
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Iterable, Mapping
 
-from pydantic import Field
+from pydantic import Field, field_validator
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs
@@ -42,12 +43,24 @@ _CAPS = {"mon": external_ceph.BLOCKLIST_CAP}
 class InstanceHaOptions(Options):
     hosts_at_a_time: int = Field(default=2, ge=1)
     """Maximum number of failed hosts that are fenced and evacuated concurrently."""
+    priorities: dict[str, int] = Field(default_factory=dict[str, int])
+    """Guest ID or project ID -> priority, by default 0. A failed host's guests are evacuated highest first."""
+    exclude: list[str] = Field(default_factory=list[str])
+    """IDs of guests or projects that are never evacuated. They stay down until their host returns."""
+
+    @field_validator("priorities", "exclude")
+    @classmethod
+    def _only_ids(cls, value: Collection[str]) -> Collection[str]:
+        for each in value:
+            if not re.fullmatch(r"[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", each):
+                raise ValueError(f"{each!r} is not an ID; take it from openstack server list or openstack project list")
+        return value
 
 
 class InstanceHa(Service):
     """Facts: runs (whether it is active on this controller). The active copy adds hosts (a list of `Compute`), problem,
-    waits (host -> why recovery is deferred), outages (unresponsive host -> outage id) and fence_errors (unresponsive
-    host -> why fencing failed)."""
+    waits (host -> why recovery is deferred), outages (unresponsive host -> outage id), fence_errors (unresponsive
+    host -> why fencing failed) and stranded (failed host -> id, name and reason of guests that are not evacuated)."""
 
     name = "instance-ha"
     part_of = _NOVA
@@ -122,6 +135,12 @@ class InstanceHa(Service):
                     yield Remark(
                         f"guests: {compute['name']} {how}; {guests}{off}", trouble=True, code="INSTANCE-HA-HOST-DOWN"
                     )
+            for host, stranded in status.get("stranded", {}).items():
+                for each in stranded:
+                    reason = " ".join(each["reason"].split())
+                    text = f"guests: {each['name']!r} ({each['id']}) stays down on {host}: {reason}"
+                    # The host's own line is the problem.
+                    yield Remark(text, code="INSTANCE-HA-GUEST-STRANDED", subject=each["id"], hosts=(host,))
             for host, why in status.get("waits", {}).items():
                 yield Remark(
                     f"guests: recovery of {host} is deferred: {why}", trouble=True, code="INSTANCE-HA-DEFERRED"
@@ -148,7 +167,7 @@ class InstanceHa(Service):
             "keystone": login["auth_url"],
             "nova": cloud.url(_NOVA),
             "placement": cloud.url("placement"),
-            "masakari": cloud.url("masakari") if "masakari" in cloud.services else None,
+            **{name: cloud.url(name) if name in cloud.services else None for name in ("masakari", "neutron", "cinder")},
             "user": login["username"],
             "password": login["password"],
             "ca": login["cafile"],
@@ -157,6 +176,8 @@ class InstanceHa(Service):
             "refused": blocklist,
             "ceph": ["ceph", "--name", f"client.{ceph.login(cloud, vault, _USER)}", "--connect-timeout", "10"],
             "most": options.hosts_at_a_time,
+            "priorities": options.priorities,
+            "excluded": options.exclude,
             "interval": timers.guest_check_interval,
             "timeout": timers.guest_check_timeout,
             "fall": timers.guest_check_fall,

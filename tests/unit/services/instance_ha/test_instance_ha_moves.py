@@ -18,6 +18,7 @@ from fournines.services import catalogue
 from fournines.services.instance_ha.onhost import instance_ha, instance_ha_hosts
 from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError
 from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state
+from fournines.services.instance_ha.onhost.instance_ha_policy import Policy
 from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN, Compute, decide
 from fournines.state import Vault
 
@@ -239,6 +240,80 @@ class TestAFailedHost:
         scenario.program.hosts["g2"].report |= {"off": ["a"]}  # pyright: ignore[reportOperatorIssue]
         scenario.step()
         assert [path for _, path, _ in there.writes] == ["/end", "/servers/a/action"]
+
+
+class TestEveryState:
+    @pytest.mark.parametrize(
+        ("state", "action"), [("paused", "pause"), ("suspended", "suspend"), ("rescued", "rescue")]
+    )
+    def test_a_halted_guest_returns_stopped(self, there, scenario, state, action):
+        there.guests = [guest(None, state)]
+        assert scenario.step().waiting == ("a",)
+        there.guests, there.actions = [guest(None, "error")], ["resetState", action, "create"]
+        scenario.expire_backoff()
+        scenario.step()
+        assert there.bodies() == [RESET, {"os-resetState": {"state": "active"}}, EVACUATE]
+        assert there.versions[-1] == "compute 2.95"
+
+    @pytest.mark.parametrize(("last", "version"), [("pause", "2.95"), ("unpause", "2.53")])
+    def test_a_successor_keeps_the_power_state_of_a_guest_that_was_just_reset(self, there, scenario, last, version):
+        there.actions = ["resetState", "resetState", last, "pause", "create"]
+        scenario.step()
+        assert (there.bodies()[-1], there.versions[-1]) == (EVACUATE, f"compute {version}")
+
+    @pytest.mark.parametrize(("status", "then"), [(202, []), (400, []), (409, [RESET])])
+    def test_a_resize_is_confirmed_unless_its_source_is_down_too(self, there, scenario, status, then):
+        there.guests, there.write_status = [guest(None, "resized")], status
+        scenario.step()
+        assert there.bodies() == [{"confirmResize": None}, *then]
+
+    def test_a_confirmation_that_never_ends_is_abandoned(self, there, scenario):
+        there.guests = [guest(None, "resized")]
+        for _ in range(5):
+            scenario.step()
+            scenario.expire_backoff()
+        assert there.bodies() == [*[{"confirmResize": None}] * 4, RESET]
+
+    def test_an_interrupted_build_ends_in_error(self, there, scenario):
+        there.guests = [guest("spawning", "building") | {"OS-SRV-USG:launched_at": None}]
+        scenario.step()
+        there.guests[0] |= guest(None, "error")
+        there.actions = ["resetState", "create"]
+        scenario.expire_backoff()
+        assert scenario.step().tried == ()
+        scenario.program.evacuations.restore_guests("g1")
+        assert there.bodies() == [RESET]
+
+    def test_priorities_come_first_and_then_running_guests(self, there, scenario):
+        states = {"low": "active", "off": "stopped", "on": "active", "high": "stopped"}
+        there.guests = [guest(None, state) | {"id": name} for name, state in states.items()]
+        there.guests[0]["tenant_id"] = there.guests[3]["tenant_id"] = "bank"
+        scenario.program.evacuations.policy = Policy({"bank": 5, "low": -1})
+        scenario.step()
+        assert [path.split("/")[2] for _, path, _ in there.writes] == ["high", "on", "off", "low"]
+
+    @pytest.mark.parametrize(
+        ("fields", "reason", "requests"),
+        [
+            ({"tenant_id": "bank"}, "services.instance-ha.exclude", []),
+            (guest("shelving_offloading", "shelved"), "may have no disk", []),
+            (guest(None, "error") | {"fault": {"message": "No valid\nhost"}}, "No valid host", [EVACUATE]),
+        ],
+    )
+    def test_status_names_a_stranded_guest(self, there, scenario, cloud, fields, reason, requests):
+        there.guests[0] |= {"name": "db\x1b[2J", **fields}
+        scenario.program.evacuations.policy = Policy(excluded=["bank"])
+        scenario.step()
+        assert there.bodies() == requests
+        facts = {"stranded": {"g1": scenario.program.evacuations.stranded("g1")}}
+        (line,) = catalogue()["instance-ha"].remarks(cloud, {"instance-ha": {"c1": facts}})
+        assert (line.code, line.subject, line.hosts) == ("INSTANCE-HA-GUEST-STRANDED", "a", ("g1",))
+        assert reason in line.text
+        assert line.text.isprintable()
+
+    def test_the_cloud_file_takes_no_names(self):
+        with pytest.raises(ValueError, match="'bank' is not an ID"):
+            catalogue()["instance-ha"].options.model_validate({"exclude": ["bank"]})
 
 
 class TestAHostInMaintenance:

@@ -27,8 +27,9 @@ from itertools import repeat
 from typing import Any
 
 from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Masakari, Nova, RecoveryState
-from fournines.services.instance_ha.onhost.instance_ha_evacuation import MOVABLE, Evacuations, log
+from fournines.services.instance_ha.onhost.instance_ha_evacuation import Evacuations, log
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
+from fournines.services.instance_ha.onhost.instance_ha_policy import Policy, failed_to_build
 from fournines.services.instance_ha.onhost.instance_ha_rule import (
     GUESTS_REMAIN,
     MAINTAINED,
@@ -90,7 +91,8 @@ class Program:
             self.masakari = Masakari(self.config, url)
             self.to_rearm = set(self.config["hosts"])
         self.hosts = {name: Watch(address) for name, address in self.config["hosts"].items()}
-        self.evacuations = Evacuations(self.nova, self.hosts, self.config["secret"])
+        policy = Policy(self.config.get("priorities", {}), self.config.get("excluded", ()))
+        self.evacuations = Evacuations(self.nova, self.hosts, self.config["secret"], policy=policy)
 
     def forever(self) -> None:
         interval = float(self.config["interval"])
@@ -114,7 +116,8 @@ class Program:
                 self._log_changes(actions, problem)
                 waits = {action.host: action.why for action in actions if action.verb == "wait"} | self.unknown
                 state = {"hosts": [asdict(each) for each in computes], "problem": problem, "waits": waits}
-                write_json(STATE, {**state, **self.outages()})
+                stranded = {each.name: self.evacuations.stranded(each.name) for each in computes if each.tried}
+                write_json(STATE, {**state, **self.outages(), "stranded": stranded})
                 time.sleep(max(0.0, began + interval - time.monotonic()))
 
     def outages(self) -> dict[str, dict[str, str]]:
@@ -212,8 +215,8 @@ class Program:
     def _has_guests_to_recover(self, host: str, barred: bool) -> bool:
         """Whether an unresponsive host in maintenance still has guests to recover. A drain leaves stopped guests
         behind, so they count only once the host is barred."""
-        states = MOVABLE if barred else ("active",)
-        return any(each["OS-EXT-STS:vm_state"] in states for each in self.nova.guests(host))
+        guests = [each for each in self.nova.guests(host) if not failed_to_build(each)]
+        return any(barred or each["OS-EXT-STS:vm_state"] == "active" for each in guests)
 
     def _recovery_state(self, masakari: Masakari, host: str) -> RecoveryState:
         """An unreachable Masakari counts as busy."""
@@ -298,7 +301,8 @@ class Program:
         log(f"{host}: {blocklisted}forced down in Nova")
 
     def _move(self, host: Compute) -> None:
-        if self.masakari and self.recoveries[host.name] == "due":
+        ordinary = all(map(self.evacuations.policy.is_ordinary, self.evacuations.free.get(host.name, ())))
+        if self.masakari and self.recoveries[host.name] == "due" and ordinary and not host.tried:
             self._notify_masakari(self.masakari, host)
         else:
             self.evacuations.evacuate(host.name)

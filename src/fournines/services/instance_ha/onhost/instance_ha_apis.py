@@ -25,6 +25,8 @@ DOWN_CELLS = "2.69"
 """The first microversion that lists the services of a down cell as UNKNOWN instead of omitting them."""
 NO_EFFECT = frozenset({400, 401, 403, 404, 409, 413, 503})
 """HTTP statuses that guarantee that the request had no effect and will have none."""
+OTHER_APIS = {"placement": "placement", "network": "neutron", "volume": "cinder"}
+"""Service type -> the key of its URL in the configuration."""
 RecoveryState = Literal["due", "busy", "over"]
 """Masakari accepts a notification for the host; is processing one; or is finished and accepts no further one."""
 
@@ -52,8 +54,11 @@ class Api:
         self.tls = ssl.create_default_context(cafile=config["ca"])
 
     def request(self, method: str, path: str, body: object = None, version: str = "") -> dict[str, Any]:
-        """`version` overrides the default microversion. Raises ApiError."""
-        url = f"{self.config['placement'] if version.startswith('placement') else self.url}{path}"
+        """`version`, as `SERVICE-TYPE MICROVERSION`, overrides the default and selects the API. Raises ApiError."""
+        other = OTHER_APIS.get(version.partition(" ")[0])
+        if other and not self.config.get(other):
+            raise ApiError(f"the cloud has no {other}", maybe_applied=False)
+        url = f"{self.config[other] if other else self.url}{path}"
         if not self.token:
             self._log_in()
         try:
@@ -160,9 +165,11 @@ class Nova(Api):
         return [each["dest_compute"] for each in self.request("GET", f"/servers/{guest}/migrations")["migrations"]]
 
     def action_log(self, guest: str) -> list[str]:
-        """The guest's instance actions, newest first: `create`, `stop`, `evacuate`..."""
+        """The guest's instance actions, newest first: `create`, `stop`, `evacuate`... Omits a failed pause or
+        suspend, which leaves the guest running."""
+        found = self.request("GET", f"/servers/{guest}/os-instance-actions")["instanceActions"]
         return [
-            each["action"] for each in self.request("GET", f"/servers/{guest}/os-instance-actions")["instanceActions"]
+            each["action"] for each in found if not (each.get("message") and each["action"] in ("pause", "suspend"))
         ]
 
     def force_down(self, service: str, down: bool) -> None:

@@ -2,13 +2,23 @@
 
 import time
 from collections import defaultdict
-from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
 from fournines.services.instance_ha.onhost.instance_ha_apis import EVACUATE, STAY_OFF, ApiError, Nova
 from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
+from fournines.services.instance_ha.onhost.instance_ha_policy import (
+    HALTED,
+    MOVABLE,
+    Policy,
+    failed_to_build,
+    needs_stop,
+    next_step,
+    stopped_by_owner,
+    was_moving,
+)
+from fournines.services.instance_ha.onhost.instance_ha_rollback import RELEASES
 from fournines.services.instance_ha.onhost.server_groups import Move, plan
 
 RETRY_S, MAX_RETRY_S = 10.0, 320.0
@@ -17,8 +27,12 @@ BATCH_S = 5.0
 """Time limit for one batch of evacuation requests, after which the hosts are polled again."""
 LEFTOVER_S = 60.0
 """How long a process left by an interrupted evacuation is observed before it is destroyed."""
-MOVABLE = ("active", "stopped", "error")
-DELETING = ("deleting", "soft-deleting")
+CONFIRM_ATTEMPTS = 4
+"""After these, 150 s with the backoff, a guest leaves although its resize is not confirmed."""
+
+
+class StrandedError(Exception):
+    """A guest cannot be evacuated now. The message is the reason."""
 
 
 @dataclass
@@ -37,6 +51,9 @@ class Evacuations:
     """Guest -> (its state and migration records, when they last changed)."""
     leftovers: dict[str, dict[str, float]] = field(default_factory=dict[str, dict[str, float]])
     """Failed host -> guest with a leftover process on another host -> when that was first seen."""
+    policy: Policy = field(default_factory=Policy)
+    reasons: dict[str, str] = field(default_factory=dict[str, str])
+    """Guest -> why its last attempt failed."""
 
     def refresh(self) -> None:
         """Take a snapshot of the agents' reports."""
@@ -47,14 +64,14 @@ class Evacuations:
         )
 
     def guest_states(self, host: str) -> tuple[dict[GuestState, list[str]], str]:
-        """Ids of the host's movable guests by evacuation state, and why one of them is blocked. Raises ApiError."""
+        """Ids of the host's guests by evacuation state, and why one of them is blocked. Raises ApiError."""
         found, blocker = defaultdict[GuestState, list[str]](list), ""
         free = self.free[host] = []
         before = {each["id"]: _state(each) for each in self.nova.guests(host)}
         records = self.nova.evacuations(host) if before else []
         for guest in self.nova.guests(host) if before else ():
             name, task = guest["id"], guest["OS-EXT-STS:task_state"]
-            if guest["OS-EXT-STS:vm_state"] not in MOVABLE and task not in DELETING:
+            if failed_to_build(guest):
                 continue
             if before.get(name) != _state(guest):
                 # An evacuation may have started after the records were read, and already finished.
@@ -82,7 +99,7 @@ class Evacuations:
     def evacuate(self, host: str) -> None:
         """Evacuate the guests that are safe to move and not in backoff."""
         began, tries = time.monotonic(), self.tries.setdefault(host, {})
-        for guest in self.free[host]:
+        for guest in sorted(self.free[host], key=self.policy.rank):
             name, now = guest["id"], time.monotonic()
             times, last = tries.get(name, (0, 0.0))
             if times and now - last < min(RETRY_S * 2 ** min(times - 1, 9), MAX_RETRY_S):
@@ -90,46 +107,102 @@ class Evacuations:
             if now - began > BATCH_S:
                 return
             tries[name] = times + 1, now
+            self.reasons.pop(name, None)
             try:
-                # Nova cannot evacuate to a host where an earlier attempt left the libvirt domain defined.
-                self._destroy(host, name, "off")
                 if text := self._move(guest, times):
                     log(f"{host}: guest {name} {text}")
                 else:
                     # Waiting for another member of its group is no reason to back off further.
                     tries[name] = max(times, 1), now
-            except ApiError as error:
-                log(f"{host}: guest {name} could not be evacuated: {error}")
+            except (ApiError, StrandedError) as error:
+                self.reasons[name] = str(error)
+                log(f"{host}: guest {name} cannot be evacuated: {error}")
+
+    def stranded(self, host: str) -> list[dict[str, str]]:
+        """The id, name and reason of each guest that is still on the host after a failed attempt."""
+        return [
+            {"id": each["id"], "name": each.get("name", ""), "reason": reason}
+            for each in self.free.get(host, ())
+            if each["id"] in self.tries.get(host, {})
+            if (reason := self.reasons.get(each["id"]) or each.get("fault", {}).get("message"))
+        ]
 
     def _move(self, guest: dict[str, Any], attempt: int) -> str:
-        """Take the next step. Returns text for the log; empty if the guest waits for another. Raises ApiError."""
-        name, task = guest["id"], guest["OS-EXT-STS:task_state"]
+        """Take the next step. Returns text for the log; empty if the guest waits for another.
+
+        Raises ApiError, StrandedError.
+        """
+        name, step = guest["id"], next_step(guest)
+        if obstacle := self.policy.obstacle(guest):
+            raise StrandedError(obstacle)
+        # Nova cannot evacuate to a host where an earlier attempt, or a resize, left the libvirt domain defined.
+        self._destroy(guest["OS-EXT-SRV-ATTR:host"], name, "off")
         if _state(details := self.nova.guest(name)) != _state(guest):
             return "changed state; checking again"
-        if task in DELETING:
+        if step == "evacuate":
+            return self._request_evacuation(details, attempt)
+        if step == "delete":
             # The host failed during the delete. Nova deletes locally while the host is down.
             self.nova.request("DELETE", f"/servers/{name}")
             return "had a pending delete, and is now deleted"
-        if task:
-            # If the task is in fact still running, the next round shows it.
-            self.nova.act(name, {"os-resetState": {"state": "error"}})
-            return f"was stuck in {task}; state reset for evacuation"
-        move, version = self._plan(details), EVACUATE
-        if move.verb in ("wait", "stay"):
-            return f"cannot be evacuated: {move.why}" if move.verb == "stay" else ""
+        if step == "confirm" and attempt < CONFIRM_ATTEMPTS and self._confirm_resize(name):
+            return "had an unconfirmed resize, which is being confirmed"
+        state, task = guest["OS-EXT-STS:vm_state"], guest["OS-EXT-STS:task_state"]
+        # If it cannot leave anyway, a suspended guest should keep its saved memory.
+        if state in HALTED and not task and not self._possible_move(details, stop=True):
+            return ""
+        # If the task is in fact still running, the next round shows it.
+        self.nova.act(name, {"os-resetState": {"state": "error"}})
+        return f"was {f'stuck in {task}' if task else state}; state reset"
+
+    def _confirm_resize(self, guest: str) -> bool:
+        """The resize's source host confirms it. False if that is down too. Raises ApiError."""
+        try:
+            self.nova.act(guest, {"confirmResize": None})
+        except ApiError as error:
+            # 400: it is already being confirmed.
+            if error.status not in (400, 409):
+                raise
+            return error.status == 400
+        return True
+
+    def _request_evacuation(self, guest: dict[str, Any], attempt: int) -> str:
+        name = guest["id"]
+        actions = self.nova.action_log(name)
+        if was_moving(guest, actions):
+            self._roll_back(guest)
+        stop = needs_stop(guest, actions)
+        if not (move := self._possible_move(guest, stop=stop)):
+            return ""
         # A host may reject it for what Placement does not know, such as its NUMA layout.
         target: dict[str, object] = {"host": move.hosts[attempt % len(move.hosts)]} if move.hosts else {}
         if move.verb == "force":
             target["force"] = True
-        if guest["OS-EXT-STS:vm_state"] == "error" and _stopped_by_owner(self.nova.action_log(name)):
-            if move.verb == "force":
-                # No microversion has both.
-                return "is stopped, and can only follow another member of its affinity group"
+        if stop:
             # Nova would start any guest that it evacuates from ERROR.
             self.nova.act(name, {"os-resetState": {"state": "active"}})
-            version = STAY_OFF
-        self.nova.act(name, {"evacuate": target}, version)
+        self.nova.act(name, {"evacuate": target}, STAY_OFF if stop else EVACUATE)
         return "is being evacuated"
+
+    def _roll_back(self, guest: dict[str, Any]) -> None:
+        """An error is only logged: a leak must not keep the guest down."""
+        prefix = f"{guest['OS-EXT-SRV-ATTR:host']}: guest {guest['id']}"
+        for release in RELEASES:
+            try:
+                for what in release(self.nova, guest):
+                    log(f"{prefix}: released {what}")
+            except ApiError as error:
+                log(f"{prefix}: cannot roll back its interrupted migration: {error}")
+
+    def _possible_move(self, guest: dict[str, Any], *, stop: bool) -> Move | None:
+        """None: it waits for another member of its group. Raises StrandedError."""
+        move = self._plan(guest)
+        if move.verb == "stay":
+            raise StrandedError(move.why)
+        if move.verb == "force" and stop:
+            # No microversion has both.
+            raise StrandedError("it is not running, and can only follow another member of its affinity group")
+        return None if move.verb == "wait" else move
 
     def _plan(self, guest: dict[str, Any]) -> Move:
         """Without a server group, or if that cannot be read, Nova's scheduler decides alone."""
@@ -171,14 +244,14 @@ class Evacuations:
         for guest in self.nova.guests(host):
             name, state, task = guest["id"], guest["OS-EXT-STS:vm_state"], guest["OS-EXT-STS:task_state"] or ""
             idle = state == "stopped" and not task
-            if idle or state not in MOVABLE or self.hosts[host].has(name, "running"):
+            if idle or state not in MOVABLE or failed_to_build(guest) or self.hosts[host].has(name, "running"):
                 continue
             try:
                 actions = self.nova.action_log(name)
                 if actions and actions[0] in ("evacuate", "rebuild", "resetState"):
                     self.nova.act(name, {"os-resetState": {"state": "active"}})
                     self.nova.act(
-                        name, {"os-stop": None} if _stopped_by_owner(actions) else {"reboot": {"type": "HARD"}}
+                        name, {"os-stop": None} if stopped_by_owner(actions) else {"reboot": {"type": "HARD"}}
                     )
                     log(f"{host}: guest {name} was not evacuated; restored its power state")
             except ApiError as error:
@@ -191,12 +264,6 @@ class Evacuations:
 def _state(guest: dict[str, Any]) -> tuple[object, ...]:
     """A value that differs after every change of the guest."""
     return tuple(guest[each] for each in ("updated", "OS-EXT-STS:task_state", "OS-EXT-STS:vm_state"))
-
-
-def _stopped_by_owner(actions: Iterable[str]) -> bool:
-    """Whether the last power action was a stop. After a failed evacuation, only the action log shows that."""
-    powers = ("create", "start", "stop", "reboot", "restore", "unshelve")
-    return next((each for each in actions if each in powers), "") == "stop"
 
 
 def log(text: str) -> None:
