@@ -129,7 +129,7 @@ class NovaComputeOptions(Options):
     """Whether a host without working KVM runs guests by QEMU's slow emulation. Default true in a lab, else false."""
     resize_confirm_seconds: NonNegativeInt = 3600
     """A resize that its owner has neither confirmed nor reverted is confirmed after this long; 0: never. Until then the
-    guest can be neither migrated nor evacuated."""
+    guest cannot be migrated."""
     dedicated_cpus: CpuSet | None = None
     """Host CPUs for pinned guests (`hw:cpu_policy=dedicated`), such as "4-31,^16". Without `shared_cpus` the host runs
     no other guests."""
