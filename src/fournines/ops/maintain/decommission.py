@@ -80,12 +80,19 @@ def decommission(site: Site, host: str) -> bool:
         site.observer(Event("start", _STAGE, "shutting down", host))
         site.shut_down(host, "poweroff")
         site.wait(_STAGE, ANSWER_S, lambda: f"{host} to shut down" * _is_up(site, host), f"check the console of {host}")
-    if cloud.host(host).roles - {"storage"}:
-        # Until then, `apply` refuses to cut off daemons that Nova or Neutron take to be alive.
-        end = time.monotonic() + max(cloud.timers.service_down, cloud.timers.agent_down) + 1
-        site.wait(_STAGE, ANSWER_S, lambda: "its heartbeats to expire" * (time.monotonic() < end), "run it again")
+    if seconds := heartbeat_expiry(cloud, host):
+        end = time.monotonic() + seconds + 1
+        site.wait(_STAGE, 2 * seconds, lambda: "its heartbeats to expire" * (time.monotonic() < end), "run it again")
     site.observer(Event("done", _STAGE, "empty and off", host))
     return True
+
+
+def heartbeat_expiry(cloud: Cloud, host: str) -> float:
+    """Seconds from the host's shutdown until `apply` deletes its services and agents."""
+    roles, timers = cloud.host(host).roles, cloud.timers
+    if not roles - {"storage"}:
+        return 0
+    return max(timers.service_down, timers.network_reassigned() if roles & {"network", "compute"} else 0)
 
 
 def _responds(site: Site, host: str) -> bool:
