@@ -110,7 +110,7 @@ def test_a_compute_host_reaches_no_more_of_a_controller_than_its_broker(lab: Clo
 def test_compute_hosts_open_migration_but_not_consoles_to_each_other(lab: Cloud) -> None:
     rules = firewall.ruleset(lab, lab.host("g1"))
     assert accepted(rules, "ip saddr @cluster ip daddr 10.71.0.41 ") == {"tcp 8022", "tcp 16514", "tcp 49152-49215"}
-    assert accepted(rules, "ip saddr @control ip daddr 10.71.0.41 ") == {"tcp 6100-6799", "tcp 9201"}
+    assert accepted(rules, "ip saddr @control ip daddr 10.71.0.41 ") == {"tcp 6100-6799", "tcp 9201", "tcp 9204"}
 
 
 def test_rules_without_controllers_have_no_empty_set(lab: Cloud) -> None:

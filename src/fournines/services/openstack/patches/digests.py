@@ -66,6 +66,47 @@ PATCHES = (
         ),
     ),
     Patch(
+        "in_flight",
+        _RPC_CLIENTS,
+        (
+            Code(
+                "python3-oslo.messaging",
+                "oslo_messaging/server.py",
+                {"MessageHandlingServer._on_incoming": "ed6eedc74d52"},
+            ),
+            Code(
+                "python3-oslo.messaging",
+                "oslo_messaging/rpc/server.py",
+                {"RPCServer._process_incoming": "948a81cc5e03"},
+            ),
+        ),
+    ),
+    Patch(
+        "in_flight",
+        ("nova-compute",),
+        (Code("python3-nova", "nova/compute/manager.py", {"ComputeManager.build_and_run_instance": "a10f129f5b97"}),),
+    ),
+    Patch(
+        "in_flight",
+        ("cinder",),
+        (Code("python3-cinder", "cinder/backup/manager.py", {"BackupManager._cleanup_one_backup": "167b616de89a"}),),
+    ),
+    Patch(
+        "in_flight",
+        ("heat",),
+        (Code("python3-heat", "heat/engine/service.py", {"ThreadGroupManager.start": "995419b5d856"}),),
+    ),
+    Patch(
+        "nova_fail_build",
+        ("nova",),
+        (Code("python3-nova", "nova/conductor/manager.py", {"ComputeTaskManager._bury_in_cell0": "58b1bb252dbc"}),),
+    ),
+    Patch(
+        "cinder_quota_sync",
+        ("cinder",),
+        (Code("python3-cinder", "cinder/cmd/manage.py", {"QuotaCommands._check_project_sync": "f1e6cb724212"}),),
+    ),
+    Patch(
         "plugins",
         _RPC_CLIENTS,
         (Code("python3-stevedore", "stevedore/_cache.py", {"_build_cacheable_data": "cba5726cefba"}),),

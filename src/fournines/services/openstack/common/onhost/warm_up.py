@@ -13,6 +13,8 @@ from io import BytesIO
 from typing import Any
 from wsgiref.util import setup_testing_defaults
 
+from fournines.services.openstack.common.onhost.work_markers import mark_requests
+
 TIMEOUT_S = 20.0
 """The request may need something that is still down, such as the database after a cold start of the whole cloud."""
 
@@ -54,4 +56,4 @@ def load() -> Any:
         thread = threading.Thread(target=send, args=(application, *request), daemon=True)
         thread.start()
         thread.join(TIMEOUT_S)
-    return application
+    return mark_requests(application)

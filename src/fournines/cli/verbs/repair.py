@@ -1,0 +1,62 @@
+from __future__ import annotations
+
+import json
+import sys
+from typing import Annotated
+
+import typer
+
+from fournines.cli.options import CloudOption, JsonOption
+
+
+def repair(
+    ids: Annotated[
+        list[str] | None, typer.Argument(metavar="[ID]...", help="Only these resources, as listed [default: all].")
+    ] = None,
+    dry_run: Annotated[bool, typer.Option("--dry-run", help="Only list.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    cloud: CloudOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """List and repair stuck operations and leaked resources.
+
+    Shows each repair, and asks for confirmation. A resource that changes meanwhile is left alone. Leaked RBD images go
+    to Ceph's trash.
+
+    Exit 0: nothing is left. 1: something is left, or could not be checked.
+    """
+    from fournines.cli.clouds import connect
+    from fournines.cli.progress import watch
+    from fournines.errors import NinesError
+    from fournines.ops.maintain.site import Site
+    from fournines.ops.repair import scan, select
+
+    resolved, state, fleet = connect(cloud)
+    with watch(f"scan {resolved.name}") as observer:
+        found = scan(Site(resolved, fleet, state.vault(), observer))
+    left = select(found, ids or ())
+    for each in left:
+        project = f"\n  project {each.project}" if each.project else ""
+        typer.echo(f"{each.title}{project}\n  {each.advice}", err=as_json)
+    chosen = [each for each in left if each.repairable and not dry_run]
+    if chosen:
+        # sys.stdin is None if it is closed.
+        if not (yes or (sys.stdin and sys.stdin.isatty() and typer.confirm(f"Repair {len(chosen)}?", err=True))):
+            raise NinesError("not confirmed: nothing was changed", "pass --yes", code="REPAIR-NOT-CONFIRMED")
+        with watch(f"repair {resolved.name}") as observer:
+            found = scan(Site(resolved, fleet, state.vault(), observer), chosen)
+        left = [each for each in found.findings if not ids or each.id in ids]
+        for each in left:
+            typer.echo(f"{each.title}\n  {each.advice}", err=as_json)
+    repaired = [each for each in chosen if each.key in found.repaired]
+    if as_json:
+        lists = {"repaired": repaired, "left": left}
+        data = {name: [each.model_dump(exclude={"key"}) for each in items] for name, items in lists.items()}
+        typer.echo(json.dumps({"cloud": resolved.name, **data, "unreadable": found.unreadable}))
+    else:
+        for what, error in found.unreadable.items():
+            typer.echo(f"cannot check {what}: {error}")
+        typer.echo(
+            f"{len(repaired)} repaired, {len(left)} left" if repaired or left else "nothing found stuck or leaked"
+        )
+    raise typer.Exit(int(bool(left or found.unreadable)))

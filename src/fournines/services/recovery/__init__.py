@@ -1,0 +1,1 @@
+"""Recovery of operations whose worker died; see docs/interrupted-operations.md."""

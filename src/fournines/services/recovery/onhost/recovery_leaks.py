@@ -1,0 +1,96 @@
+"""RBD images and allocations that no database knows.
+
+After a restore these are customers' newest data, so an operator must confirm, and images only go to the trash. Each
+listing precedes its query, because a row is created before what it describes.
+"""
+
+import json
+import re
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+
+from fournines.services.recovery.onhost.recovery_access import Access
+from fournines.services.recovery.onhost.recovery_glance import is_partial
+from fournines.services.recovery.onhost.recovery_rule import Operation
+
+LEAKED = "leaked"
+TRASH_DAYS = 7
+_UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+
+
+def volume_data(access: Access) -> Iterator[Operation]:
+    options = access.options("cinder")
+    pools = {options[each]["rbd_pool"]: options[each]["rbd_user"] for each in access.config["rbd_backends"]}
+    for pool, user in pools.items():
+        found = _listing(access, "cinder", user, pool, f"volume-({_UUID})")
+        query = "SELECT id FROM volumes WHERE deleted = 0 UNION SELECT _name_id FROM volumes WHERE deleted = 0"
+        yield from _unknown(found, _ids(access, "cinder", query))
+    user, pool = (options["DEFAULT"][f"backup_ceph_{key}"] for key in ("user", "pool"))
+    found = _listing(access, "cinder", user, pool, rf"volume-{_UUID}\.backup\.({_UUID})")
+    rows = access.rows("cinder", "SELECT id, service_metadata FROM backups WHERE deleted = 0")
+    yield from _unknown(found, set(re.findall(_UUID, str(rows))))
+
+
+def image_data(access: Access) -> Iterator[Operation]:
+    store = access.options("glance")["ceph"]
+    user = store["rbd_store_user"]
+    found = _listing(access, "glance", user, store["rbd_store_pool"], f"({_UUID})")
+    # A location can name an RBD image other than the image's own.
+    query = "SELECT id FROM images WHERE status <> 'deleted' UNION SELECT value FROM image_locations WHERE deleted = 0"
+    for each in _unknown(found, set(re.findall(_UUID, " ".join(_ids(access, "glance", query))))):
+        query = "SELECT id FROM images WHERE id = %s AND status = 'deleted' AND checksum IS NULL"
+        if access.rows("glance", query, each.related[0]) and is_partial(access, user, each.id):
+            action = partial(access.rbd, user, "rm", "--no-progress", each.id)
+            yield replace(each, remedy="delete this partial upload of a deleted image", action=action, automatic=True)
+        else:
+            yield each
+
+
+def guest_data(access: Access) -> Iterator[Operation]:
+    user = access.options("cinder")[access.config["rbd_backends"][0]]["rbd_user"]
+    found = _listing(access, "nova", user, access.config["guest_pool"], rf"({_UUID})_disk(?:\.[\w.]+)?")
+    yield from _unknown(found, _consumers(access))
+
+
+def allocations(access: Access) -> Iterator[Operation]:
+    found = access.rows("placement", "SELECT DISTINCT consumer_id FROM allocations")
+    for each in sorted({row["consumer_id"] for row in found} - _consumers(access)):
+        action = partial(access.request, "placement", "DELETE", f"/allocations/{each}")
+        yield Operation(("nova",), "allocation", each, LEAKED, "", "delete it", action, automatic=False)
+
+
+def _consumers(access: Access) -> set[str]:
+    """Guests and migrations. Raises if a cell is down."""
+    known = _ids(access, "nova", "SELECT instance_uuid id FROM nova_api.build_requests")
+    query = "SELECT uuid id FROM instances WHERE deleted = 0 UNION SELECT uuid FROM migrations WHERE deleted = 0"
+    return known.union(*(_ids(access, "nova", query, cell) for cell in access.config["cells"]))
+
+
+def _ids(access: Access, service: str, query: str, cell: str = "") -> set[str]:
+    return {row["id"] for row in access.rows(service, query, cell=cell)}
+
+
+def _listing(access: Access, service: str, user: str, pool: str, pattern: str) -> list[Operation]:
+    return [
+        Operation(
+            *((service,), "RBD image", f"{pool}/{name}", LEAKED, "", "move it to Ceph's trash"),
+            action=partial(_trash, access, user, f"{pool}/{name}"),
+            automatic=False,
+            related=(match[1],),
+        )
+        for name in access.rbd(user, "ls", pool).splitlines()
+        if (match := re.fullmatch(pattern, name))
+    ]
+
+
+def _unknown(found: list[Operation], known: set[str]) -> list[Operation]:
+    return [each for each in found if each.related[0] not in known]
+
+
+def _trash(access: Access, user: str, image: str) -> None:
+    if json.loads(access.rbd(user, "status", "--format=json", image))["watchers"]:
+        raise RuntimeError("a client has it open")
+    expiry = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() + TRASH_DAYS * 86400))
+    access.rbd(user, "trash", "mv", "--expires-at", expiry, image)

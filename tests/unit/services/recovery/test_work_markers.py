@@ -1,0 +1,57 @@
+import os
+import signal
+import subprocess
+import sys
+import uuid
+
+import pytest
+
+from fournines.programs import on_host
+from fournines.services.openstack.common.onhost.work_markers import mark_requests
+from fournines.services.recovery.onhost.recovery_agent import report
+
+ID = str(uuid.UUID(int=7))
+DAEMON = f"""
+from types import SimpleNamespace as Object
+class RPCServer:
+    def _on_incoming(self, incoming): input("queued\\n")
+    def _process_incoming(self, incoming): input("running\\n"); raise ValueError
+mark_rpc(Object(RPCServer=RPCServer))
+incoming = [Object(message={{"args": {{"volume": {{"id": "{ID}"}}, "password": "secret"}}}})]
+RPCServer()._on_incoming(incoming)
+try: RPCServer()._process_incoming(incoming)
+except ValueError: input("failed\\n")
+marked(lambda guest: input("thread\\n"))(Object(_obj_uuid="{ID}"))
+"""
+
+
+def in_unit(proc, pid, unit):
+    (proc / "1").mkdir()
+    (proc / "1/cgroup").write_text(f"0::/system.slice/{unit}.service\n")
+    (proc / "1/fd").symlink_to(f"/proc/{pid}/fd")
+
+
+def test_a_request_is_visible_until_it_ends_or_its_process_dies(tmp_path):
+    argv = [sys.executable, "-c", on_host("in_flight.py") + DAEMON]
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as daemon:
+        in_unit(tmp_path, daemon.pid, "cinder-volume")
+        try:
+            for step, ids in ((b"queued", [ID]), (b"running", [ID]), (b"failed", []), (b"thread", [ID])):
+                assert daemon.stdout.readline().strip() == step
+                daemon.send_signal(signal.SIGSTOP)
+                assert report(tmp_path) == {"cinder": {"ids": ids, "post_ages": [], "untracked": []}}
+                if step != b"thread":
+                    daemon.send_signal(signal.SIGCONT)
+                    daemon.stdin.write(b"\n")
+        finally:
+            daemon.kill()
+    assert report(tmp_path)["cinder"]["ids"] == []
+
+
+@pytest.mark.parametrize(("method", "ids", "posts"), [("GET", [], 0), ("PUT", [ID], 0), ("POST", [ID], 1)])
+def test_only_http_requests_that_change_something_are_marked(tmp_path, method, ids, posts):
+    in_unit(tmp_path, os.getpid(), "glance-api")
+    application = mark_requests(lambda *_: report(tmp_path)["glance"])
+    during = application({"REQUEST_METHOD": method, "PATH_INFO": f"/v2/images/{ID}/file"}, None)
+    assert (during["ids"], len(during["post_ages"])) == (ids, posts)
+    assert report(tmp_path)["glance"] == {"ids": [], "post_ages": [], "untracked": ["glance-api"]}
