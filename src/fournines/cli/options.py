@@ -83,6 +83,10 @@ ProbeOption = Annotated[
     list[str] | None,
     typer.Option("--probe", metavar="NAME", help="Also run this optional probe, such as create-to-answer. Repeatable."),
 ]
+WorkloadOption = Annotated[
+    bool,
+    typer.Option("--workload", help="Run customers' operations during the fault, and audit that they end cleanly."),
+]
 FocusOption = Annotated[
     str | None,
     typer.Option(

@@ -55,12 +55,14 @@ from fournines.drills.request_rate import now
 from fournines.drills.results import Results
 from fournines.drills.targets import NO_TARGET, means, resolve
 from fournines.drills.windows import Windows
+from fournines.drills.workload import Workload, WorkloadRun, prepared
 from fournines.errors import DrillError
 from fournines.events import Event, Observer, silent
 from fournines.hosts import Fleet, Host
 from fournines.model.budgets import budget
 from fournines.model.cloud import Cloud
 from fournines.ops.facts import Views
+from fournines.ops.maintain.site import Site
 from fournines.parallel import parallel
 from fournines.services.openstack.common import database
 from fournines.state import State
@@ -84,19 +86,22 @@ def drill(
     connections: Connections = "fresh",
     requested: Collection[str] = (),
     focus: str | None = None,
+    workload: Workload | None = None,
 ) -> Report:
     """Run one drill and return its report. Takes the cloud's lock, so the caller must not hold it.
 
     `target`: see `targets.resolve`; `none` for a harmless fault. `speed` multiplies the probes' rates. `results`: the
     evidence folder, by default a new one. `on_forecast` receives the expected outages just before the fault. `aside`
     returns the hosts in maintenance. `connections`: how API clients connect. `requested`: names of opt-in probes.
-    `focus`: a service or probe to measure finely, at the expense of the others.
+    `focus`: a service or probe to measure finely, at the expense of the others. `workload`: customers' operations.
 
     Blocks. In the main thread, SIGINT, SIGTERM and SIGHUP raise KeyboardInterrupt. Raises DrillError (unhealthy cloud,
     host in maintenance, unknown target, errors in the baseline, dead prober), LockedError, or HostError (the fault
     could not be injected or healed). The fault is healed in every case.
     """
     check_focus(focus, probes_of(cloud, requested))
+    if workload:
+        workload.check(fault)
     folder = results.folder if results else None
     with (
         cloud_lock(cloud, state, fleet, f"drill {fault.name}"),
@@ -128,6 +133,7 @@ def drill(
             pace=lambda: now(cloud),
             neighbours=lambda note, file: monitoring(cloud, state, note, file),
             on_target=on_target,
+            workload=lambda folder: prepared(Site(cloud, fleet, vault, observer), workload, folder),
         )
         return run()
 
@@ -181,6 +187,7 @@ class Run:
     """Monitors CPU contention: adds notes, and records the usage in the file."""
     on_target: Callable[[Sequence[str], Path], None] = lambda names, folder: None
     """Receives the target hosts and the evidence folder."""
+    workload: Callable[[Path], AbstractContextManager[WorkloadRun | None]] = lambda folder: nullcontext()
 
     def __call__(self) -> Report:
         # Check before healing, which would power on a host that an operator has powered off.
@@ -239,6 +246,7 @@ class Run:
             )
             leftovers.clear()
             healed.callback(leftovers.remove_guests, notes.append)
+            workload = healed.enter_context(self.workload(results.folder))
             letters, own = classes(fault, names, self.cloud), self.cloud.budgets
             beats = tuple(beat_of(each, self.speed, self.focus, budget(letters, each.columns, own)) for each in probes)
             assigned = [replace(each, beat=beats[probes.index(each.probe)]) for each in assigned]
@@ -252,8 +260,12 @@ class Run:
 
             with self.neighbours(notes.append, results.cores), ProbeFleet(plan, assigned) as probing:
                 phases = Phases(probing=probing, beats=beats, windows=self.windows, emit=self._emit)
-                marks, phase_notes, audits = self._run_phases(fault, phases, results, hosts, failover, on_forecast)
+                marks, phase_notes, audits = self._run_phases(
+                    fault, phases, results, hosts, failover, on_forecast, workload
+                )
                 t0, noise, books = probing.t0, probing.stop(), probing.books
+            if workload and not workload.options.before_heal:
+                audits += workload.audit()
         notes += phase_notes
         samples = sampled.read(results.samples)
         # A restore returns to the backup that the injection begins with.
@@ -335,6 +347,7 @@ class Run:
         hosts: list[Host],
         failover: float,
         on_forecast: Callable[[Sequence[Sample]], None],
+        workload: WorkloadRun | None = None,
     ) -> tuple[Marks, list[str], list[Verdict]]:
         """Run the phases from baseline to fail-back, while the probes run."""
         notes: list[str] = []
@@ -354,6 +367,8 @@ class Run:
                 f"see {results.samples}{hint}",
                 code="DRILL-BASELINE-NOT-CLEAN",
             )
+        if workload:
+            workload.start()
         self._emit("start", "fault", f"{fault.name} of {', '.join(names) or 'nothing'}")
         inject = results.done("inject", fault=fault.name, hosts=names)
         fault.inject(hosts)
@@ -373,6 +388,9 @@ class Run:
                 phases.follow()
                 self._emit("wait", "minority", ", ".join(f"{service} on {host}" for service, host in waiting))
                 time.sleep(PROGRESS_EVERY_S)
+        if workload:
+            workload.members.stop()
+        early = workload.audit() if workload and workload.options.before_heal else []
         notes += [
             f"{name} was rebooted by its fence before the heal: its return counts as failover, not as recovery"
             for name in rebooted(fault, hosts)
@@ -415,7 +433,8 @@ class Run:
             recovered = Verdict("recovered", "fail", seen)
         else:
             recovered = Verdict("recovered", "ok", f"every service healthy {took:.1f} s after healing")
-        return Marks(inject, injected, heal, results.done("stop"), since), notes, [recovered, *split_brain.verdicts()]
+        marks = Marks(inject, injected, heal, results.done("stop"), since)
+        return marks, notes, [recovered, *split_brain.verdicts(), *early]
 
     def _heal(self) -> None:
         """Heal every host, which also covers leftovers of an earlier run and hosts that were fenced meanwhile."""

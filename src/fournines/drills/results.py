@@ -2,6 +2,7 @@
 
 samples.jsonl   one request per line (fournines.clients.prober.samples)
 faults.jsonl    the drill's actions and their times
+operations.jsonl  the workload's history, if any (fournines.clients.workload.history)
 report.json     the report; missing if the drill did not finish
 logs/           the daemons' logs (fournines.drills.logs)
 cores.jsonl     CPU usage on this machine, for a lab (fournines.drills.core_usage)

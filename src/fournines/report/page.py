@@ -57,6 +57,7 @@ def page(report: Document) -> str:
             key=key,
             lane=_lane,
             combined_lane=_combined_lane,
+            operation_lane=lanes.operation_lane,
             axis=lanes.axis,
             strip=strips.strip,
             ruler=strips.ruler,

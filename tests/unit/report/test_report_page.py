@@ -15,6 +15,7 @@ from xml.etree import ElementTree
 from evidence_folders import GOOD, FakeDrill, write_campaign, write_drill
 
 from fournines.clients.probes import catalogue
+from fournines.clients.workload.history import Entry
 from fournines.design.faulttree.streams import Stream
 from fournines.design.predict.rates import defaults
 from fournines.drills.audits import Verdict
@@ -192,3 +193,16 @@ def test_an_svg_element_is_well_formed_with_any_text() -> None:
         made = ElementTree.fromstring(str(element("text", text, class_=text, text_anchor=None, x=1.0)))
         assert (made.text or "", made.get("class"), made.get("x")) == (text, text, "1")
     assert [number(value) for value in (0.0, -0.01, 1.25, 1000.0)] == ["0", "0", "1.2", "1000"]
+
+
+def test_operations_are_drawn_on_the_timeline_and_hashed(tmp_path):
+    fault = write_drill(tmp_path, FakeDrill()).marks.inject
+    without = read(tmp_path)
+    begun = Entry(number=2, member="volume-1", operation="extend volume", start=fault - 2)
+    earlier = Entry(number=1, member="volume-1", operation="create volume", start=fault - 9, end=fault - 3, result="ok")
+    ended = begun.model_copy(update={"end": fault + 20, "result": "stuck", "detail": HOSTILE})
+    (tmp_path / "operations.jsonl").write_text("".join(it.model_dump_json() + "\n" for it in (earlier, begun, ended)))
+    html = page(document(read(tmp_path)))
+    assert re.findall(r'aria-label="(\w+ volume.*?)"', html) == ["extend volume: stuck, from -2 s to 20 s"]
+    assert "<script>" not in html
+    assert read(tmp_path).digest != without.digest

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import json
+import random
 import shutil
 import sys
 from typing import Annotated
@@ -15,6 +16,7 @@ from fournines.cli.options import (
     FocusOption,
     JsonOption,
     ProbeOption,
+    WorkloadOption,
     speed_option,
 )
 
@@ -54,6 +56,11 @@ def drill(
     ] = None,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
+    workload: WorkloadOption = False,
+    seed: Annotated[int | None, typer.Option("--seed", min=0, help="The workload's seed [default: random].")] = None,
+    before_heal: Annotated[
+        bool, typer.Option("--audit-before-heal", help="Audit the workload while the host is still powered off.")
+    ] = False,
 ) -> None:
     """Inject a fault under load, heal it, and measure the outage.
 
@@ -66,8 +73,12 @@ def drill(
     from fournines.drills.drill import drill as run
     from fournines.drills.request_rate import default_rate
     from fournines.drills.targets import NO_TARGET
+    from fournines.drills.workload import Workload
     from fournines.ops.maintain import in_maintenance
 
+    if not workload and (before_heal or seed is not None):
+        raise typer.BadParameter("only with --workload", param_hint="--audit-before-heal" if before_heal else "--seed")
+    seed = random.randrange(2**31) if seed is None else seed  # noqa: S311 - not a secret
     chosen = faults.named(fault)
     target = target or chosen.target
     if not target and (chosen.injures or chosen.service):
@@ -88,6 +99,7 @@ def drill(
             connections=connections or "fresh",
             requested=probe or (),
             focus=focus,
+            workload=Workload(seed, before_heal) if workload else None,
         )
     if as_json:
         typer.echo(json.dumps(report.as_json()))

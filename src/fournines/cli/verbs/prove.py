@@ -15,6 +15,7 @@ from fournines.cli.options import (
     FocusOption,
     JsonOption,
     ProbeOption,
+    WorkloadOption,
 )
 
 _UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
@@ -63,6 +64,7 @@ def prove(
     resume: Annotated[bool, typer.Option("--resume", help="Resume the newest unfinished campaign.")] = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
+    workload: WorkloadOption = False,
 ) -> None:
     """Run a campaign of random drills and save the evidence.
 
@@ -82,7 +84,7 @@ def prove(
     from fournines.model import find_cloud
     from fournines.model.site import without_url_passwords
 
-    if resume and (time or drills or seed is not None or faults or classes or double or connections or probe or focus):
+    if resume and any((time, drills, seed is not None, faults, classes, double, connections, probe, focus, workload)):
         raise typer.BadParameter("a resumed campaign keeps its original options", param_hint="--resume")
     if not resume and not (time or drills):
         raise typer.BadParameter("a limit is required, such as --for 8h or --drills 300", param_hint="--for")
@@ -108,6 +110,7 @@ def prove(
                 probe or (),
                 _listed(classes),
                 focus,
+                workload,
             )
         header = folder.header
         what = f"seed {header.seed}, {resolved.fidelity}, {header.connections} connections"

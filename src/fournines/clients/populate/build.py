@@ -24,7 +24,7 @@ from fournines.services.openstack import cinder_backends
 
 BOOT_SECTOR = bytes.fromhex("fa b030 e643 f4 ebfd").ljust(510, b"\0") + b"\x55\xaa"
 """cli; put the PIT into one-shot mode, so that no timer wakes QEMU; hlt for ever."""
-_IMAGE = {
+IMAGE_PROPERTIES = {
     "disk_format": "raw",
     "container_format": "bare",
     # A USB controller would wake QEMU 1,000 times a second.
@@ -57,7 +57,7 @@ def _named(api: Api, service: str, path: str, key: str, name: str) -> Any:
     return next((each for each in api.all(service, path, key) if each["name"] == name), None)
 
 
-def _ensure(api: Api, service: str, path: str, kind: str, name: str, listing: str = "", **fields: Any) -> Any:
+def ensure(api: Api, service: str, path: str, kind: str, name: str, listing: str = "", **fields: Any) -> Any:
     found = _named(api, service, path + listing, f"{kind}s", name)
     return found or api.call("POST", service, path, {kind: {"name": name, **fields}})[kind]
 
@@ -86,8 +86,8 @@ class _Shared:
     def account(self, short: str) -> None:
         api, name, password = self._api, self._access.name(short), self._access.password()
         query = f"?domain_id=default&name={name}"
-        project = _ensure(api, "keystone", "/projects", "project", name, query, domain_id="default")
-        user = _ensure(api, "keystone", "/users", "user", name, query, domain_id="default", password=password)
+        project = ensure(api, "keystone", "/projects", "project", name, query, domain_id="default")
+        user = ensure(api, "keystone", "/users", "user", name, query, domain_id="default", password=password)
         api.grant(project["id"], user["id"], "member")
         try:
             self._access.member(short)
@@ -106,7 +106,7 @@ class _Shared:
                 "disk": 1,
                 "os-flavor-access:is_public": False,
             }
-            _ensure(api, "nova", "/flavors", "flavor", name, "?is_public=None", **fields)
+            ensure(api, "nova", "/flavors", "flavor", name, "?is_public=None", **fields)
             api.call("POST", "nova", f"/flavors/{name}/os-extra_specs", {"extra_specs": specs})
             allowed = api.all("nova", f"/flavors/{name}/os-flavor-access", "flavor_access")
             for project in projects - {each["tenant_id"] for each in allowed}:
@@ -119,7 +119,7 @@ class _Shared:
         for short in sorted({each.type for each in layout.volumes(api.cloud)}):
             specs = backend | ({"multiattach": "<is> True"} if short == "multiattach" else {})
             fields: dict[str, Any] = {"extra_specs": specs, "os-volume-type-access:is_public": False}
-            found = _ensure(
+            found = ensure(
                 api, "cinder", "/types", "volume_type", self._access.name(short), "?is_public=None", **fields
             )
             path = f"/types/{found['id']}"
@@ -163,7 +163,7 @@ class Customer:
             return image["id"]
         if image:
             api.call("DELETE", "glance", f"/images/{image['id']}")
-        image = api.call("POST", "glance", "/images", {"name": name, "visibility": "private", **_IMAGE})
+        image = api.call("POST", "glance", "/images", {"name": name, "visibility": "private", **IMAGE_PROPERTIES})
         data = BOOT_SECTOR + os.urandom(64 * 1024 - len(BOOT_SECTOR))
         api.call("PUT", "glance", f"/images/{image['id']}/file", data=data, content_type=_BINARY)
         return image["id"]
@@ -184,7 +184,7 @@ class Customer:
             self.api.call("POST", "barbican", "/secrets", {"name": "token", "payload_content_type": _BINARY, **payload})
 
     def _neutron(self, kind: str, name: str, **fields: Any) -> Any:
-        return _ensure(self.api, "neutron", f"/{kind}s", kind, name, f"?project_id={self.api.project}", **fields)
+        return ensure(self.api, "neutron", f"/{kind}s", kind, name, f"?project_id={self.api.project}", **fields)
 
     def _router(self, uplink: str) -> None:
         api, project, name = self.api, self._project, layout.ROUTERS[self._project]
@@ -212,7 +212,7 @@ class Customer:
         if (found := find()) and found["status"] == "error":
             api.call("DELETE", "cinder", f"{path}/{found['id']}")
             self._retry.wait(f"the failed {kind} {name} to be deleted", lambda: None if find() else True)
-        path += f"/{_ensure(api, 'cinder', path, kind, name, **fields)['id']}"
+        path += f"/{ensure(api, 'cinder', path, kind, name, **fields)['id']}"
 
         def ready() -> Any:
             found = api.call("GET", "cinder", path)[kind]
@@ -284,7 +284,7 @@ class Customer:
             disks.insert(0, {"uuid": image, "source_type": "image", "destination_type": "local", "boot_index": 0})
         hints: dict[str, str] = {}
         if policy := guest.group:
-            hints["group"] = _ensure(self.api, "nova", "/os-server-groups", "server_group", policy, policy=policy)["id"]
+            hints["group"] = ensure(self.api, "nova", "/os-server-groups", "server_group", policy, policy=policy)["id"]
         server = {
             "name": guest.name,
             "imageRef": image,

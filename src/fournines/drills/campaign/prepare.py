@@ -30,6 +30,7 @@ from fournines.drills.healthy import await_healthy
 from fournines.drills.request_rate import RecentRates, default_rate, now
 from fournines.drills.targets import LEADERS, NO_TARGET, means, resolve
 from fournines.drills.windows import Windows
+from fournines.drills.workload import Workload
 from fournines.errors import DrillError, LockedError
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet
@@ -65,6 +66,7 @@ class Site:
         requested: Sequence[str] = (),
         classes: Sequence[str] = (),
         focus: str | None = None,
+        workload: bool = False,
     ) -> Folder:
         """Inspect the cloud and create the folder of a new campaign.
 
@@ -108,6 +110,7 @@ class Site:
             "classes": wanted,
             "probes": [*requested],
             "focus": focus,
+            "workload": workload,
             "asked": {"drills": limits.drills, "seconds": limits.seconds, "faults": [each.name for each in chosen]},
             "kinds": [each.as_json() for each in found],
             "not_possible": [each.as_json() for each in skipped],
@@ -150,11 +153,14 @@ class Site:
         if header.seed is None or not header.kinds:
             raise BrokenError(f"{folder.path}: campaign.json lacks seed or kinds", code="EVIDENCE-INVALID")
         found = [Kind.parse(each) for each in header.kinds]
+        seed = header.seed if header.workload else None
         return Campaign(
             folder=folder,
             choice=Choice(header.seed, found, self.cloud.timers, header.double, bool(header.classes)),
             limits=Limits(header.asked.drills, header.asked.seconds),
-            drill=partial(self._drill, header.connections, header.probes, changed, focus=header.focus),
+            drill=partial(
+                self._drill, header.connections, header.probes, changed, focus=header.focus, workload_seed=seed
+            ),
             heal=self._heal_locked,
             on_outcome=on_outcome,
             pause=self._pause,
@@ -179,6 +185,7 @@ class Site:
         planned: Planned,
         folder: DrillFolder,
         focus: str | None = None,
+        workload_seed: int | None = None,
     ) -> None:
         fault = named(planned.fault)
 
@@ -198,6 +205,7 @@ class Site:
                 connections,
                 requested,
                 focus,
+                None if workload_seed is None else Workload(workload_seed + planned.number),
             )
 
         with journaled(self.observer, folder.path / "events.jsonl") as observer:

@@ -190,6 +190,7 @@ class CampaignFile(_File):
     probes: tuple[str, ...] = ()
     """Optional probes that were enabled."""
     focus: str | None = None
+    workload: bool = False
     kinds: tuple[KindFile, ...] = ()
     not_possible: tuple[ImpossibleFile, ...] = ()
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
+from fournines.clients.workload.history import Entry
 from fournines.drills.audits import Verdict
 from fournines.drills.evidence.files import CampaignFile, EndFile, ErrorFile, NoiseFile, PlanFile, ReportFile
 from fournines.drills.faults import recorded
@@ -44,6 +45,8 @@ class Measured:
     differs: tuple[str, ...]
     """Mismatches between report.json and the samples."""
     noise: NoiseFile
+    operations: tuple[Entry, ...] = ()
+    """The workload's operations that had not ended before the fault."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -19,6 +19,7 @@ from pydantic import BaseModel, ValidationError
 from fournines.clients.prober import samples as sampled
 from fournines.clients.prober.samples import Sample
 from fournines.clients.probes import catalogue as known_probes
+from fournines.clients.workload import history
 from fournines.drills.audits import Verdict
 from fournines.drills.evidence import recompute
 from fournines.drills.evidence.files import CampaignFile, EndFile, ErrorFile, PlanFile, ReportFile, TimelineEntry
@@ -119,6 +120,12 @@ class _Files:
                     break
                 raise
         return entries
+
+    def operations(self, folder: Path) -> list[history.Entry]:
+        path = folder / history.FILE
+        lines = enumerate((self.bytes(path) or b"").splitlines(), 1)
+        entries = (_parse(f"{self._name(path)}, line {number}", history.Entry, line) for number, line in lines)
+        return [*{each.number: each for each in entries}.values()]
 
     def samples(self, folder: Path) -> list[Sample] | None:
         path = folder / "samples.jsonl"
@@ -225,7 +232,7 @@ def _drill(files: _Files, folder: Path, number: int) -> Drill:
             samples = files.samples(folder)
             if samples is None:
                 raise BrokenError("samples.jsonl is missing: cannot recompute outages", code="EVIDENCE-INCOMPLETE")
-            measured = _measured(result, samples, timeline)
+            measured = _measured(result, samples, timeline, files.operations(folder))
         elif result is not None:
             why = result.message
         else:
@@ -263,11 +270,14 @@ def _fault_from_name(files: _Files, folder: Path) -> str:
     return folder.name.partition("-")[2] if folder != files.root else "unknown fault"
 
 
-def _measured(report: ReportFile, samples: list[Sample], timeline: list[TimelineEntry]) -> Measured:
+def _measured(
+    report: ReportFile, samples: list[Sample], timeline: list[TimelineEntry], operations: list[history.Entry]
+) -> Measured:
     probes, differs = recompute.probes(report, samples)
     times = report.times
     at = {entry.what: entry.time for entry in timeline}
     healthy = at["healthy"] - at["inject"] if {"healthy", "inject"} <= set(at) else None
+    relative = (each.relative_to(at["inject"]) for each in operations if "inject" in at)
     return Measured(
         begin_s=-times.inject_s,
         injected_s=times.injected_s - times.inject_s,
@@ -280,6 +290,7 @@ def _measured(report: ReportFile, samples: list[Sample], timeline: list[Timeline
         notes=report.notes,
         differs=differs,
         noise=report.noise,
+        operations=tuple(each for each in relative if each.end is None or each.end > 0),
     )
 
 

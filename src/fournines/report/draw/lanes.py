@@ -14,6 +14,7 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
+from fournines.clients.workload.history import Entry
 from fournines.drills.evidence import Measured
 from fournines.drills.outages import Outage
 from fournines.report.draw.svg import element, number, picture
@@ -50,6 +51,15 @@ def lane(found: Measured, outages: Sequence[Outage], label: str) -> Markup:
     shapes += [_block(scale, low, high, 3, 14, "sure") for low, high in certain]
     if any(one.next_good is None for one in outages):
         shapes.append(element("path", d=f"M{_WIDTH - 14} 4L{_WIDTH - 2} 10L{_WIDTH - 14} 16", class_="open"))
+    return picture(label, *shapes, class_="lane", viewBox=f"0 0 {_WIDTH} {_HEIGHT}", preserveAspectRatio="none")
+
+
+def operation_lane(found: Measured, operation: Entry) -> Markup:
+    """Tall unless it succeeded."""
+    scale, end = Scale.of(found), found.end_s if operation.end is None else operation.end
+    shape = (7, 6, "done") if operation.result == "ok" else (3, 14, "sure")
+    shapes = _line(scale, found), _block(scale, operation.start, end, *shape)
+    label = f"{operation.operation}: {operation.result}, from {operation.start:.0f} s to {end:.0f} s"
     return picture(label, *shapes, class_="lane", viewBox=f"0 0 {_WIDTH} {_HEIGHT}", preserveAspectRatio="none")
 
 

@@ -19,6 +19,7 @@ from fournines.drills.campaign.run import Limits
 from fournines.drills.evidence import BrokenError
 from fournines.drills.faults import named
 from fournines.drills.windows import Windows
+from fournines.drills.workload import Workload
 from fournines.errors import DrillError, LockedError
 from fournines.events import silent
 from fournines.model import load
@@ -63,10 +64,10 @@ def test_a_campaign_cannot_resume_without_seed_or_kinds(site: Site, missing: str
     ("written", "meant"),
     [
         (
-            {"connections": "kept", "probes": ["create-to-answer"], "focus": "nova"},
-            ("kept", ("create-to-answer",), "nova"),
+            {"connections": "kept", "probes": ["create-to-answer"], "focus": "nova", "workload": True, "seed": 7},
+            ("kept", ("create-to-answer",), "nova", Workload(8)),
         ),
-        ({}, ("fresh", (), None)),
+        ({}, ("fresh", (), None, None)),
     ],
 )
 def test_a_resumed_campaign_keeps_its_connection_mode_and_probes(
@@ -75,7 +76,7 @@ def test_a_resumed_campaign_keeps_its_connection_mode_and_probes(
     calls: list[Any] = []
 
     def drill(*args: object) -> None:
-        calls.append(args[-3:])
+        calls.append(args[-4:])
 
     monkeypatch.setattr(prepare, "drill", drill)
     now = configuration(stages.stages(CLOUD, site.state.vault()))

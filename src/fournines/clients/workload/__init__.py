@@ -1,0 +1,1 @@
+"""Members of a project who run whole life cycles during a drill, and the history of their operations."""
