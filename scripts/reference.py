@@ -330,7 +330,7 @@ def rate_keys() -> Iterator[str]:
     yield key_table("rates.KIND", Rate.model_json_schema())
 
 
-# cli.md
+# cli.md, verbs.md
 
 EXIT_CODES = {
     0: "Success",
@@ -351,11 +351,17 @@ EXIT_CODES = {
 def command_line() -> Iterator[str]:
     verbs: Mapping[str, Any] = typer.main.get_command(app.application()).commands
     yield "# Command line"
-    yield (
-        "`nines VERB --help` (or `-h`) prints the same text, and `nines --version` the version. See also the "
-        "[exit codes](#exit-codes) and the [JSON output](json.md)."
-    )
-    yield table(("Verb", "Purpose"), ((f"[`{name}`](#{name})", verbs[name].help.splitlines()[0]) for name in verbs))
+    yield "`nines --version` prints the version. See also the [JSON output](json.md)."
+    rows = ((f"[`{name}`](verbs.md#{name})", verbs[name].help.splitlines()[0]) for name in verbs)
+    yield table(("Verb", "Purpose"), rows)
+    yield "## Exit codes"
+    yield table(("Exit", "Meaning"), ((str(code), meaning) for code, meaning in EXIT_CODES.items()))
+
+
+def verb_list() -> Iterator[str]:
+    verbs: Mapping[str, Any] = typer.main.get_command(app.application()).commands
+    yield "# Verbs"
+    yield "`nines VERB --help` (or `-h`) prints the same text. See also the [index and exit codes](cli.md)."
     rows = {
         name: [_parameter(name, each, typer.Context(command)) for each in command.params]
         for name, command in verbs.items()
@@ -372,8 +378,6 @@ def command_line() -> Iterator[str]:
             yield table(("Argument", "Description"), own)
         if common := [row[0] for row in rows[name] if row in shared]:
             yield f"Also: {'; '.join(common)}."
-    yield "## Exit codes"
-    yield table(("Exit", "Meaning"), ((str(code), meaning) for code, meaning in EXIT_CODES.items()))
 
 
 def _parameter(verb: str, parameter: Any, context: typer.Context) -> tuple[str, str]:
@@ -470,6 +474,7 @@ PAGES: Mapping[str, Callable[[], Iterable[str]]] = {
     "timers.md": timer_keys,
     "rates.md": rate_keys,
     "cli.md": command_line,
+    "verbs.md": verb_list,
     "budgets.md": budget_tables,
     "codes.md": code_list,
     "findings.md": finding_list,

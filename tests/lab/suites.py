@@ -47,6 +47,14 @@ SUITES = {
         "a compute host dies with guests in every state",
         ("evacuation",),
     ),
+    "interrupted": (
+        "recovery of lost requests; slow workers; nines repair",
+        ("interrupted",),
+    ),
+    "workload": (
+        "customers' operations in drills of each kind of host",
+        ("workload",),
+    ),
     "everyday": (
         "a customer's operations; encrypted volumes; MFA",
         ("everyday", "encrypted_volumes", "mfa"),
