@@ -19,9 +19,9 @@ _FILES = {"glance": "/etc/glance/glance-api.conf"}
 _VERSIONS = {"nova": "compute 2.53", "cinder": "volume 3.27", "placement": "placement 1.28"}
 
 
-def execute(*argv: str, timeout: float = 60) -> str:
+def execute(*argv: str, timeout: float = 60, stdin: str = "") -> str:
     """Raises RuntimeError, subprocess.TimeoutExpired."""
-    done = subprocess.run(argv, capture_output=True, text=True, timeout=timeout, check=False, stdin=subprocess.DEVNULL)
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=timeout, check=False, input=stdin)
     if done.returncode:
         raise RuntimeError(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-300:]}")
     return done.stdout
@@ -91,9 +91,9 @@ class Access:
             self._apis[service].version = _VERSIONS[service]
         return self._apis[service].request(method, path, body)
 
-    def manage(self, service: str, *argv: str) -> None:
+    def manage(self, service: str, *argv: str, stdin: str = "") -> None:
         """Run a command as the service's user."""
-        execute("runuser", "-u", service, "--", *argv, timeout=300)
+        execute("runuser", "-u", service, "--", *argv, timeout=300, stdin=stdin)
 
     def rbd(self, user: str, *argv: str) -> str:
         return execute("rbd", "--id", user, *argv, timeout=300 if argv[0] == "rm" else 20)

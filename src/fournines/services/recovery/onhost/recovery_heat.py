@@ -20,7 +20,7 @@ def stacks(access: Access) -> Iterator[Operation]:
         yield Operation(
             *(("heat",), "stack", row["id"], f"{row['action']}_IN_PROGRESS", str(row["progress"])),
             remedy=f"set it to {row['action']}_FAILED",
-            action=partial(access.manage, "heat", "heat-manage", "reset_stack_status", row["id"]),
+            action=partial(access.manage, "heat", "heat-manage", "reset_stack_status", row["id"], stdin="y\n"),
             project=row["tenant"],
             related=(row["current_traversal"],),
             queues=(Queue("heat", "engine"), Queue("heat", "engine_worker")),
