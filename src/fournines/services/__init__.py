@@ -190,7 +190,7 @@ class Service(ABC):
     log_units: ClassVar[tuple[str, ...]] = ()
     """Units whose journal is the service's log, the main daemon first. `@*` matches every instance of a template."""
     jobs: ClassVar[tuple[str, ...]] = ()
-    """The `log_units` that are one-shot jobs started by a timer, not daemons."""
+    """The `log_units` that are one-shot jobs started by a timer or for each connection, not daemons."""
     helpers: ClassVar[tuple[str, ...]] = ()
     """The `log_units` that are auxiliary daemons: without them a member still serves all that predictions count on.
     Drilling one is not evidence about the loss of a member."""

@@ -17,7 +17,8 @@ def test_every_timers_service_is_a_job(tmp_path: Path) -> None:
             continue
         files = [each.path for each in service.resources(cloud, placement.hosts[0], vault) if isinstance(each, File)]
         timed = {PurePath(path).stem for path in files if path.endswith(".timer")}
-        assert {f"{each}.service" for each in timed} & {*service.log_units} == {*service.jobs}
+        accepted = {f"{PurePath(path).stem}@*" for path in files if path.endswith(".socket")}
+        assert {f"{each}.service" for each in timed | accepted} & {*service.log_units} == {*service.jobs}
         started |= timed
     assert "keystone-fernet" in started
     assert not started & {*daemons()}

@@ -46,7 +46,6 @@ class Recovery(Service):
     options = RecoveryOptions
     packages = ()
     log_units = (_UNIT,)
-    helpers = log_units
     leaves = ()
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:

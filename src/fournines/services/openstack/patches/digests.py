@@ -82,17 +82,17 @@ PATCHES = (
         ),
     ),
     Patch(
-        "in_flight",
+        "in_flight for Nova",
         ("nova-compute",),
         (Code("python3-nova", "nova/compute/manager.py", {"ComputeManager.build_and_run_instance": "a10f129f5b97"}),),
     ),
     Patch(
-        "in_flight",
+        "in_flight for Cinder",
         ("cinder",),
         (Code("python3-cinder", "cinder/backup/manager.py", {"BackupManager._cleanup_one_backup": "167b616de89a"}),),
     ),
     Patch(
-        "in_flight",
+        "in_flight for Heat",
         ("heat",),
         (Code("python3-heat", "heat/engine/service.py", {"ThreadGroupManager.start": "995419b5d856"}),),
     ),

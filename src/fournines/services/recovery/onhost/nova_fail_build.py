@@ -15,9 +15,11 @@ def fail_build(guest: str) -> None:
     context: Any = contexts.get_admin_context()
     conductor: Any = import_module("nova.conductor.manager").ComputeTaskManager()
     request = objects.BuildRequest.get_by_instance_uuid(context, guest)
-    # RPC would have given them a context.
-    for disk in request.block_device_mappings:
-        disk._context = context
+    # The loaded ones have no context, and Nova stores only changed fields.
+    disks = [
+        objects.BlockDeviceMapping(context, **{name: getattr(disk, name) for name in disk.fields if name in disk})
+        for disk in request.block_device_mappings
+    ]
     mapped = objects.InstanceMapping.get_by_instance_uuid(context, guest).cell_mapping
     if mapped is None:
         # The dead conductor may have claimed a host, and created the guest in a cell without mapping it.
@@ -31,14 +33,12 @@ def fail_build(guest: str) -> None:
             instance = objects.Instance.get_by_uuid(inside, guest)
             instance.vm_state, instance.task_state = "error", None
             instance.save()
-    conductor._bury_in_cell0(
-        context,
-        objects.RequestSpec.get_by_instance_uuid(context, guest),
-        errors.BuildAbortException(instance_uuid=guest, reason="The operation was interrupted."),
-        build_requests=[request],
-        block_device_mapping=request.block_device_mappings,
-        tags=request.tags,
-    )
+    spec = objects.RequestSpec.get_by_instance_uuid(context, guest)
+    # Nova's notification needs a traceback.
+    try:
+        raise errors.BuildAbortException(instance_uuid=guest, reason="The operation was interrupted.")
+    except errors.BuildAbortException as error:
+        conductor._bury_in_cell0(context, spec, error, [request], block_device_mapping=disks, tags=request.tags)
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ from fournines.programs import on_host
 START = """
 import gc, runpy, sys, types
 
+GET = dict(REQUEST_METHOD="GET")
 sys.modules["uwsgi"] = types.SimpleNamespace(opt={opt!r})
 application = runpy.run_path({program!r}, run_name="uwsgi_file_application")["application"]
 """
@@ -35,7 +36,7 @@ def test_garbage_collection_is_off_only_while_loading(tmp_path: Path):
         "    def application(environ, start_response): return [collecting, len(kept)]\n"
     )
     then = (
-        "assert application({}, None) == [False, 10000]\nassert gc.isenabled()\nassert gc.get_freeze_count() > 10000\n"
+        "assert application(GET, None) == [False, 10000]\nassert gc.isenabled()\nassert gc.get_freeze_count() > 10000\n"
     )
     assert load(file, then).stderr == ""
 
@@ -54,12 +55,13 @@ def test_the_warm_up_request_precedes_serving(tmp_path: Path):
     file.write_text(
         "requests = []\n"
         "def application(environ, start_response):\n"
+        "    if environ['REQUEST_METHOD'] == 'GET': return requests\n"
         "    body = environ['wsgi.input'].read(int(environ['CONTENT_LENGTH']))\n"
         "    requests.append((environ['REQUEST_METHOD'], environ['SCRIPT_NAME'], environ['PATH_INFO'], body))\n"
         "    start_response('401 Unauthorized', [])\n"
         "    return requests\n"
     )
-    then = "assert application.__globals__['requests'] == [('POST', '', '/tokens', b'{\"a\": 1}')]\n"
+    then = "assert application(GET, None) == [('POST', '', '/tokens', b'{\"a\": 1}')]\n"
     loaded = load(file, then, first='POST /tokens {"a": 1}')
     assert loaded.stderr == ""
     assert loaded.stdout.endswith(" POST /tokens: 401 Unauthorized\n")
@@ -69,6 +71,6 @@ def test_the_application_serves_after_a_failed_warm_up(tmp_path: Path):
     """For example, when Keystone cannot issue a token yet."""
     file = tmp_path / "api"
     file.write_text("def application(environ, start_response): return ['ok']\n")
-    loaded = load(file, "assert application({}, None) == ['ok']\n", first="GET /all")
+    loaded = load(file, "assert application(GET, None) == ['ok']\n", first="GET /all")
     assert loaded.stderr == ""
     assert " GET /all: " in loaded.stdout

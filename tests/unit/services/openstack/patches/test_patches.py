@@ -94,6 +94,11 @@ def symbols(*names):
         (
             "ctl1",
             (
+                "in_flight",
+                "in_flight for Cinder",
+                "in_flight for Heat",
+                "nova_fail_build",
+                "cinder_quota_sync",
                 "keep_queues",
                 "broker_failover",
                 "plugins",
@@ -110,6 +115,8 @@ def symbols(*names):
         (
             "cmp01",
             (
+                "in_flight",
+                "in_flight for Nova",
                 "keep_queues",
                 "broker_failover",
                 "plugins",
