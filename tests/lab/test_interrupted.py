@@ -92,7 +92,7 @@ def trickle(api, image, seconds):
     def data():
         yield BOOT_SECTOR
         for _ in range(seconds):
-            yield b"x" * (256 << 10)
+            yield b"x" * 256
             time.sleep(1)
 
     api.call("PUT", "glance", f"{image.path}/file", data=data(), content_type="application/octet-stream")
@@ -164,14 +164,15 @@ def test_slow_workers_are_left_alone(lab, project, member):
     with ThreadPoolExecutor(1) as pool:
         lab.on("s1", "ceph", "osd", "pause")
         try:
-            upload = pool.submit(trickle, api, image, 1)
+            # It outlasts the pause: a client that waits for the response would time out, and abort the upload.
+            upload = pool.submit(trickle, api, image, 2 * PATIENCE_S)
             slow = [image, begin(api, VOLUME, size=1), begin(api, SERVER, name="test", **boot)]
             slow.append(begin_stack(api, 2 * PATIENCE_S))
             time.sleep(2 * PATIENCE_S - 20)
             assert states(api, slow) == ["saving", "creating", "spawning", "CREATE_IN_PROGRESS"]
         finally:
             lab.on("s1", "ceph", "osd", "unpause")
-        upload.exception()
+        upload.result()
     wait_for(lambda: states(api, slow), ["active", "available", "ACTIVE", "CREATE_COMPLETE"])
 
 

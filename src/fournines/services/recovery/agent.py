@@ -22,15 +22,13 @@ _DESCRIPTION = "Requests that OpenStack's daemons are working on"
 
 class RecoveryAgent(Service):
     name = "recovery-agent"
+    roles = ("control", "cell", "compute")
     strategies = (LOCAL,)
     ports = (Port(PORT),)
     packages = ()
     log_units = (f"{_NAME}@*.service",)
     jobs = log_units
     leaves = ()
-
-    def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
-        return tuple(host for host in hosts if host.roles & {"control", "cell", "compute"})
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         path = f"/etc/systemd/system/{_NAME}"
