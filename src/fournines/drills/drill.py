@@ -16,7 +16,6 @@ drill of the same fault starts by healing it, and any drill undoes whatever the 
 from __future__ import annotations
 
 import time
-from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, nullcontext
@@ -34,10 +33,10 @@ from fournines.clients.probes import Api, Connections, HostProbe, Probe
 from fournines.clients.verify.run import BOUND, Verified, verify
 from fournines.deploy.inspect import check_health, inspect
 from fournines.deploy.lock import cloud_lock
-from fournines.drills import logs, minority
+from fournines.drills import logs
 from fournines.drills.audits import Evidence, Verdict, audit_all
 from fournines.drills.bounds import bound, floor
-from fournines.drills.faults import Fault, booted, undo_all
+from fournines.drills.faults import Fault, undo_all
 from fournines.drills.fleet import ProbeFleet
 from fournines.drills.focus import beat_of, check_focus
 from fournines.drills.forecast import Forecast, affecting, forecast
@@ -45,30 +44,26 @@ from fournines.drills.heal_guard import always_healed
 from fournines.drills.healthy import await_healthy
 from fournines.drills.host_probes import assign_hosts
 from fournines.drills.impact import classes, lost_parts
-from fournines.drills.late_fences import LateFences, rebooted
 from fournines.drills.leftovers import Leftovers
 from fournines.drills.neighbours import monitoring
-from fournines.drills.phases import PROGRESS_EVERY_S, Phases
+from fournines.drills.phases import Phases
 from fournines.drills.quorum_loss import standstill, stops_storage
-from fournines.drills.report import Marks, Report, probe_report, void_reasons
+from fournines.drills.report import Report, probe_report, void_reasons
 from fournines.drills.request_rate import now
 from fournines.drills.results import Results
+from fournines.drills.sequence import FaultSequence
 from fournines.drills.targets import NO_TARGET, means, resolve
 from fournines.drills.windows import Windows
 from fournines.drills.workload import Workload, WorkloadRun, prepared
 from fournines.errors import DrillError
 from fournines.events import Event, Observer, silent
-from fournines.hosts import Fleet, Host
+from fournines.hosts import Fleet
 from fournines.model.budgets import budget
 from fournines.model.cloud import Cloud
 from fournines.ops.facts import Views
 from fournines.ops.maintain.site import Site
-from fournines.parallel import parallel
 from fournines.services.openstack.common import database
 from fournines.state import State
-
-QUORUM_S = 600.0
-"""Time allowed for recovery after a loss of quorum (fault class X)."""
 
 
 def drill(
@@ -259,14 +254,26 @@ class Run:
                     self.on_forecast(forecast(self.cloud, fault, names, lost, probes, baseline))
 
             with self.neighbours(notes.append, results.cores), ProbeFleet(plan, assigned) as probing:
-                phases = Phases(probing=probing, beats=beats, windows=self.windows, emit=self._emit)
-                marks, phase_notes, audits = self._run_phases(
-                    fault, phases, results, hosts, failover, on_forecast, workload
+                sequence = FaultSequence(
+                    cloud=self.cloud,
+                    fleet=self.fleet,
+                    fault=fault,
+                    hosts=hosts,
+                    phases=Phases(probing=probing, beats=beats, windows=self.windows, emit=self._emit),
+                    results=results,
+                    windows=self.windows,
+                    look=self.look,
+                    check_health=self.check_health,
+                    pace=self.pace,
+                    heal=self._heal,
+                    observer=self.observer,
+                    emit=self._emit,
                 )
+                marks, audits = sequence.run(failover, on_forecast, workload)
                 t0, noise, books = probing.t0, probing.stop(), probing.books
             if workload and not workload.options.before_heal:
                 audits += workload.audit()
-        notes += phase_notes
+        notes += sequence.notes
         samples = sampled.read(results.samples)
         # A restore returns to the backup that the injection begins with.
         durable = [sample for sample in samples if sample.end < marks.inject] if fault.loses_data else samples
@@ -338,103 +345,6 @@ class Run:
         )
         results.write_report(report.as_json())
         return report
-
-    def _run_phases(
-        self,
-        fault: Fault,
-        phases: Phases,
-        results: Results,
-        hosts: list[Host],
-        failover: float,
-        on_forecast: Callable[[Sequence[Sample]], None],
-        workload: WorkloadRun | None = None,
-    ) -> tuple[Marks, list[str], list[Verdict]]:
-        """Run the phases from baseline to fail-back, while the probes run."""
-        notes: list[str] = []
-        windows, names = self.windows, [host.name for host in hosts]
-        since = phases.baseline(clean=fault.injures)
-        if before := len(phases.bad()) - len(phases.bad(since)):
-            notes.append(f"the baseline restarted after {before} bad requests, {since - phases.probing.t0:.0f} s late")
-        on_forecast(phases.seen)
-        if fault.injures and (bad := phases.bad(since)):
-            last = bad[-1]
-            counts = Counter(one.error for one in bad)
-            kinds = ", ".join(f"{kind} {count}" for kind, count in counts.most_common())
-            hint = "; on a busy machine, lower the load with --speed 0.5" if {*counts} == {"deadline"} else ""
-            raise DrillError(
-                f"the baseline is not clean: {len(bad)} of {len(phases.seen)} requests were bad ({kinds}), "
-                f"such as {last.probe}: {last.error} {last.detail or ''}".rstrip(),
-                f"see {results.samples}{hint}",
-                code="DRILL-BASELINE-NOT-CLEAN",
-            )
-        if workload:
-            workload.start()
-        self._emit("start", "fault", f"{fault.name} of {', '.join(names) or 'nothing'}")
-        inject = results.done("inject", fault=fault.name, hosts=names)
-        fault.inject(hosts)
-        injected = results.done("injected", fault=fault.name, hosts=names)
-        self._emit("done", "fault", seconds=injected - inject)
-        trials = minority.trials(*minority.cut_by(fault, names), self.cloud)
-        with minority.Watch(trials, self.fleet) as split_brain:
-            if fault.blocks:
-                phases.wait("standstill", windows.blocked, injected, all_probes=False)
-            elif not phases.steady(injected, failover):
-                # `fournines.report` recognises this note by its first three words.
-                notes.append(
-                    f"not served for {windows.steady:g} s continuously"
-                    f" within {phases.steady_timeout(failover):g} s of the fault"
-                )
-            while waiting := split_brain.pending():
-                phases.follow()
-                self._emit("wait", "minority", ", ".join(f"{service} on {host}" for service, host in waiting))
-                time.sleep(PROGRESS_EVERY_S)
-        if workload:
-            workload.members.stop()
-        early = workload.audit() if workload and workload.options.before_heal else []
-        notes += [
-            f"{name} was rebooted by its fence before the heal: its return counts as failover, not as recovery"
-            for name in rebooted(fault, hosts)
-        ]
-        self._emit("start", "heal")
-        parallel(booted, hosts)
-        heal = results.done("heal", fault=fault.name, hosts=names)
-        fault.recover(self.observer)
-        self._heal()
-        parallel(booted, hosts)
-        healed = results.done("healed", fault=fault.name, hosts=names)
-        self._emit("done", "heal", seconds=healed - heal)
-        limit = max(windows.healthy, QUORUM_S if fault.letter == "X" else 0)
-
-        late = LateFences(hosts)
-
-        def follow() -> None:
-            phases.follow()
-            notes.extend(
-                f"{name} was fenced late, while rejoining, and powered on again" for name in late.power_on_due()
-            )
-
-        _, problems = await_healthy(
-            self.cloud,
-            self.look,
-            self._emit,
-            stage="recovery",
-            limit=limit,
-            pace=self.pace,
-            follow=follow,
-            check_health=self.check_health,
-            suspects=names,
-        )
-        took = results.done("healthy" if not problems else "not healthy") - healed
-        phases.wait("fail-back", windows.failback, time.monotonic())
-        if problems:
-            recovered = Verdict("recovered", "fail", f"not healthy {took:.0f} s after healing: {'; '.join(problems)}")
-        elif phases.still_failing(healed, limit) and (out := phases.still_failing(healed, limit / self.pace())):
-            seen = f"every service healthy {took:.1f} s after healing, but probes still fail: {', '.join(out)}"
-            recovered = Verdict("recovered", "fail", seen)
-        else:
-            recovered = Verdict("recovered", "ok", f"every service healthy {took:.1f} s after healing")
-        marks = Marks(inject, injected, heal, results.done("stop"), since)
-        return marks, notes, [recovered, *split_brain.verdicts(), *early]
 
     def _heal(self) -> None:
         """Heal every host, which also covers leftovers of an earlier run and hosts that were fenced meanwhile."""
