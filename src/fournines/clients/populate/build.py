@@ -62,6 +62,16 @@ def ensure(api: Api, service: str, path: str, kind: str, name: str, listing: str
     return found or api.call("POST", service, path, {kind: {"name": name, **fields}})[kind]
 
 
+def ensure_flavor(admin: Api, name: str, ram: int, projects: set[str], specs: dict[str, str] = _NO_VCPU) -> None:
+    """A private flavor whose ID is its name. `ram` is in MiB."""
+    fields: dict[str, Any] = {"id": name, "ram": ram, "vcpus": 1, "disk": 1, "os-flavor-access:is_public": False}
+    ensure(admin, "nova", "/flavors", "flavor", name, "?is_public=None", **fields)
+    admin.call("POST", "nova", f"/flavors/{name}/os-extra_specs", {"extra_specs": specs})
+    allowed = admin.all("nova", f"/flavors/{name}/os-flavor-access", "flavor_access")
+    for project in projects - {each["tenant_id"] for each in allowed}:
+        admin.call("POST", "nova", f"/flavors/{name}/action", {"addTenantAccess": {"tenant": project}})
+
+
 def build(access: Access, retry: Retry) -> None:
     """Raises one of `failures()`."""
     cloud, shared = access.cloud, _Shared(access)
@@ -96,21 +106,9 @@ class _Shared:
             api.call("PATCH", "keystone", f"/users/{user['id']}", {"user": {"password": password}})
 
     def flavors(self) -> None:
-        api, projects = self._api, {self._access.member(each).project for each in layout.PROJECTS}
+        projects = {self._access.member(each).project for each in layout.PROJECTS}
         for short, (ram, specs) in _FLAVORS.items():
-            name = self._access.name(short)
-            fields: dict[str, Any] = {
-                "id": name,
-                "ram": ram,
-                "vcpus": 1,
-                "disk": 1,
-                "os-flavor-access:is_public": False,
-            }
-            ensure(api, "nova", "/flavors", "flavor", name, "?is_public=None", **fields)
-            api.call("POST", "nova", f"/flavors/{name}/os-extra_specs", {"extra_specs": specs})
-            allowed = api.all("nova", f"/flavors/{name}/os-flavor-access", "flavor_access")
-            for project in projects - {each["tenant_id"] for each in allowed}:
-                api.call("POST", "nova", f"/flavors/{name}/action", {"addTenantAccess": {"tenant": project}})
+            ensure_flavor(self._api, self._access.name(short), ram, projects, specs)
 
     def volume_types(self) -> None:
         api, project = self._api, self._access.member(layout.BANK).project

@@ -9,7 +9,7 @@ from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 
 from fournines.clients.populate.access import one_line
-from fournines.clients.populate.build import BOOT_SECTOR, IMAGE_PROPERTIES, ensure
+from fournines.clients.populate.build import BOOT_SECTOR, IMAGE_PROPERTIES, ensure, ensure_flavor
 from fournines.clients.tempest.api import Api, StatusError
 from fournines.clients.verify.client import clients, failures, regional
 from fournines.clients.workload.member import Member
@@ -65,14 +65,7 @@ class Project:
 
     def prepare_servers(self, member: Member) -> Item:
         """Creates an image, a network and a private flavor. Returns them as fields of a server."""
-        fields: Item = {"id": self.name, "ram": 32, "vcpus": 1, "disk": 1, "os-flavor-access:is_public": False}
-        ensure(self.admin, "nova", "/flavors", "flavor", self.name, "?is_public=None", **fields)
-        path = f"/flavors/{self.name}"
-        # The guest halts at once.
-        self.admin.call("POST", "nova", f"{path}/os-extra_specs", {"extra_specs": {"resources:VCPU": "0"}})
-        allowed = self.admin.all("nova", f"{path}/os-flavor-access", "flavor_access")
-        if self.owner.project not in {each["tenant_id"] for each in allowed}:
-            self.admin.call("POST", "nova", f"{path}/action", {"addTenantAccess": {"tenant": self.owner.project}})
+        ensure_flavor(self.admin, self.name, 32, {self.owner.project})
         image = member.create(IMAGE, "queued", IMAGE_PROPERTIES)
         member.upload(image, BOOT_SECTOR.ljust(64 * 1024, b"\0"))
         network = member.create(NETWORK, "ACTIVE", {"name": self.name})
