@@ -12,7 +12,7 @@ from contextlib import contextmanager
 import pytest
 from running_lab import error_codes, status_lines, wait_until
 
-from fournines.clients.populate.build import BOOT_SECTOR, IMAGE_PROPERTIES
+from fournines.clients.populate.build import BOOT_SECTOR, IMAGE_PROPERTIES, ensure
 from fournines.clients.workload.history import History
 from fournines.clients.workload.project import open_project
 from fournines.clients.workload.resources import BACKUP, GONE, IMAGE, SERVER, SNAPSHOT, STACK, VOLUME, Resource
@@ -121,6 +121,19 @@ def test_lost_volume_operations_end(lab, member):
     assert [each for each in ends if each.id not in log] == [saved]
 
 
+def test_a_lost_revert_and_retype_end(lab, project, member):
+    api = member.api
+    reverted, retyped = (member.create(VOLUME, "available", {"size": 1}) for _ in range(2))
+    snapshot = member.create(SNAPSHOT, "available", {"volume_id": reverted.id})
+    other = ensure(project.admin, "cinder", "/types", "volume_type", "test-other")["id"]
+    with stopped(lab, "cinder-volume"):
+        api.call("POST", "cinder", f"{reverted.path}/action", {"revert": {"snapshot_id": snapshot.id}})
+        api.call("POST", "cinder", f"{retyped.path}/action", {"os-retype": {"new_type": other}})
+        lose(lab, "cinder", volume_queue(lab))
+        assert states(api, [reverted, snapshot, retyped]) == ["reverting", "restoring", "retyping"]
+    wait_states(api, {reverted: "error", snapshot: "available", retyped: "available"})
+
+
 def test_lost_restores_and_backup_deletions_end(lab, member):
     api, volume = member.api, member.create(VOLUME, "available", {"size": 1})
     kept, doomed = (member.create(BACKUP, "available", {"volume_id": volume.id}) for _ in range(2))
@@ -150,6 +163,41 @@ def test_lost_server_operations_end(lab, project, member):
         lose(lab, "nova", "conductor")
     wait_states(api, {running: "ACTIVE", doomed: GONE, attached: "in-use", reserved: "available", unscheduled: "ERROR"})
     assert "interrupted" in unscheduled.read(api)["fault"]["message"]
+
+
+def test_lost_moves_and_rebuilds_end(lab, project, member, sdk):
+    api, boot = project.admin, project.prepare_servers(member)
+    servers = [begin(member.api, SERVER, name="test", **boot) for _ in range(5)]
+    cold, live, rebuilt, shelved, confirmed = servers
+
+    def act(server, verb, body=None):
+        api.call("POST", "nova", f"{server.path}/action", {verb: body})
+
+    def providers():
+        return [[*sdk.placement.get(f"/allocations/{each.id}").json()["allocations"]] for each in servers]
+
+    wait_states(api, dict.fromkeys(servers, "ACTIVE"))
+    act(shelved, "shelve")
+    act(confirmed, "migrate")
+    wait_states(api, {shelved: "SHELVED_OFFLOADED", confirmed: "VERIFY_RESIZE"})
+    before, computes = providers(), ("g1", "g2")
+    with stopped(lab, "nova-compute", computes):
+        # Nova takes them for alive a little longer.
+        act(cold, "migrate")
+        act(shelved, "unshelve")
+        act(confirmed, "confirmResize")
+        act(live, "os-migrateLive", {"host": None, "block_migration": "auto"})
+        wait_for(lambda: [old != new for old, new in zip(before, providers(), strict=True)].count(True), 3, 60)
+        kill(lab, "nova-conductor")
+        lose(lab, "nova", *(f"compute.{host}" for host in computes))
+    lab.wait_healthy()
+    lab.on("c1", "mariadb", "-e", f"UPDATE nova.instances SET task_state = 'rebuilding' WHERE uuid = '{rebuilt.id}'")
+    wait_states(api, dict.fromkeys(servers, "ACTIVE") | {rebuilt: "ERROR", shelved: "SHELVED_OFFLOADED"})
+    wait_for(providers, before)
+    act(shelved, "unshelve")
+    act(rebuilt, "reboot", {"type": "HARD"})
+    act(cold, "os-migrateLive", {"host": None, "block_migration": "auto"})
+    wait_states(api, dict.fromkeys(servers, "ACTIVE"))
 
 
 def begin_stack(api, seconds):

@@ -1,6 +1,7 @@
 """clouds/ovn.yaml: its data plane, its databases, maintenance, and ten drills."""
 
 import os
+import time
 from ipaddress import IPv4Address
 
 import pytest
@@ -44,6 +45,32 @@ def test_the_health_monitor_takes_a_dead_member_out(sdk, guest):
     finally:
         sdk.compute.unpause_server(first)
     wait_until(lambda: members_behind(guest) == {first, second}, "both members to answer")
+
+
+def test_recovery_ends_a_load_balancer_change_once_its_worker_is_dead(lab, sdk, guest):
+    api = sdk.load_balancer
+    (balancer,) = api.load_balancers()
+
+    def signal(name, *units):
+        for host in ("c1", "c2", "c3"):
+            lab.on(host, "systemctl", "kill", f"--signal={name}", *units)
+
+    def states():
+        return [each.provisioning_status for each in (api.get_load_balancer(balancer), api.get_listener(listener))]
+
+    # The API's thread then retries its status report for minutes.
+    signal("STOP", "octavia-driver-agent")
+    try:
+        listener = api.create_listener(load_balancer_id=balancer.id, protocol="TCP", protocol_port=81)
+        time.sleep(70)
+        assert states() == ["PENDING_UPDATE", "PENDING_CREATE"]
+    finally:
+        signal("KILL", "octavia-api", "octavia-driver-agent")
+    lab.wait_healthy()
+    wait_until(lambda: states() == ["ACTIVE", "ERROR"], "recovery", 300)
+    api.delete_listener(listener)
+    wait_until(lambda: not api.find_listener(listener.id), "the listener's deletion")
+    assert len(members_behind(guest)) == 2
 
 
 def test_a_compute_host_can_change_only_its_own_chassis(built_lab):

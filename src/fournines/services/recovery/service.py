@@ -25,7 +25,7 @@ from fournines.state import Vault
 
 _UNIT = "fournines-recovery.service"
 _PROGRAM = "/usr/local/lib/fournines/recovery.py"
-_SERVICES = ("cinder", "glance", "heat", "nova", "octavia", "placement")
+_SERVICES = ("cinder", "glance", "heat", "neutron", "nova", "octavia", "placement")
 _STATUS_LINES = 10
 
 

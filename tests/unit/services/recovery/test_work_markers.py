@@ -1,13 +1,16 @@
 import os
+import queue
 import signal
 import subprocess
 import sys
 import uuid
+from types import SimpleNamespace
 
 import pytest
 
 from fournines.programs import on_host
 from fournines.services.openstack.common.onhost.work_markers import mark_requests
+from fournines.services.openstack.patches.onhost.in_flight import mark_balancer_requests
 from fournines.services.recovery.onhost.recovery_agent import report
 
 ID = str(uuid.UUID(int=7))
@@ -46,6 +49,19 @@ def test_a_request_is_visible_until_it_ends_or_its_process_dies(tmp_path):
         finally:
             daemon.kill()
     assert report(tmp_path)["cinder"]["ids"] == []
+
+
+def test_a_load_balancer_change_is_visible_until_its_thread_asks_for_the_next(tmp_path):
+    in_unit(tmp_path, os.getpid(), "octavia-api")
+    helper, request = SimpleNamespace(queue=queue), {"type": "lb_create", "info": {"id": ID}}
+    mark_balancer_requests(helper)
+    requests = helper.queue.Queue()
+    requests.put(request, timeout=1)
+    assert requests.get(timeout=1) == request
+    assert report(tmp_path)["octavia"]["ids"] == [ID]
+    with pytest.raises(helper.queue.Empty):
+        requests.get(timeout=0)
+    assert report(tmp_path)["octavia"]["ids"] == []
 
 
 @pytest.mark.parametrize(("method", "ids", "posts"), [("GET", [], 0), ("PUT", [ID], 0), ("POST", [ID], 1)])

@@ -84,12 +84,16 @@ class Access:
 
     def request(self, service: str, method: str, path: str, body: object = None) -> Row:
         """Raises ApiError."""
+        return self.api(service).request(method, path, body)
+
+    def api(self, service: str) -> Api:
         if service not in self._apis:
             login = self.options("nova" if service == "placement" else service)["keystone_authtoken"]
             names = {"keystone": "auth_url", "user": "username", "password": "password", "ca": "cafile"}
-            self._apis[service] = Api({key: login[name] for key, name in names.items()}, self.config["urls"][service])
+            urls = self.config["urls"]
+            self._apis[service] = Api(urls | {key: login[name] for key, name in names.items()}, urls[service])
             self._apis[service].version = _VERSIONS[service]
-        return self._apis[service].request(method, path, body)
+        return self._apis[service]
 
     def manage(self, service: str, *argv: str, stdin: str = "") -> None:
         """Run a command as the service's user."""

@@ -14,7 +14,7 @@ from pathlib import Path
 from fournines.services.openstack.common.onhost.work_markers import MARKER, POST, TRACKED
 
 _UNIT = re.compile(
-    r"/((?:cinder|glance|heat|nova)-(?:api|backup|compute|conductor|engine|scheduler|volume))\.service\b"
+    r"/((?:cinder|glance|heat|nova|octavia)-(?:api|backup|compute|conductor|engine|scheduler|volume))\.service\b"
 )
 _ID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{32}")
 _GONE = (FileNotFoundError, ProcessLookupError)

@@ -23,7 +23,7 @@ _NO_BACKUP = (
 )
 """A backup's own recovery releases its volume and snapshot."""
 _BACKEND = "COALESCE(v.cluster_name, v.host) backend"
-_FAILS = ("creating", "downloading", "restoring-backup", "error_deleting")
+_FAILS = ("creating", "downloading", "restoring-backup", "reverting", "error_deleting")
 _RETURNS = ("uploading", "backing-up")
 
 
@@ -33,7 +33,7 @@ def volumes(access: Access) -> Iterator[Operation]:
         f"SELECT v.*, {_BACKEND}, {_ATTACHED} FROM volumes v WHERE v.deleted = 0 AND v.status IN %s AND v.use_quota"
         f" AND COALESCE(v.migration_status, '') IN ('', 'none', 'success', 'error') AND {_NO_BACKUP}"
     )
-    for row in access.rows("cinder", query, (*_FAILS, *_RETURNS, "deleting", "extending", "retyping", "reverting")):
+    for row in access.rows("cinder", query, (*_FAILS, *_RETURNS, "deleting", "extending", "retyping")):
         related = ("source_volid", "snapshot_id", "group_id", "consistencygroup_id")
         yield _operation("volume", row, _volume_remedy(access, row), related)
 
@@ -50,6 +50,9 @@ def _volume_remedy(access: Access, row: Row) -> _Remedy:
     backend = (row["host"] or "").partition("@")[2].partition("#")[0]
     if row["status"] == "extending" and backend in access.config["rbd_backends"]:
         return "record the size that it has in Ceph", partial(_adopt_size, access, row, backend)
+    if row["status"] == "retyping" and backend in access.config["rbd_backends"]:
+        # Without a migration, the RBD driver changes no data.
+        return _reset(access, "volumes", row["id"], _idle_status(row))
     return "check it on its backend, then use openstack volume set --state", None
 
 
@@ -65,11 +68,12 @@ def _adopt_size(access: Access, row: Row, backend: str) -> None:
 def snapshots(access: Access) -> Iterator[Operation]:
     query = (
         f"SELECT s.*, {_BACKEND} FROM snapshots s JOIN volumes v ON v.id = s.volume_id WHERE s.deleted = 0"
-        " AND s.status IN ('creating', 'deleting', 'error_deleting', 'backing-up')"
+        " AND s.status IN ('creating', 'deleting', 'error_deleting', 'backing-up', 'restoring')"
         f" AND v.status NOT IN ('deleting', 'reverting') AND {_NO_BACKUP}"
     )
     for row in access.rows("cinder", query):
-        remedy = _reset(access, "snapshots", row["id"], "available" if row["status"] == "backing-up" else "error")
+        intact = row["status"] in ("backing-up", "restoring")
+        remedy = _reset(access, "snapshots", row["id"], "available" if intact else "error")
         if row["status"] == "deleting":
             remedy = "finish the deletion", partial(_force_delete, access, "snapshots", row["id"])
         yield _operation("snapshot", row, remedy, ("volume_id", "group_snapshot_id", "cgsnapshot_id"))

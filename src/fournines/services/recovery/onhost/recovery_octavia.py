@@ -1,7 +1,4 @@
-"""Load balancers that stay PENDING, in which state Octavia refuses every change, also to an administrator.
-
-The OVN provider works in a thread without a marker, so an operator must confirm.
-"""
+"""Load balancers that stay PENDING, in which state Octavia refuses every change, also to an administrator."""
 
 from collections.abc import Iterator
 from functools import partial
@@ -9,31 +6,41 @@ from functools import partial
 from fournines.services.recovery.onhost.recovery_access import Access, Row
 from fournines.services.recovery.onhost.recovery_rule import Operation
 
-_PENDING = "provisioning_status IN ('PENDING_CREATE', 'PENDING_UPDATE', 'PENDING_DELETE')"
-_OWN = "load_balancer_id = %s"
-_IN_POOL = f"pool_id IN (SELECT id FROM pool WHERE {_OWN})"
+_STATUS = "provisioning_status"
+_OF_POOL = "(SELECT load_balancer_id FROM pool WHERE pool.id = pool_id)"
+_PARTS = {
+    "member": _OF_POOL,
+    "health_monitor": _OF_POOL,
+    "pool": "load_balancer_id",
+    "listener": "load_balancer_id",
+    "load_balancer": "id",
+}
+"""Table -> the ID of its row's load balancer. Children precede their parents."""
 
 
 def load_balancers(access: Access) -> Iterator[Operation]:
-    query = (
-        f"SELECT id, project_id, provisioning_status, updated_at FROM load_balancer WHERE {_PENDING}"
-        " AND COALESCE(updated_at, created_at) < UTC_TIMESTAMP() - INTERVAL 10 MINUTE"
+    query = " UNION ALL ".join(
+        f"SELECT {depth} depth, '{table}' part, id, project_id, {_STATUS}, updated_at, {owner} balancer FROM {table}"
+        f" WHERE {_STATUS} IN ('PENDING_CREATE', 'PENDING_UPDATE', 'PENDING_DELETE')"
+        for depth, (table, owner) in enumerate(_PARTS.items())
     )
-    for row in access.rows("octavia", query):
+    pending: dict[str, list[Row]] = {}
+    for row in access.rows("octavia", f"{query} ORDER BY depth, id"):
+        pending.setdefault(row["balancer"] or row["id"], []).append(row)
+    for balancer, parts in pending.items():
+        version = " ".join(f"{each[_STATUS]} {each['updated_at']}" for each in parts)
         yield Operation(
-            *(("octavia",), "load balancer", row["id"], row["provisioning_status"], str(row["updated_at"])),
-            remedy="set its pending parts to ERROR",
-            action=partial(_fail, access, row),
-            automatic=False,
-            project=row["project_id"],
+            *(("octavia",), "load balancer", balancer, parts[-1][_STATUS], version, "fail the pending change"),
+            action=partial(_fail, access, parts),
+            project=parts[-1]["project_id"],
+            related=tuple(each["id"] for each in parts),
         )
 
 
-def _fail(access: Access, row: Row) -> None:
-    for table, own in (("member", _IN_POOL), ("health_monitor", _IN_POOL), ("pool", _OWN), ("listener", _OWN)):
-        access.rows(
-            "octavia", f"UPDATE {table} SET provisioning_status = 'ERROR' WHERE {_PENDING} AND {own}", row["id"]
-        )
-    # As after a failed update of a part: the rest still serves, and can be changed.
-    status = "ACTIVE" if row["provisioning_status"] == "PENDING_UPDATE" else "ERROR"
-    access.update("octavia", "load_balancer", row, {"provisioning_status": status})
+def _fail(access: Access, parts: list[Row]) -> None:
+    """A change also makes its parents pending. They still serve, and a load balancer in ERROR could only be deleted."""
+    for row in parts:
+        parent = row["part"] == "load_balancer" or row["depth"] > parts[0]["depth"]
+        status = "ACTIVE" if parent and row[_STATUS] == "PENDING_UPDATE" else "ERROR"
+        expected = {column: row[column] for column in ("id", _STATUS, "updated_at")}
+        access.update("octavia", row["part"], expected, {_STATUS: status})

@@ -9,7 +9,6 @@ import pytest
 
 from fournines.services.openstack.patches.onhost.nova_compute import (
     accept_affinity_groups,
-    drop_if_moved,
     drop_if_stale,
 )
 
@@ -25,7 +24,7 @@ class Manager:
 
 
 def guest(host: str | None, task: str | None) -> SimpleNamespace:
-    return SimpleNamespace(uuid="a", host=host, task_state=task)
+    return SimpleNamespace(uuid="a", host=host, task_state=task, deleted=False)
 
 
 @pytest.mark.parametrize(
@@ -50,8 +49,15 @@ def test_a_guest_starts_only_with_unchanged_host_and_task_state(
 @pytest.mark.parametrize(("host", "result"), [("g1", "attached"), (None, "attached"), ("g3", None)])
 def test_a_volume_is_not_attached_to_an_evacuated_guest(host, result):
     manager = SimpleNamespace(host="g1", attach_volume=lambda context, bdm, instance: "attached")
-    attach = drop_if_moved(manager, "attach_volume", lambda *_: guest(host, "rebooting"))
+    attach = drop_if_stale(manager, "attach_volume", lambda *_: guest(host, "rebooting"))
     assert attach(SimpleNamespace(elevated=dict), bdm=None, instance=guest("g1", None)) == result
+
+
+@pytest.mark.parametrize(("task", "result"), [("resize_prep", "claimed"), (None, None)])
+def test_a_returning_destination_does_not_resume_a_cancelled_resize(task, result):
+    manager = SimpleNamespace(host="g2", prep_resize=lambda context, image, instance: "claimed")
+    prepare = drop_if_stale(manager, "prep_resize", lambda *_: guest("g1", task))
+    assert prepare(SimpleNamespace(elevated=dict), image={}, instance=guest("g1", "resize_prep")) == result
 
 
 class ViolationError(Exception):

@@ -7,6 +7,7 @@ Without the markers, recovery could not tell a slow operation from a lost one.
 import os
 from collections.abc import Callable
 from functools import wraps
+from types import SimpleNamespace
 from typing import Any
 
 from fournines.services.openstack.common.onhost.work_markers import TRACKED, WORK, mark
@@ -76,7 +77,29 @@ def mark_stack_threads(module: Any) -> None:
     module.ThreadGroupManager.start = start
 
 
+def mark_balancer_requests(helper: Any) -> None:
+    """The OVN provider queues its work for one thread, which has finished a request when it asks for the next."""
+    base: Any = helper.queue.Queue
+
+    class Requests(base):
+        current: "int | None" = None
+
+        def put(self, request: Any, **options: Any) -> None:
+            # The request to exit has no `info`, and no successor.
+            base.put(self, (mark(WORK, request["info"]) if "info" in request else None, request), **options)
+
+        def get(self, **options: Any) -> Any:
+            if self.current is not None:
+                os.close(self.current)
+                self.current = None
+            self.current, request = base.get(self, **options)
+            return request
+
+    helper.queue = SimpleNamespace(**{**vars(helper.queue), "Queue": Requests})
+
+
 after_import("oslo_messaging.rpc.server", mark_rpc)
 after_import("nova.utils", mark_nova_threads)
 after_import("cinder.backup.manager", mark_backup_deletions)
 after_import("heat.engine.service", mark_stack_threads)
+after_import("ovn_octavia_provider.helper", mark_balancer_requests)

@@ -18,45 +18,36 @@ from typing import Any
 from fournines.services.openstack.patches.onhost.nova_node import recover_node_uuid
 
 GUARDED_METHODS = ("start_instance", "stop_instance", "reboot_instance", "rescue_instance", "rebuild_instance")
+"""Requests that run only if the guest's host and task state are unchanged."""
 HOST_BOUND_METHODS = (
     *("pause_instance", "unpause_instance", "suspend_instance", "resume_instance", "unrescue_instance"),
-    *("live_migration", "resize_instance", "finish_resize", "revert_resize", "finish_revert_resize"),
+    *("live_migration", "prep_resize", "resize_instance", "finish_resize", "revert_resize", "finish_revert_resize"),
     *("shelve_instance", "reserve_block_device_name", "attach_volume", "detach_volume", "detach_interface"),
 )
 """Requests whose task state may change while they wait. Even a failing one would set the guest to ERROR, or delete
 an attachment that it uses on its new host."""
 
 
-def drop_if_stale(manager: object, name: str, current: Callable[[Any, str], Any]) -> Callable[..., object]:
-    """Wraps the manager's method `name` to run only if the guest's host and task state are still those in the request.
-
-    `current` fetches a guest from Nova by UUID.
-    """
+def drop_if_stale(manager: Any, name: str, current: Callable[[Any, str], Any]) -> Callable[..., object]:
+    """Wraps the manager's method `name` to drop an outdated request. `current` fetches a guest from Nova by UUID."""
     original = getattr(manager, name)
 
-    @wraps(original)
-    def guarded(context: Any, instance: Any, *arguments: Any, **options: Any) -> object:
-        now = current(context, instance.uuid)
-        if (now.host, now.task_state) == (instance.host, instance.task_state):
-            return original(context, instance, *arguments, **options)
-        print(f"dropped stale {name} for {instance.uuid}, which is on {now.host}", file=sys.stderr, flush=True)
-        return None
-
-    return guarded
-
-
-def drop_if_moved(manager: Any, name: str, current: Callable[[Any, str], Any]) -> Callable[..., object]:
-    """Wraps the manager's method `name` to drop an RPC request for a guest that has since moved to another host."""
-    original = getattr(manager, name)
+    def is_stale(context: Any, then: Any) -> bool:
+        if name in GUARDED_METHODS:
+            now = current(context, then.uuid)
+            return (now.host, now.task_state) != (then.host, then.task_state)
+        # Nova itself handles a deleted guest.
+        now = current(context.elevated(read_deleted="yes"), then.uuid)
+        # Recovery cancels a resize whose destination is dead.
+        cancelled = name == "prep_resize" and not now.deleted and now.task_state is None
+        return cancelled or now.host not in (None, then.host, manager.host)
 
     @wraps(original)
     def guarded(context: Any, *arguments: Any, **options: Any) -> object:
-        # RPC passes only keywords. Nova itself handles a deleted guest.
-        if instance := options.get("instance"):
-            host = current(context.elevated(read_deleted="yes"), instance.uuid).host
-            if host not in (None, instance.host, manager.host):
-                print(f"dropped stale {name} for {instance.uuid}, which is on {host}", file=sys.stderr, flush=True)
-                return None
+        # RPC passes only keywords.
+        if (instance := options.get("instance")) and is_stale(context, instance):
+            print(f"dropped stale {name} for {instance.uuid}", file=sys.stderr, flush=True)
+            return None
         return original(context, *arguments, **options)
 
     return guarded
@@ -87,10 +78,8 @@ def main(*more: Callable[[], None]) -> "int | None":
 
     # Patched this late because the manager's module reads the configuration on import.
     def serve_guarded(server: Any, **options: Any) -> None:
-        for name in GUARDED_METHODS:
+        for name in (*GUARDED_METHODS, *HOST_BOUND_METHODS):
             setattr(server.manager, name, drop_if_stale(server.manager, name, objects.Instance.get_by_uuid))
-        for name in HOST_BOUND_METHODS:
-            setattr(server.manager, name, drop_if_moved(server.manager, name, objects.Instance.get_by_uuid))
         violation = import_module("nova.exception").GroupAffinityViolation
         server.manager._validate_instance_group_policy = accept_affinity_groups(server.manager, violation)
         serve(server, **options)
