@@ -4,17 +4,13 @@ from __future__ import annotations
 
 import argparse
 import json
-import re
-import signal
-import subprocess
 import sys
-import tempfile
 import time
-from ipaddress import IPv4Address
 from itertools import pairwise
 from pathlib import Path
 
-from bench import nines, row
+from bench import nines, row, timed
+from bench_tenant import pinging
 
 from fournines.deploy.agent.units import STAMPS
 from fournines.hosts import run
@@ -34,7 +30,7 @@ def measure(file: str) -> None:
     cloud = load(Path(file), catalogue())
     everyone = fleet(cloud, State(cloud.name))
     hosts = [everyone[each.name] for each in cloud.services[OpenVSwitch.name].hosts]
-    address = IPv4Address(json.loads(nines("demo", "--json", "--cloud", file))["address"])
+    address = json.loads(nines("demo", "--json", "--cloud", file))["address"]
 
     def invocations() -> set[str]:
         return {run(host, ("systemctl", "show", "--property=InvocationID", UNIT), timeout=60) for host in hosts}
@@ -42,21 +38,13 @@ def measure(file: str) -> None:
     before = invocations()
     for host in hosts:
         run(host, ("sed", "-i", f's/"{UNIT}": "[^"]*"/"{UNIT}": "stale"/', STAMPS), timeout=60)
-    with tempfile.TemporaryFile("w+") as log:
-        with subprocess.Popen(["ping", "-nDO", "-i", str(EVERY_S), str(address)], stdout=log) as ping:
-            try:
-                began = time.time()
-                nines("apply", file)
-                time.sleep(AFTER_S)
-                ended = time.time()
-            finally:
-                ping.send_signal(signal.SIGINT)
-        log.seek(0)
-        responses = [float(at) for at in re.findall(r"^\[([\d.]+)\] \d+ bytes from", log.read(), re.M)]
+    with pinging([address], EVERY_S) as responses:
+        seconds, _ = timed(lambda: nines("apply", file))
+        time.sleep(AFTER_S)
     if kept := before & invocations():
         sys.exit(f"nines apply did not restart {UNIT} on {len(kept)} hosts")
-    pause = max(later - earlier for earlier, later in pairwise(sorted([began, *responses, ended])))
-    row(f"apply, restarting Open vSwitch on {len(hosts)} hosts", "-", f"{ended - began - AFTER_S:.0f} s")
+    pause = max(later - earlier for earlier, later in pairwise(responses[address]))
+    row(f"apply, restarting Open vSwitch on {len(hosts)} hosts", "-", f"{seconds:.0f} s")
     row("  the guest's longest pause", "2 s", f"{pause:.2f} s")
 
 
