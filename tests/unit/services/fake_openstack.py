@@ -81,7 +81,10 @@ class There(http.server.ThreadingHTTPServer):
                 return {"migrations": [each for each in self.records if [each["status"]] == query["status"]]}
             case ["servers", "detail"]:
                 there = [each for each in self.guests if [each["OS-EXT-SRV-ATTR:host"]] == query["host"]]
-                return {"servers": there + self.just_moved}
+                there, limit = there + self.just_moved, int(query["limit"][0])
+                start = [each["id"] for each in there].index(query["marker"][0]) + 1 if "marker" in query else 0
+                page = there[start : start + limit]
+                return {"servers": page, "servers_links": [{"rel": "next"}] * (len(page) == limit)}
             case ["servers", _, "os-instance-actions"]:
                 return {"instanceActions": [{"action": each} for each in self.actions]}
             case ["servers", _, "migrations"]:

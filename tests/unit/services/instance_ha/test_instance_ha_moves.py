@@ -16,7 +16,7 @@ from fournines.model import Cloud
 from fournines.model.resources import File
 from fournines.services import catalogue
 from fournines.services.instance_ha.onhost import instance_ha, instance_ha_hosts
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError
+from fournines.services.instance_ha.onhost.instance_ha_apis import PAGE, ApiError, Nova
 from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state
 from fournines.services.instance_ha.onhost.instance_ha_policy import Policy
 from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN, Compute, decide
@@ -50,6 +50,12 @@ def state_of(
     unchanged_s: float = 1,
 ) -> GuestState:
     return guest_state(found, records, [migrating_to] if migrating_to else [], others, unchanged_s)[0]
+
+
+@pytest.mark.parametrize("count", [0, PAGE, 8 * PAGE + 1])
+def test_all_guests_of_a_full_host_are_listed(there: There, count: int):
+    there.guests = [{**GUEST, "id": str(number)} for number in range(count)]
+    assert Nova(there.config, there.config["nova"]).guests("g1") == there.guests
 
 
 class TestAGuest:

@@ -23,6 +23,8 @@ EVACUATE, STAY_OFF = "2.53", "2.95"
 """Nova's microversions with which an evacuated guest keeps its power state, and with which it is left stopped."""
 DOWN_CELLS = "2.69"
 """The first microversion that lists the services of a down cell as UNKNOWN instead of omitting them."""
+PAGE = 25
+"""Servers per request. The list of a full host could time out at every attempt, and none of them would be evacuated."""
 NO_EFFECT = frozenset({400, 401, 403, 404, 409, 413, 503})
 """HTTP statuses that guarantee that the request had no effect and will have none."""
 OTHER_APIS = {"placement": "placement", "network": "neutron", "volume": "cinder"}
@@ -113,7 +115,12 @@ class Nova(Api):
         return {each["host"]: each for each in found}
 
     def guests(self, host: str) -> list[dict[str, Any]]:
-        found = self.request("GET", f"/servers/detail?all_tenants=1&host={host}")["servers"]
+        path = f"/servers/detail?all_tenants=1&host={host}&limit={PAGE}"
+        page = self.request("GET", path)
+        found: list[dict[str, Any]] = page["servers"]
+        while page.get("servers_links"):
+            page = self.request("GET", f"{path}&marker={found[-1]['id']}")
+            found += page["servers"]
         # Nova may still list a guest that has just moved away.
         return [each for each in found if each["OS-EXT-SRV-ATTR:host"] == host]
 
