@@ -23,7 +23,7 @@ PHASES = {
     "fenced": r"{host}: powered off after",
     "requested": r"{host}: guest {guest} is being evacuated",
     "scheduled": r"\[instance: {guest}\] Evacuating instance",
-    "port bound": r"\[instance: {guest}\] Creating image",
+    "port, volumes": r"\[instance: {guest}\] Creating image",
     RUNNING: r"\[instance: {guest}\] Instance spawned successfully",
 }
 """Phase -> the log line at its end. QEMU stays paused until Neutron has wired the port."""

@@ -118,6 +118,7 @@ class World(Nova):
 
     def update_record(self, record: dict[str, Any], **more: str) -> None:
         record |= more | {"updated_at": datetime.fromtimestamp(self.now, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")}
+        record.setdefault("created_at", record["updated_at"])
 
     def conduct(self, source: str) -> Steps:
         yield self.random.choice([0.2, 2, 30])

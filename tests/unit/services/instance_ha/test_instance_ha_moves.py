@@ -58,6 +58,17 @@ def test_all_guests_of_a_full_host_are_listed(there: There, count: int):
     assert Nova(there.config, there.config["nova"]).guests("g1") == there.guests
 
 
+@pytest.mark.parametrize(("age", "state"), [(90, "moving"), (30, "free")])
+def test_an_evacuation_does_not_time_out_while_earlier_ones_advance(there: There, age: int, state: GuestState):
+    other = record("accepted") | {"instance_uuid": "b", "created_at": ago(age)}
+    there.guests, there.records = [guest("rebuilding")], [record("accepted"), other]
+    evacuations = instance_ha.Program(there.config).evacuations
+    evacuations.guest_states("g1")
+    evacuations.last_change["a"] = evacuations.last_change["a"][0], time.monotonic() - 70
+    other["status"] = "pre-migrating"
+    assert evacuations.guest_states("g1")[0][state] == ["a"]
+
+
 class TestAGuest:
     def test_is_free_without_a_task_or_record(self):
         assert state_of(guest(), [], unchanged_s=0) == "free"

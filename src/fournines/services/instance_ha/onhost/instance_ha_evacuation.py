@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fournines.services.instance_ha.onhost.instance_ha_apis import EVACUATE, STAY_OFF, ApiError, Nova
-from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state
+from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state, queue_of
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
 from fournines.services.instance_ha.onhost.instance_ha_policy import (
     HALTED,
@@ -48,7 +48,7 @@ class Evacuations:
     tries: dict[str, dict[str, tuple[int, float]]] = field(default_factory=dict[str, dict[str, tuple[int, float]]])
     """Failed host -> guest -> (number of attempts, time of the last one)."""
     last_change: dict[str, tuple[object, float]] = field(default_factory=dict[str, tuple[object, float]])
-    """Guest -> (its state and migration records, when they last changed)."""
+    """Guest -> (its state and queue, when they last changed)."""
     leftovers: dict[str, dict[str, float]] = field(default_factory=dict[str, dict[str, float]])
     """Failed host -> guest with a leftover process on another host -> when that was first seen."""
     policy: Policy = field(default_factory=Policy)
@@ -79,7 +79,8 @@ class Evacuations:
                 continue
             own = [each for each in records if each["instance_uuid"] == name]
             migrating_to = self.nova.migration_destinations(name) if task == "migrating" else ()
-            kind, why = guest_state(guest, own, migrating_to, self.others, self._unchanged_for(guest, own))
+            unchanged_s = self._unchanged_for(guest, queue_of(own, records))
+            kind, why = guest_state(guest, own, migrating_to, self.others, unchanged_s)
             found[kind].append(name)
             if kind == "free":
                 free.append(guest)
@@ -89,9 +90,9 @@ class Evacuations:
         self.leftovers[host] = {each: left.get(each, now) for each in found["left"]}
         return found, blocker
 
-    def _unchanged_for(self, guest: dict[str, Any], own: object) -> float:
-        """Seconds since this process last saw the guest or its records change."""
-        name, now, latest = guest["id"], time.monotonic(), (_state(guest), own)
+    def _unchanged_for(self, guest: dict[str, Any], queue: object) -> float:
+        """Seconds since this process last saw the guest or its queue change."""
+        name, now, latest = guest["id"], time.monotonic(), (_state(guest), queue)
         if name not in self.last_change or self.last_change[name][0] != latest:
             self.last_change[name] = latest, now
         return now - self.last_change[name][1]

@@ -4,7 +4,8 @@ This relies on the following behaviour of Nova 31:
 
 - An evacuated guest is listed on its old host until shortly after it runs: Nova saves `task_state` first, then `host`,
   and marks the migration done last. So migration records must be read before the guests.
-- A record is `accepted` until the destination picks it up, then `pre-migrating`.
+- A record is `accepted` until the destination picks it up, then `pre-migrating`. A destination claims one guest at a
+  time, which can take minutes for all of a full host.
 - Each step up to `rebuild_spawning` expects the previous `task_state`, so one of two overlapping evacuations fails.
   After that step nothing stops a second evacuation, and two processes would write to one disk.
 - Work that is interrupted by an exit of `nova-compute` is never resumed.
@@ -42,6 +43,12 @@ def timestamp(text: str) -> float:
     return datetime.fromisoformat(text.removesuffix("Z")).replace(tzinfo=UTC).timestamp()
 
 
+def queue_of(own: Sequence[dict[str, Any]], records: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """A guest's records and all earlier ones. While these advance, its evacuation may only be waiting for its turn."""
+    last = max((each["created_at"] for each in own), default="")
+    return [each for each in records if each["created_at"] <= last]
+
+
 def guest_state(
     guest: dict[str, Any],
     records: Sequence[dict[str, Any]],
@@ -53,7 +60,7 @@ def guest_state(
 
     `records`: its unfinished evacuations from its host, read before the guest.
     `migrating_to`: hosts that it was being live-migrated to.
-    `unchanged_s`: seconds since the guest or its records last changed.
+    `unchanged_s`: seconds since the guest or its `queue_of` last changed.
     """
     name, task = guest["id"], guest["OS-EXT-STS:task_state"] or ""
     pending = [each for each in records if not _interrupted(each, others)]
