@@ -1,9 +1,11 @@
 """Which servers recovery picks from Nova's tables, and how it would end them. The suite `interrupted` ends them."""
 
 import sqlite3
+from unittest.mock import Mock
 
 import pytest
 
+from fournines.services.recovery.onhost import recovery_nova_remedies
 from fournines.services.recovery.onhost.recovery_nova import servers
 
 SCHEMA = """
@@ -81,3 +83,20 @@ def test_ended_automatically(server, remedy):
 def test_both_ends_of_a_move_are_asked_and_an_unmarked_one_needs_confirmation():
     (found,) = find("active", None, "g1", "live-migration preparing")
     assert (found.hosts, found.automatic) == (("g1", "g2"), False)
+
+
+@pytest.mark.parametrize("task", ["deleting", "shelving_offloading"])
+def test_a_failed_request_leaves_the_task_for_a_retry(task):
+    access, server = Mock(request=Mock(side_effect=OSError)), {"uuid": "a", "vm_state": "shelved", "task_state": task}
+    with pytest.raises(OSError):  # noqa: PT011
+        recovery_nova_remedies.remedy(access, "", server, None)[1]()
+    assert [call.args[3]["task_state"] for call in access.update.call_args_list] == [None, task]
+
+
+def test_a_confirmation_changes_nothing_while_the_source_is_down():
+    access, server = Mock(), {"uuid": "a", "vm_state": "resized", "task_state": None}
+    access.request.return_value = {"services": [{"host": "g1", "state": "down"}, {"host": "g2", "state": "up"}]}
+    move = {"status": "confirming", "source_compute": "g1", "cross_cell_move": 0, "migration_type": "resize"}
+    with pytest.raises(RuntimeError, match="g1 is down"):
+        recovery_nova_remedies.remedy(access, "", server, move)[1]()
+    access.update.assert_not_called()

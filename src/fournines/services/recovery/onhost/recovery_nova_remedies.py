@@ -1,7 +1,8 @@
-"""How each of Nova's interrupted tasks ends. The server's row changes last, so that a retry finds it."""
+"""How each of Nova's interrupted tasks ends. A failed remedy leaves the task set, so that a retry finds it."""
 
 import syslog
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 
 from fournines.services.instance_ha.onhost.instance_ha_rollback import RELEASES
@@ -60,13 +61,21 @@ class _Server:
         self._act({"os-resetState": {"state": "error"}})
 
     def delete(self) -> None:
-        # Nova ignores the request while the task is set.
-        self.clear()
-        self._access.request("nova", "DELETE", self._path)
+        self._repeat(partial(self._access.request, "nova", "DELETE", self._path))
 
     def offload(self) -> None:
+        self._repeat(partial(self._act, {"shelveOffload": None}))
+
+    def _repeat(self, request: Callable[[], object]) -> None:
+        """Nova does not accept the request while its task is set."""
         self.clear()
-        self._act({"shelveOffload": None})
+        try:
+            request()
+        except Exception:
+            idle = {"uuid": self._row["uuid"], "vm_state": self._row["vm_state"], "task_state": None, "deleted": 0}
+            with suppress(RuntimeError):
+                self._access.update("nova", "instances", idle, {"task_state": self._row["task_state"]}, self._cell)
+            raise
 
     def keep_shelved(self) -> None:
         path = f"/allocations/{self._row['uuid']}"
@@ -84,6 +93,9 @@ class _Server:
         then()
 
     def confirm(self, move: Row) -> None:
+        services = self._access.request("nova", "GET", "/os-services?binary=nova-compute")["services"]
+        if not any(each["host"] == move["source_compute"] and each["state"] == "up" for each in services):
+            raise RuntimeError(f"its source host {move['source_compute']} is down")
         self._set_status(move, "confirming", "finished")
         try:
             self._act({"confirmResize": None})
