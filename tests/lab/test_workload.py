@@ -12,6 +12,20 @@ DRILLS = {
     "storage-off": "storage-host-power-loss --target s2 --audit-before-heal",
     "network-off": "network-node-power-loss --target n1 --audit-before-heal",
     "broker": "kill --target rabbitmq:c2",
+    "broker-frozen": "freeze --target rabbitmq:c1",
+    "brokers": "kill --target rabbitmq:all",
+    "writer-killed": "kill --target galera:primary",
+    "writer-frozen": "freeze --target galera:primary",
+    "controller-isolated": "host-isolate --target c2",
+    "controller-partitioned": "controller-partition --target c3",
+    "haproxy": "kill --target haproxy:primary",
+    "conductors": "kill --target nova-conductor:all",
+    "cinder-volumes": "kill --target cinder-volume:all",
+    "osd": "osd-kill",
+    "monitor": "mon-leader-kill",
+    "switch": "ovs-kill --target g2",
+    "nova-computes": "kill --target nova-compute:all",
+    "compute-isolated": "compute-isolate --target g2",
 }
 
 
