@@ -245,6 +245,8 @@ class Neutron(OpenStack):
                     ],
                     # The L3 agents run in legacy mode, and would never host a distributed router. OVN has no modes.
                     "enable_dvr": False,
+                    # As in Nova and Cinder. Unlimited, a list of 20,000 ports blocks a worker beyond HAProxy's timeout.
+                    "pagination_max_limit": 1000,
                     "dns_domain": f"{options.dns_domain}.",
                     "transport_url": oslo.transport_url(cloud, vault, self.name),
                     "auth_strategy": "keystone",
