@@ -26,7 +26,8 @@ BUDGET = Code(
     "a failover may exceed its budget",
     "The configured timers bound the outage that clients see after each class of fault: detection plus takeover. "
     "Drills are judged against that bound, and the budget is the outage that `nines drill` allows for the class. "
-    "99.99 % allows 52.6 minutes a year, about fifty one-minute failovers. The default timers get a single note.",
+    "99.99 % allows 52.6 minutes a year, about fifty one-minute failovers. Only what the cloud file chose is reported: "
+    "timers, budgets, strategies and options. For the bounds of the defaults, see docs/limits.md.",
     f"{_FIX}Shorten the named timer if your hardware allows it (for a measured value such as `fence`, measure it and "
     "enter the result), or plan for the bound and add the finding to `accept`.",
 )
@@ -62,6 +63,8 @@ class _Bound:
     seconds: Callable[[Timers], float]
     what: str
     """The event that ends the outage."""
+    chosen: bool = False
+    """It follows from a strategy or option in the cloud file."""
 
 
 class TimingCheck(Check):
@@ -90,21 +93,21 @@ def _bounds(design: Design) -> Iterable[_Bound]:
             if _active_backup(design, "galera")
             else "a new database writer takes over"
         )
-        yield _Bound("C", (*apis, *_CREATED), _plus_connect(writer), event)
+        yield _Bound("C", (*apis, *_CREATED), _plus_connect(writer), event, _active_backup(design, "galera"))
         if not _active_backup(design, "galera"):
             hung = "a hung database writer is replaced"
             yield _Bound("C", (*apis, *_CREATED), _plus_connect(Timers.database_hung), hung)
     if vip := costs.get("haproxy"):
         lost = [vip, *([writer] if writer else [])]
         moved = " with the database" if _active_backup(design, "galera") else ""
-        yield _Bound("D", (*apis, *_CREATED), _plus_connect(*lost), f"the VIP has moved{moved}")
+        yield _Bound("D", (*apis, *_CREATED), _plus_connect(*lost), f"the VIP has moved{moved}", bool(moved))
         yield _Bound("B", (*apis, *_CREATED), Timers.monitored_failover, "Pacemaker moves the VIP to a healthy HAProxy")
     if len(design.hosts_of("keystone")) > 1:
         frozen = _plus_connect(Timers.api_hung)
         yield _Bound("B", (*apis, *_CREATED), frozen, "HAProxy marks a hung API server down")
     if bus := costs.get("rabbitmq"):
         event = "the broker runs on another host" if _active_backup(design, "rabbitmq") else "queues elect new leaders"
-        yield _Bound("E", _CREATED, bus, event)
+        yield _Bound("E", _CREATED, bus, event, _active_backup(design, "rabbitmq"))
     if blocks := costs.get("ceph-osd"):
         yield _Bound("F", (*_CREATED, "volume-io", "image"), blocks, "Ceph marks the host's OSDs down")
         if "radosgw" in design.cloud.services:
@@ -124,7 +127,8 @@ def _bounds(design: Design) -> Iterable[_Bound]:
     if leader := costs.get("ovn-db"):
         yield _Bound("D", ("write", "create"), leader, "Neutron reconnects to OVN's new leader")
     if one_agent_per_network(design.cloud):
-        yield _Bound("G", ("dhcp",), Timers.network_reassigned, "its networks are rescheduled to another DHCP agent")
+        event = "its networks are rescheduled to another DHCP agent"
+        yield _Bound("G", ("dhcp",), Timers.network_reassigned, event, chosen=True)
 
 
 def _active_backup(design: Design, service: str) -> bool:
@@ -156,7 +160,7 @@ def _budgets(design: Design) -> Iterable[Finding]:
             if (allowed := budget({bound.letter}, (column,), design.cloud.budgets)) is not None
             and seconds > allowed + _ROUNDING
         ]
-        if late:
+        if late and not _as_shipped(design, bound, late):
             over.setdefault(bound.letter, []).append((bound, seconds, late))
     by_default: dict[str, str] = {}
     for letter, found in over.items():
@@ -194,6 +198,13 @@ def _budgets(design: Design) -> Iterable[Finding]:
 
 def _defaults(design: Design) -> Timers:
     return with_membership(design.cloud.profile.timers, design.cloud.services.get("corosync"))
+
+
+def _as_shipped(design: Design, bound: _Bound, columns: Iterable[Column]) -> bool:
+    """Whether the cloud file chose neither the bound nor its budgets. docs/limits.md lists those overruns."""
+    letter, own = {bound.letter}, design.cloud.budgets
+    same = all(budget(letter, (each,), own) == budget(letter, (each,)) for each in columns)
+    return same and not bound.chosen and _is_default(design, bound)
 
 
 def _is_default(design: Design, bound: _Bound) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
@@ -32,17 +33,21 @@ def test_lab_timers_meet_every_budget(good: str, findings: Findings) -> None:
         assert not [each for each in found if each.code.startswith("TIME-")]
 
 
-def test_metal_timers_exceed_some_budgets(good: str, findings: Findings) -> None:
-    found = budgets(findings(good))
-    assert set(found) == {"default timers"}
-    why = found["default timers"].why
-    assert {letter for letter, title in CLASSES.items() if title in why} == {"C", "F", "H", "O"}
-    assert "12 s until a hung database writer is replaced, against a budget of 8 s" in why
-    assert {each.severity for each in found.values()} == {"note"}, "these are the default timers"
-    assert {each.loc for each in found.values()} == {("provider", "kind")}
+def test_only_what_the_cloud_file_chose_is_reported(good: str, findings: Findings) -> None:
+    assert budgets(findings(good)) == {}
     slower = budgets(findings(good, timers=METAL.but({"osd_heartbeat_grace": 25})))
-    assert [letter for letter, each in slower.items() if each.severity == "warning"] == ["class F"]
-    assert CLASSES["F"] not in slower["default timers"].why
+    assert {subject: each.severity for subject, each in slower.items()} == {"class F": "warning"}
+    (stricter,) = budgets(findings(good + "budgets: {controller-loss: {token: 1}}\n")).values()
+    assert (stricter.subject, stricter.severity, stricter.loc) == ("default timers", "note", ("provider", "kind"))
+    assert "a budget of 1 s (token)" in stricter.why
+
+
+def test_the_manual_lists_the_overruns_of_the_defaults(good: str, findings: Findings, monkeypatch) -> None:
+    monkeypatch.setattr("fournines.design.checks.timing._as_shipped", lambda *_: False)
+    why = budgets(findings(good))["default timers"].why
+    assert {letter for letter, title in CLASSES.items() if title in why} == {"C", "F", "H", "O"}
+    manual = (SMALL.parents[1] / "docs/limits.md").read_text()
+    assert re.findall(r"\| ([\d.]+ s until [^|]+) \|", manual) == re.findall(r"[\d.]+ s until [^,]+", why)
 
 
 @pytest.mark.parametrize(
