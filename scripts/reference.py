@@ -26,6 +26,7 @@ from pydantic import BaseModel
 
 from fournines import codes, errors
 from fournines.cli import app
+from fournines.cli.help import TASKS
 from fournines.cli.verbs import plan
 from fournines.design import checks
 from fournines.design.predict import rates
@@ -352,8 +353,9 @@ def command_line() -> Iterator[str]:
     verbs: Mapping[str, Any] = typer.main.get_command(app.application()).commands
     yield "# Command line"
     yield "`nines --version` prints the version. See also the [JSON output](json.md)."
-    rows = ((f"[`{name}`](verbs.md#{name})", verbs[name].help.splitlines()[0]) for name in verbs)
-    yield table(("Verb", "Purpose"), rows)
+    ordered = sorted(verbs.values(), key=lambda verb: TASKS.index(verb.rich_help_panel))
+    rows = ((it.rich_help_panel, f"[`{it.name}`](verbs.md#{it.name})", it.help.splitlines()[0]) for it in ordered)
+    yield table(("Task", "Verb", "Purpose"), rows)
     yield "## Exit codes"
     yield table(("Exit", "Meaning"), ((str(code), meaning) for code, meaning in EXIT_CODES.items()))
 

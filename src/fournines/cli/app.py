@@ -19,6 +19,7 @@ import typer
 from fournines import __version__
 from fournines.bundled import MANUAL
 from fournines.cli import verbs
+from fournines.cli.help import DEFAULT_TASK, ByTask
 from fournines.errors import NinesError
 
 BUG = 70
@@ -36,7 +37,10 @@ def _nines(
         bool, typer.Option("--version", callback=_version, is_eager=True, help="Print the version and exit.")
     ] = False,
 ) -> None:
-    """Build a highly available OpenStack cloud from one file, inject faults, and measure its availability."""
+    """Build a highly available OpenStack cloud from one file, inject faults, and measure its availability.
+
+    Start with `nines up` for a lab on this machine. For your own hosts, run `nines init`, `check` and `up`.
+    """
 
 
 def application(only: str | None = None) -> typer.Typer:
@@ -47,6 +51,7 @@ def application(only: str | None = None) -> typer.Typer:
     names = [each.name for each in pkgutil.iter_modules(verbs.__path__)]
     app = typer.Typer(
         name="nines",
+        cls=ByTask,
         add_completion=only not in names,
         epilog=f"\b\nThe manual (docs/) is in {MANUAL}",
         no_args_is_help=True,
@@ -58,7 +63,8 @@ def application(only: str | None = None) -> typer.Typer:
     for name in [only] if only in names else names:
         module = importlib.import_module(f"{verbs.__name__}.{name}")
         settings: dict[str, object] = getattr(module, "CONTEXT", {})
-        app.command(name, context_settings=settings)(getattr(module, name))
+        task: str = getattr(module, "TASK", DEFAULT_TASK)
+        app.command(name, context_settings=settings, rich_help_panel=task)(getattr(module, name))
     return app
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from textwrap import fill
 from typing import Any
 
 from rich.console import Console
@@ -13,31 +14,42 @@ from fournines.ops import maintain
 
 
 def draw(found: Mapping[str, Any], console: Console) -> None:
-    """Print the result of `status.of`: the table, the summaries, then the problems with their codes."""
+    """Print the result of `status.of`: the problems with their codes, the table, the summaries, the verdict."""
+
+    def say(text: str, style: str = "") -> None:
+        wrapped = fill(text, console.width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
+        console.print(Text(wrapped, style=style), soft_wrap=True)
+
+    problems = [line for line in found.get("lines", ()) if line["problem"]]
+    for line in problems:
+        say(line["text"] + (f" [{line['code']}]" if line["code"] else ""), "red")
+    if problems:
+        console.print()
     console.print(_table(found, console.width))
+    for summary in _summaries(found):
+        say(summary)
+    if found["ok"]:
+        say(f"{found['cloud']} is healthy.", "green")
+    else:
+        say(f"{found['cloud']} has {len(problems)} problem{'s' * (len(problems) != 1)}, listed at the top.", "red")
+
+
+def _summaries(found: Mapping[str, Any]) -> Iterator[str]:
     vips = found.get("public_vips", ())
     if public := [f"{vip['address']} on {', '.join(vip['holders']) or 'no host'}" for vip in vips]:
-        console.print(f"public VIP: {'; '.join(public)}", markup=False)
-    quorum = "; ".join(f"{name} {each['detail']}" for name, each in found["quorum"].items())
-    if quorum:
-        console.print(f"quorum: {quorum}", markup=False)
-    for remark in [*maintain.lines(found["maintenance"]), *found["remarks"]]:
-        console.print(remark, markup=False)
+        yield f"public VIP: {'; '.join(public)}"
+    if quorum := "; ".join(f"{name} {each['detail']}" for name, each in found["quorum"].items()):
+        yield f"quorum: {quorum}"
+    yield from maintain.lines(found["maintenance"])
+    yield from found["remarks"]
     days = {name: each["days_left"] for name, each in found["certificates"].items() if each["days_left"] is not None}
     if refused := [name for name, each in found["certificates"].items() if each["refused"]]:
-        console.print(f"certificates: {len(days)}, {len(refused)} failing verification", markup=False)
+        yield f"certificates: {len(days)}, {len(refused)} failing verification"
     elif days:
         first = min(days, key=lambda name: days[name])
-        console.print(f"certificates: {len(days)}, {first} expires first, in {days[first]} days", markup=False)
+        yield f"certificates: {len(days)}, {first} expires first, in {days[first]} days"
     if found["clouds_yaml"]:
-        console.print(f"clients: OS_CLIENT_CONFIG_FILE={found['clouds_yaml']}", markup=False, soft_wrap=True)
-    if found["ok"]:
-        console.print(Text(f"{found['cloud']} is healthy.", style="green"))
-        return
-    for line in found["lines"]:
-        if line["problem"]:
-            code = f" [{line['code']}]" if line["code"] else ""
-            console.print(Text(line["text"] + code, style="red"), soft_wrap=True)
+        yield f"clients: OS_CLIENT_CONFIG_FILE={found['clouds_yaml']}"
 
 
 def _table(found: Mapping[str, Any], width: int) -> Table:

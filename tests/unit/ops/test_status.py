@@ -128,7 +128,9 @@ def test_lines_have_every_problem_and_remark_with_its_code(
     assert found["problems"] + found["remarks"] == [line["text"] for line in found["lines"]]
     printed = drawn(found).splitlines()
     assert "a note" in printed
-    assert printed[-4:] == [
+    assert printed[-1].startswith("lab has 4 problems")
+    assert drawn(found, width=30).splitlines()[:2] == ["g2 is powered off", "  [HOST-POWERED-OFF]"]
+    assert printed[:4] == [
         "g2 is powered off [HOST-POWERED-OFF]",
         "g1: skew [A-CLOCK]",
         "[red]bad [A-PROBLEM]",

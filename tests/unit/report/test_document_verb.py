@@ -67,3 +67,9 @@ def test_broken_latest_evidence_is_a_warning(nines, tmp_path):
     assert done.code == 0
     assert "campaign.json" in done.err
     assert "cannot be read" in done.out
+
+
+def test_the_default_file_is_named_after_the_cloud(nines, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert nines("document", "small").out == "wrote small-design.html\n"
+    assert (tmp_path / "small-design.html").read_text().startswith("<!doctype html>")

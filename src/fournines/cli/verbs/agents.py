@@ -7,6 +7,8 @@ import typer
 
 from fournines.cli.options import CloudArgument, CloudOption, either
 
+TASK = "Deploy"
+
 
 def agents(
     out: Annotated[Path, typer.Option("--out", metavar="DIR", help="Output folder. Agents in it are replaced.")],

@@ -15,6 +15,8 @@ from fournines.cli.options import (
     either,
 )
 
+TASK = "Deploy"
+
 
 def apply(
     cloud: CloudArgument = None,

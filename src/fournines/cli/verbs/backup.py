@@ -10,6 +10,8 @@ import typer
 
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Recover"
+
 
 def backup(
     verify: Annotated[

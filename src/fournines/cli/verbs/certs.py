@@ -9,6 +9,8 @@ import typer
 
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Operate"
+
 
 class Action(StrEnum):
     ROTATE = "rotate"

@@ -9,6 +9,8 @@ import typer
 
 from fournines.cli.options import CloudArgument, CloudOption, JsonOption, SetOption, either
 
+TASK = "Plan"
+
 
 def check(
     cloud: CloudArgument = None,

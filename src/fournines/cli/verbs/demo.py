@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from fournines.model.cloud import Cloud
     from fournines.state import State
 
+TASK = "Serve"
+
 
 def demo(
     cloud: CloudArgument = None,

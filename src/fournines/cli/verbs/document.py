@@ -7,11 +7,18 @@ import typer
 
 from fournines.cli.options import CloudArgument, CloudOption, SetOption, either
 
+TASK = "Plan"
+
 
 def document(
     out: Annotated[
-        Path, typer.Option("--out", metavar="FILE", help="Output file, ending in .html or .md; - prints Markdown.")
-    ],
+        Path | None,
+        typer.Option(
+            "--out",
+            metavar="FILE",
+            help="Output file, ending in .html or .md; - prints Markdown [default: NAME-design.html].",
+        ),
+    ] = None,
     cloud: CloudArgument = None,
     cloud_option: CloudOption = None,
     changes: SetOption = None,
@@ -29,8 +36,8 @@ def document(
 
     One self-contained HTML page, or Markdown. Contacts no host. Exits 0 even if the design has errors.
     """
-    html = out.suffix.lower() in (".html", ".htm")
-    if not html and out.suffix.lower() not in (".md", ".markdown") and str(out) != "-":
+    html = out is None or out.suffix.lower() in (".html", ".htm")
+    if out and not html and out.suffix.lower() not in (".md", ".markdown") and str(out) != "-":
         raise typer.BadParameter(f"{out} must end in .html or .md", param_hint="--out")
     if folders and no_drills:
         raise typer.BadParameter("cannot be combined with --from", param_hint="--no-drills")
@@ -51,6 +58,7 @@ def document(
     origin = places.path.name + (f", with --set for {keys}" if keys else "")
     content = compose(Subject(resolved, origin, findings.locate(resolved, places), drills))
     text = to_html(content) if html else to_markdown(content)
+    out = out or Path(f"{resolved.name}-design.html")
     if str(out) == "-":
         typer.echo(text, nl=False)
         return

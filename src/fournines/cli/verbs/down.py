@@ -6,6 +6,8 @@ import typer
 
 from fournines.cli.options import CloudArgument, CloudOption, either
 
+TASK = "Deploy"
+
 
 def down(
     cloud: CloudArgument = None,

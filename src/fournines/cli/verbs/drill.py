@@ -20,6 +20,8 @@ from fournines.cli.options import (
     speed_option,
 )
 
+TASK = "Prove"
+
 
 def drill(
     fault: Annotated[

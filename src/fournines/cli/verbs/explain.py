@@ -11,6 +11,7 @@ from fournines.cli.options import CloudOption
 if TYPE_CHECKING:
     from fournines.design.checks import Code
 
+TASK = "Operate"
 WIDTH = 80
 
 

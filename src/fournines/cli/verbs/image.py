@@ -9,6 +9,7 @@ import typer
 
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Serve"
 _LONGEST_NAME = 255
 
 

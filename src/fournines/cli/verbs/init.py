@@ -9,6 +9,8 @@ import typer
 
 from fournines.cli import completion
 
+TASK = "Plan"
+
 
 def init(
     preset: Annotated[

@@ -8,6 +8,8 @@ import typer
 from fournines.cli import completion
 from fournines.cli.options import CloudOption
 
+TASK = "Operate"
+
 
 def logs(
     host: Annotated[str, typer.Argument(help="A host of the cloud, such as c1.", autocompletion=completion.hosts)],

@@ -8,6 +8,8 @@ import typer
 from fournines.cli import completion
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Operate"
+
 
 def maintain(
     host: Annotated[

@@ -9,6 +9,7 @@ import typer
 
 from fournines.cli.options import CloudArgument, CloudOption, JsonOption, LimitOption, WipeOption, either
 
+TASK = "Deploy"
 DIFFERS = 8
 
 

@@ -9,6 +9,8 @@ import typer
 from fournines.cli import completion
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Recover"
+
 
 class Action(StrEnum):
     ON = "on"

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from fournines.design.remedies.change import Remedies
     from fournines.model import Cloud
 
+TASK = "Plan"
+
 
 def predict(
     clouds: Annotated[

@@ -10,6 +10,7 @@ import typer
 
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Serve"
 _LONGEST_PREFIX = 28
 
 

@@ -18,6 +18,7 @@ from fournines.cli.options import (
     WorkloadOption,
 )
 
+TASK = "Prove"
 _UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
 

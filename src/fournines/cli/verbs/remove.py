@@ -9,6 +9,8 @@ import typer
 from fournines.cli import completion
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Operate"
+
 
 def remove(
     host: Annotated[str, typer.Argument(help="The host.", autocompletion=completion.hosts)],

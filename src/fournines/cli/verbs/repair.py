@@ -8,6 +8,8 @@ import typer
 
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Recover"
+
 
 def repair(
     ids: Annotated[

@@ -8,6 +8,8 @@ import typer
 
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Prove"
+
 
 def report(
     folder: Annotated[

@@ -8,6 +8,8 @@ import typer
 
 from fournines.cli.options import JsonOption, WithoutOption
 
+TASK = "Recover"
+
 
 def restore(
     archive: Annotated[

@@ -4,6 +4,8 @@ import json
 
 import typer
 
+TASK = "Plan"
+
 
 def schema() -> None:
     """Print the JSON Schema of cloud files, for editors."""

@@ -11,6 +11,8 @@ import typer
 
 from fournines.cli.options import AcceptProblemOption, CloudOption, JsonOption, TolerateOption, WithoutOption
 
+TASK = "Operate"
+
 
 class Action(StrEnum):
     ROTATE = "rotate"

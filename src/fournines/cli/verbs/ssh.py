@@ -9,6 +9,8 @@ import typer
 from fournines.cli import completion
 from fournines.cli.options import CloudOption
 
+TASK = "Operate"
+
 # Everything after the host belongs to the remote command, including options.
 CONTEXT = {"allow_interspersed_args": False}
 

@@ -6,6 +6,8 @@ import typer
 
 from fournines.cli.options import CloudArgument, CloudOption, JsonOption, either
 
+TASK = "Operate"
+
 
 def status(cloud: CloudArgument = None, cloud_option: CloudOption = None, as_json: JsonOption = False) -> None:
     """Show the health of hosts, services and quorums.

@@ -10,6 +10,8 @@ import typer
 
 from fournines.cli.options import AcceptOption, CloudArgument, CloudOption, JsonOption, WipeOption, either
 
+TASK = "Deploy"
+
 
 def up(
     cloud: CloudArgument = None,

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from fournines.ops.update.pending import Pending, Update
     from fournines.ops.update.run import Result, Updated
 
+TASK = "Operate"
+
 
 def update(
     hosts: Annotated[
@@ -40,7 +42,7 @@ def update(
         ),
     ] = None,
 ) -> None:
-    """Install Debian's updates on all hosts, without an outage.
+    """Install Debian's updates on all hosts, draining each first.
 
     Each host is drained, updated, restarted or rebooted as needed, and returned to service. Probes watch the APIs
     meanwhile. Stops (exit 1) after the first host that leaves the cloud worse than before. Idempotent, also after an

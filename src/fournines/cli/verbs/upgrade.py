@@ -9,6 +9,8 @@ import typer
 
 from fournines.cli.options import AcceptProblemOption, CloudOption, JsonOption, TolerateOption, WithoutOption
 
+TASK = "Operate"
+
 
 def upgrade(
     dry_run: Annotated[bool, typer.Option("--dry-run", help="List the packages instead.")] = False,

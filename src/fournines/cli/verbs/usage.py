@@ -8,6 +8,7 @@ import typer
 
 from fournines.cli.options import CloudOption, JsonOption
 
+TASK = "Serve"
 _FROM = "Start, such as 2026-03, 2026-03-01 or 2026-03-01T12:00+01:00; UTC without an offset [default: of the month]."
 
 

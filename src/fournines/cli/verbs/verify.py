@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from fournines.clients.tempest.run import Request
     from fournines.model.cloud import Cloud
 
+TASK = "Prove"
+
 # Typer has no option with an optional value, so the value of --tempest arrives as an argument.
 CONTEXT = {"allow_extra_args": True}
 

@@ -7,6 +7,8 @@ import typer
 
 from fournines.cli.options import CloudOption, ProbeOption, speed_option
 
+TASK = "Operate"
+
 
 def watch(
     cloud: CloudOption = None,

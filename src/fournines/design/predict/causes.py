@@ -24,6 +24,8 @@ class Cause:
     fix: str
     parts: tuple[str, ...] = ()
     """Names of the basic events involved; empty for a failover."""
+    service: str = ""
+    """The one that fails over."""
 
 
 def causes(analysis: Analysis, losses: Iterable[Loss], more: Iterable[Cause] = ()) -> Sequence[Cause]:
@@ -88,9 +90,11 @@ def _failover(loss: Loss) -> Iterable[Cause]:
         f"{loss.service} failovers from lost {loss.what}, {loss.seconds:.1f} s each",
         yearly * loss.coverage * loss.seconds,
         _TIMER_FIX if loss.tunable else _RARER_FIX,
+        service=loss.service,
     )
     yield Cause(
         f"failed {loss.service} failovers from lost {loss.what}",
         yearly * (1 - loss.coverage) * loss.failed_seconds,
         _DRILL_FIX if loss.coverage else _FENCE_FIX,
+        service=loss.service,
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count, product
 from string import ascii_lowercase
@@ -17,6 +18,7 @@ from fournines.model.cloud import Cloud
 
 CAUSES = 3
 """Causes shown for each service."""
+_NO_BREAK = "\N{NO-BREAK SPACE}"
 
 
 def nines(availability: float) -> float:
@@ -29,6 +31,8 @@ def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> l
     if not predictions:
         return [f"{cloud.name} has no user-visible services"]
     budget = (1 - cloud.sla) * 525_600
+    alike = _identical_cells(predictions, cloud)
+    predictions = [each for each in predictions if each.name in alike]
     lines = [
         f"{cloud.name}: SLO {slo(cloud)}, error budget {budget:.1f} minutes per year",
         "",
@@ -44,6 +48,8 @@ def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> l
             f"{each.downtime_s / 60:>8.1f} {'met' if each.sla_met else 'NOT met':>7} {years.p_met:>9.3f} "
             f"{_minutes(years.p50_s)} {_minutes(years.p90_s)} {_minutes(years.p95_s)}"
         )
+        if cells := alike[each.name]:
+            lines += wrap(f"the same for {', '.join(cells)}", width, initial_indent="  ", subsequent_indent="  ")
     lines += [
         "",
         "P(SLO met): share of simulated years within the budget, if the rates are right",
@@ -62,12 +68,34 @@ def table(predictions: Sequence[Prediction], cloud: Cloud, width: int = 80) -> l
     return [*lines, *(line for summary in remarks(cloud) for line in wrap(summary, width, break_on_hyphens=False))]
 
 
+def _identical_cells(predictions: Sequence[Prediction], cloud: Cloud) -> dict[str, list[str]]:
+    """The name of each prediction to show -> the further cells with the same figures."""
+    first: dict[object, str] = {}
+    alike: dict[str, list[str]] = {}
+    for each in predictions:
+        cell = each.name.removeprefix("guests-")
+        figures = each.sla_met, *sorted((round(cause.yearly_s, 3), cause.fix) for cause in each.causes)
+        if cell != each.name and cell in cloud.cells and first.setdefault(figures, each.name) != each.name:
+            alike[first[figures]].append(cell)
+        else:
+            alike[each.name] = []
+    return alike
+
+
+def _by_service(failovers: Iterable[Cause]) -> str:
+    minutes: defaultdict[str, float] = defaultdict(float)
+    for cause in failovers:
+        minutes[cause.service] += cause.yearly_s / 60
+    return ", ".join(f"{name}{_NO_BREAK}{minutes[name]:.2f}" for name in sorted(minutes, key=lambda it: -minutes[it]))
+
+
 def breakdown(prediction: Prediction, width: int = 80, letters: Mapping[str, str] | None = None) -> list[str]:
     """The main causes, then the others in two sums. The printed minutes add up to the service's downtime."""
     main, rest = prediction.causes[:CAUSES], prediction.causes[CAUSES:]
     rows = [(cause.yearly_s, cause.what + (f" [{letters[cause.fix]}]" if letters else "")) for cause in main]
-    for what, in_tree in (("other failovers", False), ("other outages", True)):
-        if seconds := math.fsum(cause.yearly_s for cause in rest if bool(cause.parts) == in_tree):
+    failovers, outages = [it for it in rest if it.service], [it for it in rest if not it.service]
+    for what, found in ((f"other failovers: {_by_service(failovers)}", failovers), ("other outages", outages)):
+        if seconds := math.fsum(cause.yearly_s for cause in found):
             rows.append((seconds, what))
     minutes = [round(seconds / 60, 2) for seconds, _ in rows]
     if rest:
@@ -75,9 +103,9 @@ def breakdown(prediction: Prediction, width: int = 80, letters: Mapping[str, str
         larger = max(range(len(main), len(rows)), key=minutes.__getitem__)
         minutes[larger] = max(0.0, minutes[larger] + round(prediction.downtime_s / 60, 2) - sum(minutes))
     return [
-        line
+        line.replace(_NO_BREAK, " ")
         for figure, (_, what) in zip(minutes, rows, strict=True)
-        for line in wrap(f"{figure:8.2f}  {what}", width, subsequent_indent=" " * 10)
+        for line in wrap(f"{figure:8.2f}  {what}", width, subsequent_indent=" " * 10, break_on_hyphens=False)
     ]
 
 

@@ -16,6 +16,7 @@ REPOSITORY = Path(__file__).parents[4]
 FILES = {
     "lab": REPOSITORY / "clouds/lab.yaml",
     "small": REPOSITORY / "clouds/small.yaml",
+    "large": REPOSITORY / "clouds/large.yaml",
     "good": REPOSITORY / "tests/support/good.yaml",
 }
 

@@ -193,3 +193,19 @@ def test_letters_continue_after_z() -> None:
     first = [next(letters) for _ in range(26 + 26 * 26 + 1)]
     assert (first[0], first[25], first[26], first[-1]) == ("a", "z", "aa", "aaa")
     assert len({*first}) == len(first)
+
+
+def test_other_failovers_are_listed_by_service() -> None:
+    found = next(each for each in predictions("small") if each.name == "create-guest")
+    (line,) = (each for each in report.breakdown(found, 400) if "other failovers" in each)
+    minutes = {name: float(figure) for name, figure in map(str.split, line.split(": ")[1].split(", "))}
+    assert {"galera", "haproxy"} <= minutes.keys()
+    assert sum(minutes.values()) == pytest.approx(float(line.split()[0]), abs=0.05)
+
+
+def test_only_identical_cells_share_a_row() -> None:
+    found = [each for each in predictions("large") if each.name.startswith("guests-")]
+    found[1].__dict__["causes"] = found[1].causes[1:]
+    lines = report.table(found, found[0].cloud)
+    assert [line.split()[0] for line in lines[3:6]] == ["guests-cell2", "the", "guests-cell3"]
+    assert lines[4] == "  the same for cell4, cell5"
