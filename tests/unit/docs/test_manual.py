@@ -51,7 +51,7 @@ def test_relative_links_resolve(page):
 @each_page
 def test_paths_exist(page):
     """A path starts at the repository's root, or at one of the source packages."""
-    roots = dict.fromkeys(("src", "tests", "scripts"), REPOSITORY) | dict.fromkeys(PACKAGES, SOURCE)
+    roots = dict.fromkeys(("src", "tests", "scripts", "benchmarks"), REPOSITORY) | dict.fromkeys(PACKAGES, SOURCE)
     words = [word for span in code_spans(page) for word in span.split() if "/" in word]
     paths = [(word, roots[first]) for word in words if (first := word.partition("/")[0]) in roots]
     assert [path for path, root in paths if not any(root.glob(path.rstrip("/")))] == []

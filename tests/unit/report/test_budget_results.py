@@ -74,7 +74,7 @@ def test_a_campaign_fails_over_budget_only_on_request(nines, monkeypatch, tmp_pa
 @pytest.fixture
 def bench(monkeypatch, tmp_path):
     monkeypatch.setenv("NINES_STATE", str(tmp_path / "state"))
-    monkeypatch.syspath_prepend(Path(__file__).parents[3] / "scripts")
+    monkeypatch.syspath_prepend(Path(__file__).parents[3] / "benchmarks")
     module = importlib.import_module("bench_budgets")
     monkeypatch.setattr(module, "drill", create_autospec(drilling.drill))
     return module

@@ -1,4 +1,4 @@
-"""Fault-tree benchmarks: `nice .venv/bin/python scripts/bench_availability.py [FILE.xml ...]`.
+"""Fault-tree benchmarks: `nice .venv/bin/python benchmarks/bench_availability.py [FILE.xml ...]`.
 
 Each row shows the tree, its events, the operation, the result, CPU seconds, BDD nodes and the load average. The files
 are Open-PSA models, such as the Aralia set (github.com/rakhimov/scram, input/Aralia). SCRAM (Debian package scram) and

@@ -1,6 +1,6 @@
 """CPU time of the desired state of 100 and of 1,000 hosts. Contacts no host.
 
-.venv/bin/python scripts/bench_scale.py [ROUNDS]
+.venv/bin/python benchmarks/bench_scale.py [ROUNDS]
 """
 
 from __future__ import annotations

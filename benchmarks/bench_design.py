@@ -1,6 +1,6 @@
 """Wall time, CPU time and memory of `nines check` and `nines predict` on large clouds, each in its own process.
 
-.venv/bin/python scripts/bench_design.py [HOSTS ...]
+.venv/bin/python benchmarks/bench_design.py [HOSTS ...]
 """
 
 from __future__ import annotations
