@@ -260,6 +260,12 @@ def _service_facts(service: Service) -> str:
     limit = " Lab only." if service.resource_patch else "" if service.by_default else " Runs only if listed."
     if service.by_default and not service.wanted({}):
         limit = " Only with OVN."
+    if not service.wanted({}) and (
+        parents := [it for it in catalogue() if it != service.name and service.wanted({it: {}})]
+    ):
+        limit = f" Comes with {_spans(parents)}."
+    elif service.on_demand:
+        limit = " Runs if listed, or needed by another service."
     limit += " Takes `config`." if service.config_format else ""
     limit += f" Per host: {_spans(service.per_host)}." if service.per_host else ""
     return f"Role: {', '.join(service.roles)}. Strategy: {_strategies(service)}.{limit}"
@@ -399,11 +405,11 @@ def budget_tables() -> Iterator[str]:
     yield "# Fault classes and budgets"
     yield (
         "A budget is the longest outage that a client may see, for one class of fault and one kind of request. It "
-        "applies again at fail-back. [Drills](../drills.md) describes the faults and how outages are measured."
+        "applies again at fail-back. [Drills](../prove/drills.md) describes the faults and how outages are measured."
     )
     yield "## Budgets"
     yield (
-        "The defaults, in seconds; a cloud file may [set its own](../drills.md#your-own-budgets). "
+        "The defaults, in seconds; a cloud file may [set its own](../prove/drills.md#your-own-budgets). "
         "0: no request may fail. ∞: requests may fail for as long as the fault lasts."
     )
     rows = []

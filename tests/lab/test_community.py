@@ -185,7 +185,7 @@ def test_osds_replicate_over_their_own_network(site):
 
 
 def test_a_deleted_flavor_returns_from_the_backup(site, admin, tmp_path):
-    """Uses the commands of docs/restore.md, without stopping Nova."""
+    """Uses the commands of docs/recover/restore.md, without stopping Nova."""
     assert len(status_lines(site.wait_healthy(), "BACKUP-AGE")) == 1
     flavor = admin.compute.create_flavor(name=f"é-{tmp_path.parent.name}", ram=64, vcpus=1, disk=1)
     taken = site.json("backup")

@@ -241,7 +241,7 @@ def test_customers_keep_their_later_changes_while_a_compute_host_is_dead(site, p
                     bank.sdk.block_storage.delete_volume(volume)
             with pytest.raises(ConflictException, match="locked"):
                 bank.sdk.compute.reboot_server(deleted, "HARD")
-            # The remedies of docs/restore.md.
+            # The remedies of docs/recover/restore.md.
             (gone,) = (each["id"] for each in done["differences"] if (each["kind"], each["exists"]) == ("image", False))
             assert admin.image.get_image(gone).name == "keeper-shelved"
             admin.image.delete_image(gone)

@@ -92,7 +92,9 @@ def _report(restored: Restored, situation: Situation) -> str:
         "Skipped hosts": [*situation.without],
     }
     lines = ["\n  ".join((f"{title}:", *items)) for title, items in (done | left).items() if items]
-    return "\n".join([*lines, "See docs/restore.md for each." if any(left.values()) else "Databases and hosts agree."])
+    return "\n".join(
+        [*lines, "See docs/recover/restore.md for each." if any(left.values()) else "Databases and hosts agree."]
+    )
 
 
 def _line(each: differences.Difference | Repair) -> str:

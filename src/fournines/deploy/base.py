@@ -47,7 +47,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
         # Retransmit after 20 ms instead of 200 ms, and on thin streams six times without backoff: one API request
         # makes dozens of database queries. Needs Linux 6.11; a lab uses its machine's kernel.
         Sysctl(key="net.ipv4.tcp_rto_min_us", value="20000", optional=True),
-        # BBR backs off exponentially regardless (docs/deploy.md).
+        # BBR backs off exponentially regardless (docs/deploy/deploy.md).
         Sysctl(key="net.ipv4.tcp_thin_linear_timeouts", value="1"),
         # A client that vanished, or whose last packet was lost, holds its transaction's locks until the database
         # notices: 13 s with these values, instead of two hours.

@@ -13,5 +13,5 @@ report       the result as JSON and `report_text`; `results` is the evidence fol
 neighbours   records CPU contention on the machine that runs a lab
 campaign/    many drills in sequence
 
-See docs/drills.md.
+See docs/prove/drills.md.
 """

@@ -1,6 +1,6 @@
 """Everything that an operator's machine needs to run a cloud, as one encrypted file: `state.tar.age`.
 
-Hosts store it for other operators, and backups contain it. The format is in docs/backup.md.
+Hosts store it for other operators, and backups contain it. The format is in docs/recover/backup.md.
 """
 
 from __future__ import annotations

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.cli.help import TASKS
 from fournines.clients import probes
 from fournines.drills import audits, faults
 
@@ -59,10 +60,25 @@ def test_paths_exist(page):
 
 @pytest.mark.parametrize("package", [faults, audits, probes], ids=lambda package: package.__name__)
 def test_drills_page_lists_the_catalogue(package):
-    assert set(package.catalogue()) - set(code_spans(REPOSITORY / "docs/drills.md")) == set()
+    assert set(package.catalogue()) - set(code_spans(REPOSITORY / "docs/prove/drills.md")) == set()
 
 
 def test_patches_page_lists_every_file():
     files = {path.stem for path in (SOURCE / "services/openstack/patches/onhost").glob("[!_]*.py")}
     assert files
     assert files - set(code_spans(REPOSITORY / "docs/internals/upstream-patches.md")) == set()
+
+
+def test_the_index_lists_every_page_under_its_task():
+    docs = REPOSITORY / "docs"
+    sections = dict(re.findall(r"^## (\w+)\n([^#]+)", (docs / "README.md").read_text(), re.M))
+    for task in TASKS:
+        listed = {docs / link for link in re.findall(r"\]\(([^)]+)\)", sections[task])}
+        assert listed == {*(docs / task.lower()).iterdir()}
+
+
+def test_pages_that_the_source_names_exist():
+    files = [*SOURCE.rglob("*.py"), *SOURCE.rglob("*.toml"), *(REPOSITORY / "clouds").iterdir()]
+    named = {link for file in files for link in re.findall(r"docs/[\w/-]+\.md(?:#[\w-]+)?", file.read_text())}
+    assert named
+    assert [link for link in named if not resolves(REPOSITORY / "README.md", link)] == []

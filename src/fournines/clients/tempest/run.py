@@ -1,6 +1,6 @@
 """One run of Tempest: install, select, prepare, test, clean up.
 
-STATE/tempest/TIME/       a run's results and logs (docs/tempest.md); `latest` links to the newest
+STATE/tempest/TIME/       a run's results and logs (docs/prove/tempest.md); `latest` links to the newest
 STATE/tempest/pending/    the ledgers of runs that are not cleaned up
 STATE/tempest/private/    configuration with passwords, and Tempest's locks; removed when the tests end
 """

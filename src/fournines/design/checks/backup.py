@@ -13,7 +13,7 @@ NONE = Code(
     "the cloud has no backups",
     "Galera copies a mistaken DELETE to every member, and a lost vault cannot be generated again. "
     "Without the databases, guests and volumes keep running but can no longer be managed.",
-    "Add `backup: {recipients_file: FILE, s3: {...}}` under services; see docs/backup.md.",
+    "Add `backup: {recipients_file: FILE, s3: {...}}` under services; see docs/recover/backup.md.",
 )
 LOCAL = Code(
     "BACKUP-LOCAL",

@@ -14,7 +14,7 @@ LARGE = Code(
     "warning",
     "too many compute hosts in one cell",
     "All compute hosts of a cell share its broker and conductors. They reconnect at the same time when a broker "
-    f"fails, and none can be managed while the cell is down. The advice is at most {MAX_HOSTS}; see docs/cells.md.",
+    f"fails, and none can be managed while the cell is down. We advise at most {MAX_HOSTS}; see docs/plan/cells.md.",
     "Add a cell under `cells`, with three hosts of the role cell, and put new compute hosts into it.",
 )
 CONFINED = Code(

@@ -47,7 +47,7 @@ QUEUES = Code(
     "Every agent and RPC worker has its own quorum queues for fanouts and replies, and each queue is a Raft cluster "
     "across all brokers. RabbitMQ advises a review above 5,000 of them: when a broker fails, a third of them elect a "
     "new leader at once. The count is an estimate. Most belong to Neutron's agents, which use the controllers' "
-    "brokers in every cell (docs/scale.md).",
+    "brokers in every cell (docs/plan/scale.md).",
     "Set services.rabbitmq.stream_fanout to true, and build a large cloud with OVN and cells. Or count the queues "
     "(rabbitmqctl list_queues), measure the loss of a broker with a drill, and accept the finding.",
 )

@@ -27,7 +27,7 @@ BUDGET = Code(
     "The configured timers bound the outage that clients see after each class of fault: detection plus takeover. "
     "Drills are judged against that bound, and the budget is the outage that `nines drill` allows for the class. "
     "99.99 % allows 52.6 minutes a year, about fifty one-minute failovers. Only what the cloud file chose is reported: "
-    "timers, budgets, strategies and options. For the bounds of the defaults, see docs/limits.md.",
+    "timers, budgets, strategies and options. For the bounds of the defaults, see docs/plan/limits.md.",
     f"{_FIX}Shorten the named timer if your hardware allows it (for a measured value such as `fence`, measure it and "
     "enter the result), or plan for the bound and add the finding to `accept`.",
 )
@@ -201,7 +201,7 @@ def _defaults(design: Design) -> Timers:
 
 
 def _as_shipped(design: Design, bound: _Bound, columns: Iterable[Column]) -> bool:
-    """Whether the cloud file chose neither the bound nor its budgets. docs/limits.md lists those overruns."""
+    """Whether the cloud file chose neither the bound nor its budgets. docs/plan/limits.md lists those overruns."""
     letter, own = {bound.letter}, design.cloud.budgets
     same = all(budget(letter, (each,), own) == budget(letter, (each,)) for each in columns)
     return same and not bound.chosen and _is_default(design, bound)

@@ -39,7 +39,7 @@ def remarks(cloud: Cloud) -> list[str]:
         found.append(
             f"Two of the {stored} storage hosts block the placement groups that they share, and such overlaps grow "
             "with the cluster. Let Ceph tolerate two failures (services.ceph: size 5, min_size 3), or use fewer, "
-            "larger hosts (docs/scale.md)."
+            "larger hosts (docs/plan/scale.md)."
         )
     if text := identity.summary(cloud):
         counted = " The figures include Keystone's downtime there, but not the link between the regions."

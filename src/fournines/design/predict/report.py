@@ -9,6 +9,7 @@ from itertools import count, product
 from string import ascii_lowercase
 from textwrap import wrap
 
+from fournines.design.predict.causes import Cause
 from fournines.design.predict.prediction import Prediction
 from fournines.design.predict.rates import Rate, ranges_of
 from fournines.design.predict.remarks import remarks

@@ -40,7 +40,7 @@ class DataLoss(Fault):
         if means.cloud.profile.operator_hosts or NAME not in means.cloud.services:
             message, remedy = (
                 f"{self.name} needs a lab with backups",
-                "add services.backup to a lab; see docs/backup.md",
+                "add services.backup to a lab; see docs/recover/backup.md",
             )
             raise DrillError(message, remedy, code="TARGET-UNSUITABLE")
         if foreign := [name for name in names if name not in backups.controllers(means.cloud)]:

@@ -1,4 +1,4 @@
-"""Opens a backup archive, and checks all of it before anything is restored. The format is in docs/backup.md."""
+"""Opens a backup archive, and checks all of it before anything is restored. The format is in docs/recover/backup.md."""
 
 from __future__ import annotations
 

@@ -98,7 +98,7 @@ def examine(
         lost.update(differences.created_since(site, up[0], archive.time) if up else {})
         all_up &= up == hosts
         if cell and cell not in archive.cells:
-            site.note("look", f"the archive lacks {cell}, whose database is not replaced; see docs/cells.md")
+            site.note("look", f"the archive lacks {cell}, whose database is not replaced; see docs/plan/cells.md")
     # The restore needs libvirt to respond on every host.
     guests.domains(site, states.keys() - {*new})
     rbd.read(site, None, without)

@@ -23,7 +23,7 @@ from fournines.services.openstack.common import database
 
 Plans = Mapping[str, Sequence[Update] | None]
 """Host -> the packages to change. None: an installation was interrupted, and apt cannot plan."""
-USE_SNAPSHOT = "set site.openstack.mirror to a snapshot of the suite that has {release}; see docs/upgrades.md"
+USE_SNAPSHOT = "set site.openstack.mirror to a snapshot of the suite that has {release}; see docs/operate/upgrades.md"
 
 
 def survey(

@@ -157,5 +157,5 @@ def _restart_remedy() -> Generator[None]:
     try:
         yield
     except DrillError as error:
-        remedy = "restart nines watch, or run it as a service (docs/monitoring.md)"
+        remedy = "restart nines watch, or run it as a service (docs/operate/monitoring.md)"
         raise DrillError(error.message, remedy, code=error.code) from None

@@ -1,1 +1,1 @@
-"""Metering: Ceilometer polls, Prometheus stores, and Aodh raises alarms. See docs/metering.md."""
+"""Metering: Ceilometer polls, Prometheus stores, and Aodh raises alarms. See docs/serve/metering.md."""

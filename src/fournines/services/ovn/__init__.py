@@ -1,1 +1,1 @@
-"""OVN, which replaces Neutron's agents with `services.neutron.backend: ovn`; see docs/ovn.md."""
+"""OVN, which replaces Neutron's agents with `services.neutron.backend: ovn`; see docs/deploy/ovn.md."""

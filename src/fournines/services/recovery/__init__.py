@@ -1,1 +1,1 @@
-"""Recovery of operations whose worker died; see docs/interrupted-operations.md."""
+"""Recovery of operations whose worker died; see docs/recover/interrupted-operations.md."""

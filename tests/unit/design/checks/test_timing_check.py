@@ -46,7 +46,7 @@ def test_the_manual_lists_the_overruns_of_the_defaults(good: str, findings: Find
     monkeypatch.setattr("fournines.design.checks.timing._as_shipped", lambda *_: False)
     why = budgets(findings(good))["default timers"].why
     assert {letter for letter, title in CLASSES.items() if title in why} == {"C", "F", "H", "O"}
-    manual = (SMALL.parents[1] / "docs/limits.md").read_text()
+    manual = (SMALL.parents[1] / "docs/plan/limits.md").read_text()
     assert re.findall(r"\| ([\d.]+ s until [^|]+) \|", manual) == re.findall(r"[\d.]+ s until [^,]+", why)
 
 

@@ -351,7 +351,7 @@ def test_overriding_what_availability_rests_on_is_a_finding(site):
 
 
 def test_the_example_of_the_manual_is_valid(tmp_path):
-    example = (ROOT / "docs/overrides.md").read_text().split("```")[1].removeprefix("yaml\n").split("hosts:")[0]
+    example = (ROOT / "docs/deploy/overrides.md").read_text().split("```")[1].removeprefix("yaml\n").split("hosts:")[0]
     path = tmp_path / "cloud.yaml"
     path.write_text((CLOUD % ("", "")).removesuffix("services: {}\n") + example)
     cloud = load(path, catalogue())

@@ -8,7 +8,7 @@
     database_backup.py SETTINGS age [PLACE]     print the service's facts; exit 1 without an archive, or if the settings
                                                 name another folder or bucket than PLACE
 
-The archive's format is in docs/backup.md.
+The archive's format is in docs/recover/backup.md.
 """
 
 import contextlib

@@ -138,7 +138,7 @@ def format_() -> None:
         if formatted():
             return
         if not marked(BEGUN) and (disks() != "Inconsistent/Inconsistent" or content() == "ours"):
-            sys.exit(f"DRBD has data for {service}, but no up-to-date copy ({disks()}): see docs/pair.md")
+            sys.exit(f"DRBD has data for {service}, but no up-to-date copy ({disks()}): see docs/plan/pair.md")
     mark(BEGUN)
     if replicated:
         if disks() == "Inconsistent/Inconsistent":

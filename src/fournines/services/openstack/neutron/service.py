@@ -212,7 +212,7 @@ class Neutron(OpenStack):
             f" FROM {agents} AND s.admin_state_up",
             "floating IPs of its routers would become unreachable. Put the host back into the file, move its routers "
             f"with nines maintain HOST, power it off, remove it from the file, and retry after {down} s. To remove "
-            "only a role, see docs/operations.md",
+            "only a role, see docs/operate/operations.md",
         )
         yield from provider_networks.obstacles(cloud, vault)
         limit = cloud.network("tunnel").mtu - tunnels.overhead

@@ -105,7 +105,7 @@ def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
         cloud,
         "SELECT CONCAT('the cell ', name, ' is missing from `cells`, or has another id there')"
         f" FROM nova_api.cell_mappings WHERE database_connection LIKE '{_LOGIN}:34%'{declared}",
-        "restore its name and id. To remove a cell, see docs/cells.md",
+        "restore its name and id. To remove a cell, see docs/plan/cells.md",
     )
     moved = [
         f"(c.name <> '{cell or cloud.cell}' AND h.host IN ({', '.join(repr(host.name) for host in hosts)}))"

@@ -59,7 +59,7 @@ def still_running(cloud: Cloud, cell: str | None) -> Iterable[Obstacle]:
         f" FROM (SELECT s.host, s.disabled, ({guests}) guests FROM {hosts} AND s.deleted = 0) there"
         " WHERE guests > 0 OR NOT disabled",
         "its guests would lose their networks and disks. Put the host back into the file, and run nines "
-        "remove HOST first. To remove only a role, see docs/operations.md",
+        "remove HOST first. To remove only a role, see docs/operate/operations.md",
     )
     binary = "nova-conductor" if cell else "nova-scheduler"
     hosts = removed_hosts.running(cloud, "nova.services", "last_seen_up", down, binary, _conductors(cell))

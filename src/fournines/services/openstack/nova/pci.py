@@ -66,6 +66,6 @@ def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
                 found=Command(
                     awaits="the PCI devices", argv=("python3", "-IS", "-", wanted), stdin=on_host("pci_devices.py")
                 ),
-                remedy="prepare the host (docs/compute.md) or correct its pci_devices, then run nines again",
+                remedy="prepare the host (docs/deploy/compute.md) or correct its pci_devices, then run nines again",
                 advisory=True,
             )
