@@ -310,6 +310,11 @@ PATCHES = (
         ),
     ),
     Patch(
+        "designate_pool",
+        ("designate",),
+        (Code("python3-designate", "designate/central/service.py", {"Service.update_pool": "61d1b8e6d918"}),),
+    ),
+    Patch(
         "octavia_ovn_sync",
         ("octavia",),
         (
