@@ -1,7 +1,7 @@
 """fournines: declare, check, build, break and measure a highly available OpenStack private cloud."""
 
-from fournines import _aliases
+from fournines import _compat
 
 __version__ = "0.1.0"
 
-_aliases.install()
+_compat.install()

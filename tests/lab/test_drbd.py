@@ -75,7 +75,7 @@ def status_codes(pair):
     said = {
         name: json.loads(run(pair.fleet[name], it.argv, stdin=it.stdin, timeout=60)) for name, it in commands.items()
     }
-    return [remark.code for remark in galera.remarks(pair.cloud, {"galera": said})]
+    return [remark.code for remark in galera.status_lines(pair.cloud, {"galera": said})]
 
 
 def rows(pair, host):

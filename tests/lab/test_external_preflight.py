@@ -55,7 +55,7 @@ def configure(servers: Servers, vault: Vault, tmp_path: Path) -> Configure:
 
 
 def obstacles(servers: Servers, cloud: Cloud, vault: Vault, service: str, advisory: bool = False) -> list[str]:
-    own = [each for each in catalogue()[service].obstacles(cloud, vault) if each.host == "c1"]
+    own = [each for each in catalogue()[service].preflight_checks(cloud, vault) if each.host == "c1"]
     results = [servers.box.check(each.found) for each in own if each.advisory == advisory]
     assert not any(each.stderr for each in results), results
     return [line for each in results if each.returncode == 0 for line in each.stdout.splitlines()]

@@ -43,7 +43,7 @@ class StorageHost:
         (self.folder / "cloud.yaml").write_text(text)
         cloud, vault = load(self.folder / "cloud.yaml", catalogue()), Vault(self.folder / "vault")
         service, host = catalogue()["ceph-osd"], cloud.host("sto1")
-        *_, obstacle = (each for each in service.obstacles(cloud, vault) if each.host == host.name)
+        *_, obstacle = (each for each in service.preflight_checks(cloud, vault) if each.host == host.name)
         if (found := self.box.check(obstacle.found)).returncode == 0:
             return found.stdout
         assert not found.stderr

@@ -12,7 +12,7 @@ from fournines.design import checks
 
 SOURCE = Path(fournines.__file__).parent
 PACKAGES = sorted(path.parent.name for path in SOURCE.glob("*/__init__.py"))
-CODED = {"BmcError", "BrokenError", "Refusal", "Remark"} | {name for name in vars(errors) if name.endswith("Error")}
+CODED = {"BmcError", "BrokenError", "Refusal", "StatusLine"} | {name for name in vars(errors) if name.endswith("Error")}
 SHAPE = re.compile(r"[A-Z][A-Z0-9]*(-[A-Z0-9]+)*")
 RETIRED = {"UPGRADE-CELLS", "UPGRADE-SUPERVISED"}
 """Released codes that nothing raises any more. `nines explain` must still know them."""

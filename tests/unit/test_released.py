@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines._aliases import ALIASES
+from fournines._compat import ALIASES
 from fournines.cli.clouds import load
 from fournines.deploy import shared_state
 from fournines.ops.restore.archive import opened

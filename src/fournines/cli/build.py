@@ -67,7 +67,7 @@ def _warn_about_fencing(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
             continue
         with contextlib.suppress(HostError, ValueError):
             output = run(get_host(fleet, host.name), command.argv, stdin=command.stdin, timeout=command.timeout)
-            for remark in service.remarks(cloud, {service.name: {host.name: json.loads(output)}}):
+            for remark in service.status_lines(cloud, {service.name: {host.name: json.loads(output)}}):
                 observer(Event("note", service.name, remark.text))
 
 

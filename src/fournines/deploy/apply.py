@@ -19,7 +19,16 @@ from pathlib import Path
 
 from fournines.deploy import causes
 from fournines.deploy.driver import StageDriver, drivers, on_each
-from fournines.deploy.gather import AGENT, LOOK_TIMEOUT, Change, DesiredState, HostState, desired_state, look, steps_of
+from fournines.deploy.gather import (
+    AGENT,
+    LOOK_TIMEOUT,
+    Change,
+    DesiredState,
+    HostState,
+    desired_state,
+    gather,
+    steps_of,
+)
 from fournines.deploy.journal import journaled
 from fournines.deploy.plan import Plan, plan_from
 from fournines.deploy.preflight import BmcChecks, mixed_versions, preflight, raise_if_any
@@ -265,11 +274,11 @@ def _still_converged(stages: tuple[Stage, ...], fleet: Fleet) -> set[str]:
         replace(
             stage,
             parts=tuple(replace(part, resources=(), health=part.health_check) for part in stage.parts),
-            obstacles=(),
+            preflight_checks=(),
         )
         for stage in stages
     )
-    states = look(checks_only, fleet)
+    states = gather(checks_only, fleet)
     return {stage.name for stage in checks_only if _converged(stage, checks_only, [], states)}
 
 

@@ -8,7 +8,7 @@ from fournines.deploy import connectivity, firewall, package_source
 from fournines.model import regions
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Directory, File, Identity, Package, Resource, Sysctl
-from fournines.model.steps import Command, HostPart, Obstacle, Stage, Step
+from fournines.model.steps import Command, HostPart, PreflightCheck, Stage, Step
 from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
@@ -76,8 +76,9 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
             *(_clock_step(cloud, host) for host in own_clock),
             *(connectivity.steps(cloud) if cloud.profile.operator_hosts else ()),
         ),
-        obstacles=tuple(
-            Obstacle(host=host.name, found=_clock(cloud, "obstacle"), remedy=_NTP, advisory=True) for host in own_clock
+        preflight_checks=tuple(
+            PreflightCheck(host=host.name, found=_clock(cloud, "obstacle"), remedy=_NTP, advisory=True)
+            for host in own_clock
         ),
     )
 
@@ -140,7 +141,7 @@ def _trust_step(host: str, path: str, certificate: str) -> Step:
             argv=("sh", "-c", 'touch "$0" && update-ca-certificates && openssl rehash /etc/ssl/certs', path),
             timeout=120,
         ),
-        bound=5,
+        timeout=5,
     )
 
 
@@ -156,7 +157,7 @@ def _clock_step(cloud: Cloud, host: Host) -> Step:
         host=host.name,
         done=_clock(cloud, "check"),
         run=_clock(cloud, "apply", timeout=600),
-        bound=90,
+        timeout=90,
         # Must precede the first unit start, which marks the host as deployed.
         when="before",
         remedy=_NTP,

@@ -82,7 +82,7 @@ def steps(cloud: Cloud) -> Iterable[Step]:
             run=Command(
                 awaits="", argv=("python3", "-ISc", on_host("reach.py")), stdin=json.dumps(wanted), timeout=300
             ),
-            bound=5,
+            timeout=5,
         )
 
 

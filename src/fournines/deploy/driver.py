@@ -63,9 +63,9 @@ class StageDriver:
         ]
         doing = ", ".join(f"{action} {unit}" for unit, action in actions_by_unit.items())
         check = part.health.as_data() if part.health else None
-        request = {"op": "units", "units": units, "timeout": self.stage.bound, "check": check}
+        request = {"op": "units", "units": units, "timeout": self.stage.timeout, "check": check}
         response = self._call(
-            part.host, request, len(actions_by_unit) * self.stage.bound, self._waiting(part.host, doing)
+            part.host, request, len(actions_by_unit) * self.stage.timeout, self._waiting(part.host, doing)
         )
         for unit in response["failed"]:
             self._refuse_taken_ports(part.host, f"cannot {unit['action']} {unit['name']}", unit["holders"])
@@ -85,11 +85,11 @@ class StageDriver:
         """Raise WaitError unless the member becomes healthy within the stage's timeout."""
         if part.health is None:
             return
-        result = self._wait(part, self.stage.bound)
+        result = self._wait(part, self.stage.timeout)
         if not result["ok"]:
             self._refuse_taken_ports(part.host, f"waiting for {part.health.awaits}", result["holders"])
             timeout = (
-                f"{part.host}: timed out after {self.stage.bound:g} s waiting for {part.health.awaits} "
+                f"{part.host}: timed out after {self.stage.timeout:g} s waiting for {part.health.awaits} "
                 f"({self.stage.name}); last seen: {_short(result['seen'])}"
             )
             # Prefer causes on this host: the other members are waiting too, and each reports its own.
@@ -139,9 +139,9 @@ class StageDriver:
 
     def objection(self, part: HostPart) -> str | None:
         """Wait for the member's ok-to-stop check. Returns its last output if it times out."""
-        if part.spared is None:
+        if part.ok_to_stop is None:
             return None
-        checked_on, check = part.spared.host, part.spared.check
+        checked_on, check = part.ok_to_stop.host, part.ok_to_stop.check
         request = {"op": "wait", "check": check.as_data(), "bound": RESTART_GATE_S}
         response = self._call(checked_on, request, RESTART_GATE_S, self._waiting(part.host, check.awaits))
         return None if response["ok"] else _short(response["seen"])
@@ -156,7 +156,7 @@ class StageDriver:
             self.emit("note", f"{step.name}: the cached result is unusable, running the step", step.host)
             command = step.run
             response = self._run(step, command)
-        for pause in step.again:
+        for pause in step.retry_delays:
             if response["done"]["ok"] or response["exit"] in (0, None):
                 break
             self.emit("note", f"{step.name}: {_failure(step, response)}; retrying in {pause:g} s", step.host)
@@ -167,7 +167,7 @@ class StageDriver:
         if not response["done"]["ok"]:
             error = self._step_error(step, response)
             if not optional:
-                self.retryable = bool(step.again) and response["exit"] not in (0, None)
+                self.retryable = bool(step.retry_delays) and response["exit"] not in (0, None)
                 raise error
             self.emit("note", f"warning: {error.message}; {error.remedy}", step.host)
             return False
@@ -181,7 +181,7 @@ class StageDriver:
         host, remedy = step.host, step.remedy or f"nines logs {step.host} {self.stage.name}"
         if response["exit"] == 0:
             seen = _short(response["done"]["seen"])
-            text = f"{where}: timed out after {step.bound:g} s waiting for {step.done.awaits}; last seen: {seen}"
+            text = f"{where}: timed out after {step.timeout:g} s waiting for {step.done.awaits}; last seen: {seen}"
             code = "STEP-INCOMPLETE"
         else:
             text = f"{where}: {_failure(step, response, 1500)}"
@@ -200,9 +200,9 @@ class StageDriver:
             "name": f"{self.stage.name} {step.name}",
             "command": command.as_data(),
             "done": step.done.as_data(),
-            "bound": step.bound,
+            "bound": step.timeout,
         }
-        return self._call(step.host, request, command.timeout + step.bound, self._waiting(step.host, step.name))
+        return self._call(step.host, request, command.timeout + step.timeout, self._waiting(step.host, step.name))
 
     def _call(self, host: str, request: dict[str, Any], bound: float, progress: Progress) -> dict[str, Any]:
         return call(get_host(self.fleet, host), request, timeout=bound + _TIMEOUT_MARGIN_S, progress=progress)

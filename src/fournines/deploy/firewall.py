@@ -209,7 +209,7 @@ def loaded(cloud: Cloud, host: Host) -> Step:
             argv=("sh", "-c", f"nft list table {_TABLE} | grep -qF {_rendered(cloud, host)[0]}"),
         ),
         run=Command(awaits="", argv=("systemctl", "reload-or-restart", UNIT), timeout=30),
-        bound=5,
+        timeout=5,
     )
 
 

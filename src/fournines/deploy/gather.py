@@ -12,7 +12,7 @@ from fournines.deploy.transport import call, get_host, run_parallel
 from fournines.errors import HostError
 from fournines.hosts import Fleet
 from fournines.model.resources import Resource
-from fournines.model.steps import Check, Obstacle, Stage, Step
+from fournines.model.steps import Check, PreflightCheck, Stage, Step
 
 LOOK_TIMEOUT = 180.0
 """Long enough for a blackout: all hosts start all daemons at once on slow cores, and the agent has lower priority."""
@@ -83,7 +83,7 @@ class HostState:
     done: Mapping[int, CheckResult]
     """By position in `steps_of(stages)`; only steps of this host."""
     seconds: float
-    obstacles: tuple[tuple[str, Obstacle, str], ...] = ()
+    preflight_checks: tuple[tuple[str, PreflightCheck, str], ...] = ()
     """(stage, obstacle, output) for each obstacle that was found."""
     clock_off: float = 0.0
     """Minimum offset of its clock from this machine's, in seconds: positive if ahead, 0 if they may agree."""
@@ -144,7 +144,7 @@ def steps_of(stages: Iterable[Stage]) -> tuple[tuple[str, Step], ...]:
     return tuple((stage.name, step) for stage in stages for step in stage.steps)
 
 
-def look(stages: tuple[Stage, ...], fleet: Fleet) -> dict[str, HostState]:
+def gather(stages: tuple[Stage, ...], fleet: Fleet) -> dict[str, HostState]:
     """Gather from all hosts concurrently, with one agent run each. Raises HostError."""
     wanted, asked = desired_state(stages), _questions(stages)
     return run_parallel({name: lambda w=one: _gather_host(w, asked[w.host], fleet) for name, one in wanted.items()})
@@ -170,7 +170,7 @@ class _Questions:
     """What to evaluate on one host."""
 
     checks: dict[str, Check] = field(default_factory=dict[str, Check])
-    obstacles: list[tuple[str, Obstacle]] = field(default_factory=list[tuple[str, Obstacle]])
+    preflight_checks: list[tuple[str, PreflightCheck]] = field(default_factory=list[tuple[str, PreflightCheck]])
 
 
 def _questions(stages: tuple[Stage, ...]) -> Mapping[str, _Questions]:
@@ -179,15 +179,15 @@ def _questions(stages: tuple[Stage, ...]) -> Mapping[str, _Questions]:
         for part in stage.parts:
             if health := part.health_check:
                 found[part.host].checks[f"health {stage.name}"] = health
-        for obstacle in stage.obstacles:
-            found[obstacle.host].obstacles.append((stage.name, obstacle))
+        for obstacle in stage.preflight_checks:
+            found[obstacle.host].preflight_checks.append((stage.name, obstacle))
     for index, (_, step) in enumerate(steps_of(stages)):
         found[step.host].checks[f"step {index}"] = step.done
     return found
 
 
 def _gather_host(wanted: DesiredState, asked: _Questions, fleet: Fleet) -> HostState:
-    obstacles = asked.obstacles
+    obstacles = asked.preflight_checks
     checks = asked.checks | {f"obstacle {index}": each.found for index, (_, each) in enumerate(obstacles)}
     sent = time.time()
     response = call(
@@ -208,7 +208,7 @@ def _gather_host(wanted: DesiredState, asked: _Questions, fleet: Fleet) -> HostS
         health={name.removeprefix("health "): value for name, value in seen.items() if name.startswith("health ")},
         done={int(name.removeprefix("step ")): value for name, value in seen.items() if name.startswith("step ")},
         seconds=float(response["seconds"]),
-        obstacles=tuple(
+        preflight_checks=tuple(
             (name, each, found.seen)
             for index, (name, each) in enumerate(obstacles)
             if (found := seen[f"obstacle {index}"]).ok

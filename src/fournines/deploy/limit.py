@@ -12,7 +12,7 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from fournines.deploy import base
-from fournines.deploy.gather import look, steps_of
+from fournines.deploy.gather import gather, steps_of
 from fournines.deploy.skip_hosts import stages_without
 from fournines.deploy.stages import LAST
 from fournines.errors import NinesError
@@ -74,13 +74,15 @@ def _guarded(stage: Stage, own: Stage, names: Collection[str], shared: Collectio
         for part in stage.parts:
             if part.host in shared and part.health:
                 parts.setdefault(part.host, HostPart(host=part.host, resources=(), health=part.health_check))
-    obstacles = [each for each in stage.obstacles if each.host in names or (each.host in shared and not each.advisory)]
+    obstacles = [
+        each for each in stage.preflight_checks if each.host in names or (each.host in shared and not each.advisory)
+    ]
     # An obstacle is evaluated only on a host that has a part.
     for host in (each.host for each in obstacles if each.host in shared):
         parts.setdefault(host, HostPart(host=host, resources=(), health=None))
     # The last steps retire disks and members, in a sequence over many hosts.
     steps = () if stage.name == LAST else own.steps
-    return replace(own, parts=tuple(parts.values()), steps=steps, obstacles=tuple(obstacles))
+    return replace(own, parts=tuple(parts.values()), steps=steps, preflight_checks=tuple(obstacles))
 
 
 def _refuse_incomplete(
@@ -100,7 +102,7 @@ def _refuse_incomplete(
         )
         for stage in touched
     )
-    states = look(elsewhere, fleet)
+    states = gather(elsewhere, fleet)
     problems = [
         f"{name} is new, and the other hosts' firewalls must admit it"
         for name in sorted(names)

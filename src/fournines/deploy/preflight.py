@@ -186,7 +186,7 @@ def _advisory(states: Mapping[str, HostState]) -> list[HostError]:
             code="CLOCK-UNSYNCHRONIZED" if stage == base.NAME else "PREFLIGHT-BLOCKED",
         )
         for host, state in states.items()
-        for stage, obstacle, output in state.obstacles
+        for stage, obstacle, output in state.preflight_checks
         if obstacle.advisory
     ]
 
@@ -196,7 +196,7 @@ def _blocking(states: Mapping[str, HostState]) -> list[NinesError]:
     return [
         NinesError(f"{service}: {line}", obstacle.remedy, code="PREFLIGHT-BLOCKED")
         for state in states.values()
-        for service, obstacle, output in state.obstacles
+        for service, obstacle, output in state.preflight_checks
         if not obstacle.advisory
         for line in output.splitlines()
     ]

@@ -125,14 +125,14 @@ class Rollout:
     def _restart(self) -> None:
         driver, stage = self._driver, self._stage
         stale = [part for part in stage.parts if self._pending_of(part, "restart", "reload")]
-        grace = min(DOWN_S, stage.bound)
+        grace = min(DOWN_S, stage.timeout)
         unhealthy = driver.unhealthy(stale, grace)
         if unhealthy and len(unhealthy) == len(stage.parts) and not (self._was_healthy and unhealthy[1:]):
             driver.emit("note", f"all members are stale and unhealthy after {grace:g} s: restarting them together")
             on_each(unhealthy, lambda part: self._act(part, "restart", "reload"))
             on_each(unhealthy, self._await_health)
             return
-        if failing := [part.host for part in driver.unhealthy(unhealthy, stage.bound - grace)]:
+        if failing := [part.host for part in driver.unhealthy(unhealthy, stage.timeout - grace)]:
             driver.emit("note", f"restarting stale, unhealthy members first: {', '.join(sorted(failing))}")
             self._runner.run(replace(self._phase(failing), repair=True, scope=None))
         try:
@@ -181,6 +181,6 @@ class Rollout:
 
     def _step(self, step: Step) -> None:
         if optional := step.advisory and step.host in self._deployed:
-            step = replace(step, bound=min(step.bound, ADVISORY_S), again=())
+            step = replace(step, timeout=min(step.timeout, ADVISORY_S), retry_delays=())
         if self._driver.run_step(step, optional=optional):
             self._done.steps.append((step.host, step.name))

@@ -11,7 +11,7 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.derived import per_cloud
 from fournines.model.resources import File, Leftovers, Package, Resource, Unit
-from fournines.model.steps import DEFAULT_STEP_BOUND, Disruption, HostPart, Stage, Step
+from fournines.model.steps import DEFAULT_STEP_TIMEOUT, Disruption, HostPart, Stage, Step
 from fournines.services import Service, catalogue, overrides
 from fournines.services.pacemaker import managed
 from fournines.services.tls import authority_file
@@ -57,7 +57,7 @@ def renewal(cloud: Cloud, vault: Vault, hosts: Collection[str]) -> tuple[Stage, 
             if own and part.host in hosts:
                 parts.append(replace(part, resources=own))
         if parts:
-            found.append(replace(stage, after=(), parts=tuple(parts), steps=(), obstacles=()))
+            found.append(replace(stage, after=(), parts=tuple(parts), steps=(), preflight_checks=()))
     return tuple(found)
 
 
@@ -133,16 +133,16 @@ def _stage(cloud: Cloud, vault: Vault, placement: Placement) -> Stage:
         after=(base.NAME, *dict.fromkeys(needed)),
         parts=tuple(_part(cloud, vault, service, host) for host in service.rolling_order(placement)) + clients,
         steps=tuple(_with_bound(cloud, step) for step in steps),
-        obstacles=tuple(service.obstacles(cloud, vault)),
-        bound=cloud.timers.member_start,
+        preflight_checks=tuple(service.preflight_checks(cloud, vault)),
+        timeout=cloud.timers.member_start,
     )
 
 
 def _with_bound(cloud: Cloud, step: Step) -> Step:
     """Other stages start their daemons meanwhile, which can stall the database or Ceph for as long as a start takes."""
-    if step.bound != DEFAULT_STEP_BOUND:
+    if step.timeout != DEFAULT_STEP_TIMEOUT:
         return step
-    return replace(step, bound=max(step.bound, cloud.timers.member_start))
+    return replace(step, timeout=max(step.timeout, cloud.timers.member_start))
 
 
 @per_cloud
@@ -161,7 +161,7 @@ def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
         host=host.name,
         resources=tuple(resources),
         health=managed.health(cloud, service, host),
-        spared=service.spared(cloud, host),
+        ok_to_stop=service.ok_to_stop(cloud, host),
         disruptions=_disruptions(cloud, vault, service, host),
         # Restarting a virtual switch (fault class S) interrupts its guests.
         alone=host.compute_only

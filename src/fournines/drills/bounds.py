@@ -92,7 +92,11 @@ def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float
     `request_s` is the probe's baseline latency.
     """
     waits = [_of_column(timers, lost, column, commits=probe.commits) for column in probe.columns]
-    if "ovsdb" in lost and not probe.guest_path and (probe.service in ("neutron", "octavia") or probe.lasting):
+    if (
+        "ovsdb" in lost
+        and not probe.guest_path
+        and (probe.service in ("neutron", "octavia") or probe.creates_resources)
+    ):
         waits.append(timers.ovn_failover())
     if "cell" in lost:
         calls = bool({"create", "attach"} & {*probe.columns})

@@ -354,7 +354,7 @@ class Run:
         """The API description, extended by the demo guest if one runs. Raises DrillError if a probe needs the demo."""
         api, guest = self.api, self.guest()
         if guest is None:
-            if need_demo := [probe.name for probe in probes if probe.lasting]:
+            if need_demo := [probe.name for probe in probes if probe.creates_resources]:
                 raise DrillError(
                     f"the demo is not running, but needed by {', '.join(need_demo)}",
                     "nines demo",

@@ -90,4 +90,4 @@ class ProbeFleet:
 
 def _longest(beat: Beat) -> float:
     """The longest time that a request can take, including its cleanup."""
-    return beat.deadline_s + (UNDO_S if api_probe(beat.probe).lasting else 0)
+    return beat.deadline_s + (UNDO_S if api_probe(beat.probe).creates_resources else 0)

@@ -37,7 +37,7 @@ def beat_of(probe: Probe, speed: float, focus: str | None, budget_s: float | Non
     """The probe's schedule. In focus its deadline is cut to the budget, which it could otherwise never confirm."""
     beat = Beat.of(probe, speed)
     # Block probes are cheap, and audits need their rate. Probes that create guests or volumes cannot go faster.
-    if focus is None or probe.lasting:
+    if focus is None or probe.creates_resources:
         return beat
     if in_background(probe.name, probe.service, focus):
         return beat if isinstance(probe, HostProbe) else replace(beat, interval_s=max(SELDOM_S, beat.interval_s))

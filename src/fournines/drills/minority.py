@@ -1,6 +1,6 @@
 """Split-brain check: members that are cut off from their service's majority must accept no write.
 
-While the fault lasts, a write (`fournines.services.Trial`) is attempted repeatedly on each such member, through the
+While the fault lasts, a write (`SplitBrainCheck`) is attempted repeatedly on each such member, through the
 operator's access path, which no fault cuts. A member that has been fenced passes.
 """
 
@@ -20,7 +20,7 @@ from fournines.errors import HostError
 from fournines.hosts import Fleet, Host, Power, run
 from fournines.model.cells import service_of
 from fournines.model.cloud import Cloud
-from fournines.services import Trial, catalogue
+from fournines.services import SplitBrainCheck, catalogue
 
 NAME = "minority-accepts-nothing"
 _EVERY_S = 3.0
@@ -75,9 +75,9 @@ def in_minority(cut: Cut, targets: Sequence[str], members: Sequence[str]) -> tup
     return tuple(name for name in members if any(name in island for island in small))
 
 
-def trials(cut: Cut, targets: Sequence[str], cloud: Cloud) -> Mapping[Member, Trial]:
+def trials(cut: Cut, targets: Sequence[str], cloud: Cloud) -> Mapping[Member, SplitBrainCheck]:
     """The trial for each member that this partition leaves in a minority."""
-    found: dict[Member, Trial] = {}
+    found: dict[Member, SplitBrainCheck] = {}
     for name, placement in cloud.services.items():
         service = catalogue()[name] if service_of(name) in catalogue() else None
         if service is None or placement.strategy.alive != "majority":
@@ -88,7 +88,7 @@ def trials(cut: Cut, targets: Sequence[str], cloud: Cloud) -> Mapping[Member, Tr
             continue
         arbitrator = [voters.tie_breaker.name] if voters.tie_breaker else []
         for host in in_minority(cut, targets, [*members, *arbitrator]):
-            if host in members and (trial := service.trial(cloud, cloud.host(host))):
+            if host in members and (trial := service.split_brain_check(cloud, cloud.host(host))):
                 found[name, host] = trial
     return found
 
@@ -129,7 +129,7 @@ class Watch:
     exits at once, so that the heal is not delayed.
     """
 
-    def __init__(self, wanted: Mapping[Member, Trial], fleet: Fleet) -> None:
+    def __init__(self, wanted: Mapping[Member, SplitBrainCheck], fleet: Fleet) -> None:
         self._fleet = fleet
         self._wanted = wanted
         self._began = time.monotonic()
@@ -170,7 +170,7 @@ class Watch:
         verdict = judge(self._tried, self._wanted)
         return [verdict] if verdict else []
 
-    def _follow(self, service: str, name: str, trial: Trial) -> None:
+    def _follow(self, service: str, name: str, trial: SplitBrainCheck) -> None:
         pause = trial.after_s
         while not self._end.wait(pause) and name not in self._unreachable:
             pause = _EVERY_S
@@ -185,7 +185,7 @@ class Watch:
             self._tried.append(Tried(service, name, result, detail, after))
 
 
-def attempt(host: Host, trial: Trial) -> tuple[Result, str]:
+def attempt(host: Host, trial: SplitBrainCheck) -> tuple[Result, str]:
     """Run one trial, and return its result and detail. Raises HostError when the host does not respond."""
     command = trial.command
     output = run(host, command.argv, stdin=command.stdin, timeout=_TIMEOUT_S)

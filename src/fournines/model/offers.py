@@ -24,14 +24,14 @@ from fournines.model.spec.unknown_services import unknown_service
 from fournines.model.timers import Timers
 
 
-class Complaint(NamedTuple):
+class ConfigError(NamedTuple):
     """A service's objection to a resolved cloud, with the key path in the cloud file that it concerns."""
 
     loc: tuple[str, ...]
     text: str
 
 
-class Offer(Protocol):
+class ServiceDefinition(Protocol):
     """The part of a service that the model uses; `fournines.services.Service` implements it.
 
     Optional are its members `per_host`, `config_format`, `objections`, `upgrade`, `arbitrates`, `on_demand`, `lacks`,
@@ -54,13 +54,13 @@ class Offer(Protocol):
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]: ...
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]: ...
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]: ...
 
 
-Offers = Mapping[str, Offer]
+ServiceDefinitions = Mapping[str, ServiceDefinition]
 
 
-def choose_strategy(offer: Offer, name: str | None) -> Strategy:
+def choose_strategy(offer: ServiceDefinition, name: str | None) -> Strategy:
     """The named strategy, by default the service's first. Raises SpecError if the service does not support it."""
     if name is None:
         return offer.strategies[0]
@@ -71,7 +71,7 @@ def choose_strategy(offer: Offer, name: str | None) -> Strategy:
     raise SpecError(f"{offer.name} does not support {name}; choose from {supported}", code="FILE-BAD-STRATEGY")
 
 
-def read_options(offer: Offer, data: Mapping[str, object]) -> BaseModel:
+def read_options(offer: ServiceDefinition, data: Mapping[str, object]) -> BaseModel:
     """Validate a service's options from its entry in the cloud file. Raises pydantic's ValidationError."""
     known = offer.options.model_fields
     others = ("strategy", *override_keys(offer))
@@ -80,29 +80,31 @@ def read_options(offer: Offer, data: Mapping[str, object]) -> BaseModel:
     )
 
 
-def override_keys(offer: Offer) -> tuple[str, ...]:
+def override_keys(offer: ServiceDefinition) -> tuple[str, ...]:
     """The keys of `Overrides`, if the service takes them."""
     return tuple(Overrides.model_fields) if getattr(offer, "config_format", None) else ()
 
 
-def host_keys(offer: Offer) -> tuple[str, ...]:
+def host_keys(offer: ServiceDefinition) -> tuple[str, ...]:
     """The keys that the service takes under `hosts.HOST.services`."""
     return (*getattr(offer, "per_host", ()), *override_keys(offer))
 
 
-def read_overrides(offer: Offer, data: Mapping[str, object]) -> Overrides:
+def read_overrides(offer: ServiceDefinition, data: Mapping[str, object]) -> Overrides:
     """The `config` and `policy` of a service's entry. Raises pydantic's ValidationError."""
     return Overrides.model_validate({key: data[key] for key in override_keys(offer) if key in data})
 
 
-def read_host_options(offer: Offer, data: Mapping[str, object], own: Mapping[str, object]) -> dict[str, object]:
+def read_host_options(
+    offer: ServiceDefinition, data: Mapping[str, object], own: Mapping[str, object]
+) -> dict[str, object]:
     """The options that a host's entry `own` sets, validated together with the service's entry `data`. Raises
     pydantic's ValidationError."""
     chosen = {key: own[key] for key in getattr(offer, "per_host", ()) if own.get(key) is not None}
     return read_options(offer, {**data, **chosen}).model_dump(include=set(chosen)) if chosen else {}
 
 
-def is_wanted(offer: Offer, chosen: Mapping[str, Mapping[str, object]]) -> bool:
+def is_wanted(offer: ServiceDefinition, chosen: Mapping[str, Mapping[str, object]]) -> bool:
     """Whether a cloud with these entries under `services` runs the service."""
     hook = getattr(offer, "wanted", None)
     return hook(chosen) if hook else offer.by_default or offer.name in chosen
@@ -116,7 +118,7 @@ def unwanted_message(name: str) -> str:
 
 
 def missing_roles(
-    offers: Offers,
+    offers: ServiceDefinitions,
     roles: set[str],
     chosen: Mapping[str, str | None],
     options: Mapping[str, Mapping[str, object]] | None = None,
@@ -148,7 +150,7 @@ def missing_roles(
     return missing
 
 
-def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
+def check_services(root: Document, offers: ServiceDefinitions) -> Iterator[Problem]:
     """Every problem with services and timers in a document whose ranges are expanded."""
     services = entries(at(root, "services"))
     hosts = entries(at(root, "hosts"))
@@ -209,7 +211,7 @@ def check_services(root: Document, offers: Offers) -> Iterator[Problem]:
                 yield from explain(error, root, schema(), loc)
 
 
-def _check_shared(root: Document, offer: Offer, *loc: str) -> Iterator[Problem]:
+def _check_shared(root: Document, offer: ServiceDefinition, *loc: str) -> Iterator[Problem]:
     if getattr(offer, "shared", False) and (provider := text(at(root, "identity", "cloud"))):
         yield identity.problem(root, f"{provider} runs it for all regions; move the entry to that cloud's file", *loc)
 
@@ -219,7 +221,7 @@ def _data(node: Node | None) -> dict[str, object]:
     return {key: plain(entry.value) for key, entry in entries(node).items()}
 
 
-def _takes_no_overrides(root: Document, loc: tuple[str, ...], offers: Offers) -> Problem:
+def _takes_no_overrides(root: Document, loc: tuple[str, ...], offers: ServiceDefinitions) -> Problem:
     name, key = loc[-2:]
     able = [each for each, offer in offers.items() if override_keys(offer)]
     parent = next((each for each in able if name.startswith(f"{each}-")), None)
@@ -228,7 +230,7 @@ def _takes_no_overrides(root: Document, loc: tuple[str, ...], offers: Offers) ->
     return Problem(place(root, loc, key=True), message, code="FILE-MISPLACED-KEY")
 
 
-def _check_host_keys(root: Document, loc: tuple[str, ...], offers: Offers) -> Iterator[Problem]:
+def _check_host_keys(root: Document, loc: tuple[str, ...], offers: ServiceDefinitions) -> Iterator[Problem]:
     name = loc[-1]
     known = host_keys(offers[name])
     for key, (mark, _) in entries(at(root, *loc)).items():
@@ -254,13 +256,13 @@ def _check_timers(root: Document, schema: Callable[[], dict[str, Any]]) -> Itera
             yield from explain(error, root, schema(), ("timers",))
 
 
-def check_cloud(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Problem]:
+def check_cloud(root: Document, cloud: Cloud, offers: ServiceDefinitions) -> Iterator[Problem]:
     """Every problem that the services find in the resolved cloud."""
     yield from _check_tie_breakers(root, cloud)
     yield from _check_host_entries(root, cloud)
     yield from _check_release(root, cloud, offers)
     for name, placement in cloud.services.items():
-        for loc, message in offers[name].complaints(cloud):
+        for loc, message in offers[name].validate(cloud):
             yield Problem(place(root, loc, key=True), message, code="FILE-SERVICE-CONFIG")
         if placement.overrides:
             objections: Iterable[Objection] = cast("Any", offers[name]).objections(cloud)
@@ -269,7 +271,7 @@ def check_cloud(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Proble
                 yield Problem(place(root, each.loc, key=True), message, each.word, each.known, code=each.code)
 
 
-def _check_release(root: Document, cloud: Cloud, offers: Offers) -> Iterator[Problem]:
+def _check_release(root: Document, cloud: Cloud, offers: ServiceDefinitions) -> Iterator[Problem]:
     if (release := cloud.package_source.openstack) is None:
         return
     if not cloud.profile.operator_hosts:
@@ -319,7 +321,7 @@ def missing_role_message(role: str, names: list[str]) -> str:
     return f"no host has the role {role}, required by {', '.join(names[:6])}{' ...' if len(names) > 6 else ''}"
 
 
-def json_schema_of(offers: Offers) -> dict[str, Any]:
+def json_schema_of(offers: ServiceDefinitions) -> dict[str, Any]:
     """The JSON Schema of a cloud file, the services' own options included."""
     return json_schema(
         {

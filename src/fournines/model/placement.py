@@ -13,8 +13,8 @@ from fournines.errors import SpecError
 from fournines.model.cells import name_in
 from fournines.model.cloud import Host, Needs, Placement
 from fournines.model.offers import (
-    Offer,
-    Offers,
+    ServiceDefinition,
+    ServiceDefinitions,
     choose_strategy,
     is_wanted,
     missing_role_message,
@@ -30,7 +30,7 @@ from fournines.model.spec import ServiceChoice, Spec
 from fournines.model.strategies import ACTIVE_ACTIVE, CLONED, EXTERNAL
 
 
-def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[str, Placement]:
+def place_services(spec: Spec, offers: ServiceDefinitions, hosts: tuple[Host, ...]) -> dict[str, Placement]:
     """Raises SpecError for unknown or unplaceable services and dependency cycles."""
     listed = {name: choice.options for name, choice in spec.services.items()}
     for name in spec.services:
@@ -91,7 +91,7 @@ def place_services(spec: Spec, offers: Offers, hosts: tuple[Host, ...]) -> dict[
 
 
 def _with_cells(
-    spec: Spec, offers: Offers, hosts: tuple[Host, ...], placed: dict[str, Placement]
+    spec: Spec, offers: ServiceDefinitions, hosts: tuple[Host, ...], placed: dict[str, Placement]
 ) -> dict[str, Placement]:
     """Adds each cell's placements. Their needs stay within the cell where it has the target. Any other service's need
     of a target that only cells have becomes one for each cell."""
@@ -130,7 +130,9 @@ def _with_cells(
     return found
 
 
-def _place(offer: Offer, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Host, ...] = ()) -> Placement | None:
+def _place(
+    offer: ServiceDefinition, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Host, ...] = ()
+) -> Placement | None:
     """Place the service on the hosts with its roles; None if there are none."""
     choice = spec.services.get(offer.name, ServiceChoice())
     strategy = choose_strategy(offer, choice.strategy)
@@ -200,7 +202,9 @@ def _supervised(spec: Spec) -> Collection[object]:
     return cast("Collection[object]", names) if isinstance(names, list | tuple) else (names,)
 
 
-def _overrides(offer: Offer, entries: Mapping[str | None, Mapping[str, object]]) -> dict[str | None, Overrides]:
+def _overrides(
+    offer: ServiceDefinition, entries: Mapping[str | None, Mapping[str, object]]
+) -> dict[str | None, Overrides]:
     read = {host: read_overrides(offer, entry) for host, entry in entries.items()}
     return {
         host: Overrides(offer.name, host, each.config, each.policy, each.unchecked)

@@ -89,7 +89,7 @@ class Serving:
 
 
 @dataclass(frozen=True, slots=True)
-class Pulse:
+class LivenessProbe:
     """A liveness probe that detects a hung local daemon (`services/supervision/liveness.py`). Any response passes."""
 
     address: str

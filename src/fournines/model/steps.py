@@ -1,7 +1,7 @@
 """Deployment actions that are not the state of one host. They are plain data too, so that `plan` can show them.
 
 The agent evaluates a `Check` on a host and returns pass or fail with the observed output. A `Step` runs on one host if
-its check fails, and the check is then awaited. An `Obstacle` is a precondition that blocks the deployment. A `Stage` is
+its check fails, and the check is then awaited. A `PreflightCheck` can block the deployment. A `Stage` is
 one service's part of a deployment.
 """
 
@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Literal
 
 from fournines.model.resources import Resource, Unit
 
-DEFAULT_STEP_BOUND = 60.0
+DEFAULT_STEP_TIMEOUT = 60.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -114,12 +114,12 @@ class Step:
     done: Check
     run: Command
     """Limited by the command's own `timeout`."""
-    bound: float = DEFAULT_STEP_BOUND
+    timeout: float = DEFAULT_STEP_TIMEOUT
     """Timeout in seconds for `done` to pass after the run. A service's step with the default gets `member_start`."""
     when: Literal["before", "started", "after"] = "after"
     """`before` the stage's units start; once they have `started`, but before any rolling restart; or `after` both."""
     keep: CachedResult | None = None
-    again: tuple[float, ...] = (2, 10)
+    retry_delays: tuple[float, ...] = (2, 10)
     """Seconds before each retry of a failed run: the database or broker may be failing over. A timeout is final."""
     remedy: str = ""
     """What to do after a failure, if not to read the service's log."""
@@ -131,19 +131,19 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Obstacle:
-    """A precondition, checked before any change. If the obstacle is found, nothing is changed."""
+class PreflightCheck:
+    """A precondition, checked before any change. If it finds a blocker, nothing is changed."""
 
     host: str
     found: Check
     """Passes if something blocks the deployment. Each line of its output describes one blocker."""
     remedy: str
     advisory: bool = False
-    """The obstacle concerns `host` itself, and is only a warning once that host has been deployed."""
+    """The blocker concerns `host` itself, and is only a warning once that host has been deployed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Spared:
+class OkToStop:
     """An ok-to-stop check before a member restarts, for services where the other members' health is not enough."""
 
     host: str
@@ -180,7 +180,7 @@ class HostPart:
     resources: tuple[Resource, ...]
     health: Check | None
     """Passes when this member serves. Awaited after each start, before the next member is changed."""
-    spared: Spared | None = None
+    ok_to_stop: OkToStop | None = None
     """Awaited before the member is restarted."""
     alone: bool = False
     """A restart affects no other host and no guest. Once the first such member is back, the rest restart in batches of
@@ -221,8 +221,8 @@ class Stage:
     """Names of the stages that must be complete before this one starts its units."""
     parts: tuple[HostPart, ...]
     steps: tuple[Step, ...] = ()
-    obstacles: tuple[Obstacle, ...] = ()
-    bound: float = 120
+    preflight_checks: tuple[PreflightCheck, ...] = ()
+    timeout: float = 120
     """Timeout in seconds for a member to become healthy after its start."""
     start: Literal["parallel", "serial"] = "parallel"
     """How members that are not running are started; running ones are always restarted one at a time."""

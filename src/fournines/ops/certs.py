@@ -10,7 +10,7 @@ from typing import Any
 
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
-from fournines.services import Remark, catalogue
+from fournines.services import StatusLine, catalogue
 from fournines.state import Vault
 
 WARN = 30
@@ -43,7 +43,9 @@ def of(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> dict[str, d
     return check(cloud, vault, views)[0]
 
 
-def check(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> tuple[dict[str, dict[str, Any]], list[Remark]]:
+def check(
+    cloud: Cloud, vault: Vault, views: Mapping[str, HostView]
+) -> tuple[dict[str, dict[str, Any]], list[StatusLine]]:
     """The state of each certificate by name (the CA as `ca`), and all problems with their codes. Issues nothing.
 
     A state is {hosts, not_after (ISO 8601), days_left, refused, problems}. `not_after` is the earliest expiry among the
@@ -54,10 +56,10 @@ def check(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> tuple[di
     """
     issued = vault.certificates()
     found: dict[str, dict[str, Any]] = {}
-    all_problems: list[Remark] = []
+    all_problems: list[StatusLine] = []
     for name, hosts in {"ca": dict.fromkeys((host.name for host in cloud.hosts), ""), **names(cloud)}.items():
         ends = [issued[name].not_valid_after_utc.timestamp()] if name in issued else []
-        problems: list[Remark] = []
+        problems: list[StatusLine] = []
         refused: list[str] = []
         for host, service in hosts.items():
             served = views[host].certificates.get(name)
@@ -66,19 +68,19 @@ def check(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> tuple[di
                 refused.append(host)
                 remedy = ": nines certs rotate" if "expired" in why[1] else ""
                 line = f"certificate {name} on {host} fails verification ({why[1]}){remedy}"
-                problems.append(Remark(line, trouble=True, code="CERT-VERIFY-FAILED", subject=name))
+                problems.append(StatusLine(line, trouble=True, code="CERT-VERIFY-FAILED", subject=name))
                 continue
             if served is None or (member is not None and member.health is not None and not member.health.ok):
                 continue
             if not served.ok:
                 line = f"{host} serves no valid certificate {name}: {' '.join(served.seen.split())[:160]}"
-                problems.append(Remark(line, trouble=True, code="CERT-NOT-SERVED", subject=name))
+                problems.append(StatusLine(line, trouble=True, code="CERT-NOT-SERVED", subject=name))
                 continue
             seen = json.loads(served.seen)
             ends.append(float(seen["not_after"]))
             if name not in issued or issued[name].serial_number != int(seen["serial"], 16):
                 line = f"certificate {name} on {host} differs from the vault's: nines apply"
-                problems.append(Remark(line, trouble=True, code="CERT-MISMATCH", subject=name))
+                problems.append(StatusLine(line, trouble=True, code="CERT-MISMATCH", subject=name))
         end = dt.datetime.fromtimestamp(min(ends), dt.UTC) if ends else None
         left = int((end - dt.datetime.now(dt.UTC)).total_seconds() // _DAY) if end else None
         # A certificate that expires with the CA cannot be renewed; the CA's own line reports it.
@@ -88,7 +90,9 @@ def check(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> tuple[di
             remedy = "nines secrets rotate ca" if name == "ca" else "nines certs rotate"
             line = f"certificate {name} {when}: {remedy}"
             problems.append(
-                Remark(line, trouble=True, code="CERT-CA-EXPIRING" if name == "ca" else "CERT-EXPIRING", subject=name)
+                StatusLine(
+                    line, trouble=True, code="CERT-CA-EXPIRING" if name == "ca" else "CERT-EXPIRING", subject=name
+                )
             )
         found[name] = {
             "hosts": list(hosts),

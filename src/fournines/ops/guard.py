@@ -11,7 +11,7 @@ from pathlib import Path
 
 from fournines.clients.prober.run import Beat, Plan
 from fournines.clients.prober.samples import Sample
-from fournines.deploy.gather import look
+from fournines.deploy.gather import gather
 from fournines.errors import DrillError, NinesError
 from fournines.model.cloud import Cloud
 from fournines.model.names import some
@@ -63,7 +63,7 @@ class Probes:
 
 def require_applied(site: Site, stages: tuple[Stage, ...]) -> None:
     """Raise NinesError if a host's files or packages differ from the stages."""
-    states = look(stages, site.fleet)
+    states = gather(stages, site.fleet)
     if differing := [name for name, each in states.items() if not all(one.is_unit_action for one in each.changes)]:
         message = f"the cloud file has changes that are not applied to {some(differing)}"
         raise NinesError(message, "see nines plan, and run nines apply first", code="ROLLOUT-NOT-APPLIED")

@@ -96,12 +96,12 @@ class Daemons:
             # The program of a killed run may still be working.
             program = ("flock", "/run/fournines-pacemaker-units", "python3", "-ISc", on_host("pacemaker_units.py"))
             names = (unit.removesuffix(".service") for unit in units)
-            self._stream(action, units, (*program, action, self.host, f"{self.driver.stage.bound:g}", *names))
+            self._stream(action, units, (*program, action, self.host, f"{self.driver.stage.timeout:g}", *names))
 
     def _stream(self, action: str, units: Sequence[str], command: Sequence[str]) -> None:
         self.driver.emit("change", f"{action} {', '.join(units)}", self.host)
         remedy = f"see nines status and nines logs {self.host} {self._service}, then run it again"
-        timeout = self.driver.stage.bound + ANSWER_S
+        timeout = self.driver.stage.timeout + ANSWER_S
         self.site.stream(self._service, self.host, command, timeout, code="UNIT-FAILED", remedy=remedy)
 
 

@@ -11,7 +11,7 @@ from fournines.model.cloud import Cloud
 from fournines.ops import status
 from fournines.ops.facts import Views, members
 from fournines.ops.maintain.site import Site
-from fournines.services import Remark
+from fournines.services import StatusLine
 
 
 class Problems:
@@ -57,10 +57,10 @@ def watched(cloud: Cloud, stage: str) -> list[str]:
     return [stage, *(need.target for need in needs if need.orders and need.target in cloud.services)]
 
 
-def _unreadable(views: Views) -> Iterable[Remark]:
+def _unreadable(views: Views) -> Iterable[StatusLine]:
     """Without facts a service reports no problem, which must not pass for health."""
     for host, view in views.items():
         for name, member in view.services.items():
             if member.problem:
                 text = f"{name} on {host}: {member.problem}"
-                yield Remark(text, trouble=True, code="SERVICE-STATE-UNKNOWN", subject=name, hosts=(host,))
+                yield StatusLine(text, trouble=True, code="SERVICE-STATE-UNKNOWN", subject=name, hosts=(host,))

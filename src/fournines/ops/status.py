@@ -23,7 +23,7 @@ from fournines.ops.quorum import quorum as quorum_of
 from fournines.ops.secrets import summary as secrets
 from fournines.ops.update import pending
 from fournines.parallel import parallel
-from fournines.services import Remark, catalogue
+from fournines.services import StatusLine, catalogue
 from fournines.state import State, Vault
 
 Views = Mapping[str, HostView]
@@ -38,7 +38,7 @@ def look(cloud: Cloud, state: State, fleet: Fleet) -> dict[str, Any]:
     notice.start()
     try:
         with ThreadPoolExecutor(2) as pool:
-            powers, updates = pool.submit(_powers, cloud, fleet), pool.submit(pending.remarks, fleet)
+            powers, updates = pool.submit(_powers, cloud, fleet), pool.submit(pending.status_lines, fleet)
             views = inspect(cloud, fleet)
     finally:
         notice.cancel()
@@ -46,7 +46,7 @@ def look(cloud: Cloud, state: State, fleet: Fleet) -> dict[str, Any]:
 
 
 def of(
-    cloud: Cloud, state: State, powers: Mapping[str, str], views: Views, more: Iterable[Remark] = ()
+    cloud: Cloud, state: State, powers: Mapping[str, str], views: Views, more: Iterable[StatusLine] = ()
 ) -> dict[str, Any]:
     """The object that `nines status --json` prints.
 
@@ -57,7 +57,7 @@ def of(
     hosts = {host.name: _host(host, views[host.name], powers.get(host.name)) for host in cloud.hosts}
     quorum = _quorum(cloud, views, cloud.services)
     certificates, certificate_problems = certs.check(cloud, state.vault(), views)
-    found = _lines(cloud, views, hosts, [*secrets.remarks(state.vault()), *more, *certificate_problems])
+    found = _lines(cloud, views, hosts, [*secrets.status_lines(state.vault()), *more, *certificate_problems])
     problems, notes = [each for each in found if each.trouble], [each for each in found if not each.trouble]
     return {
         "cloud": cloud.name,
@@ -75,20 +75,24 @@ def of(
     }
 
 
-def lines(cloud: Cloud, vault: Vault, views: Views) -> list[Remark]:
+def lines(cloud: Cloud, vault: Vault, views: Views) -> list[StatusLine]:
     """The lines that follow from an inspection, each with its subject and hosts."""
     hosts = {host.name: _host(host, views[host.name], None) for host in cloud.hosts}
     return _with_hosts(cloud, _lines(cloud, views, hosts, certs.check(cloud, vault, views)[1]))
 
 
-def service_lines(cloud: Cloud, views: Views, services: Collection[str]) -> list[Remark]:
+def service_lines(cloud: Cloud, views: Views, services: Collection[str]) -> list[StatusLine]:
     """Like `lines`, from the facts of these services alone."""
     hosts = {name: _host(cloud.host(name), view, None) for name, view in views.items()}
     quorum = _quorum(cloud, views, services)
-    return _with_hosts(cloud, [*_quorum_problems(quorum), *_host_problems(hosts), *_remarks(cloud, views, services)])
+    return _with_hosts(
+        cloud, [*_quorum_problems(quorum), *_host_problems(hosts), *_service_status(cloud, views, services)]
+    )
 
 
-def _lines(cloud: Cloud, views: Views, hosts: Mapping[str, Mapping[str, Any]], more: Iterable[Remark]) -> list[Remark]:
+def _lines(
+    cloud: Cloud, views: Views, hosts: Mapping[str, Mapping[str, Any]], more: Iterable[StatusLine]
+) -> list[StatusLine]:
     """Cloud-wide problems come first."""
     clock_off = {name: each.clock_off for name, each in views.items() if each.reachable}
     return [
@@ -96,14 +100,14 @@ def _lines(cloud: Cloud, views: Views, hosts: Mapping[str, Mapping[str, Any]], m
         *_quorum_problems(_quorum(cloud, views, cloud.services)),
         *_host_problems(hosts),
         *_service_problems(hosts),
-        *(Remark(error.message, trouble=True, code=error.code) for error in clock_skew_errors(clock_off)),
+        *(StatusLine(error.message, trouble=True, code=error.code) for error in clock_skew_errors(clock_off)),
         *_proxy_problems(views),
-        *_remarks(cloud, views, cloud.services),
+        *_service_status(cloud, views, cloud.services),
         *more,
     ]
 
 
-def _with_hosts(cloud: Cloud, found: Iterable[Remark]) -> list[Remark]:
+def _with_hosts(cloud: Cloud, found: Iterable[StatusLine]) -> list[StatusLine]:
     """A line that declares no hosts is about those that its text names."""
     names = {host.name for host in cloud.hosts}
     return [replace(it, hosts=it.hosts or tuple(sorted(names.intersection(_WORD.findall(it.text))))) for it in found]
@@ -134,6 +138,7 @@ def _host(host: Host, view: HostView, power: str | None) -> dict[str, Any]:
         "why": view.why,
         "address": host.management,
         "bmc": bmc,
+        "host_problems": list(view.host_problems),
         "ails": list(view.host_problems),
         "services": {name: _service(service) for name, service in view.services.items()},
     }
@@ -148,7 +153,7 @@ def _service(view: ServiceView) -> dict[str, Any]:
     }
 
 
-def _vip_problems(cloud: Cloud, views: Views, vips: Iterable[Mapping[str, Any]]) -> Iterable[Remark]:
+def _vip_problems(cloud: Cloud, views: Views, vips: Iterable[Mapping[str, Any]]) -> Iterable[StatusLine]:
     if PACEMAKER not in cloud.services:
         return
     # A member whose facts timed out may be the holder. Its health check runs the same command, and reports the timeout.
@@ -157,35 +162,37 @@ def _vip_problems(cloud: Cloud, views: Views, vips: Iterable[Mapping[str, Any]])
         address, holders = vip["address"], vip["holders"]
         subject = f"the VIP {address}" if address == cloud.vip else f"the public VIP {address}"
         if not holders and not unknown:
-            yield Remark(f"{subject} is on no host", trouble=True, code="VIP-NOT-ACTIVE", subject=address)
+            yield StatusLine(f"{subject} is on no host", trouble=True, code="VIP-NOT-ACTIVE", subject=address)
         elif len(holders) > 1:
-            yield Remark(
+            yield StatusLine(
                 f"{subject} is on {' and '.join(holders)}", trouble=True, code="VIP-DUPLICATE", subject=address
             )
 
 
-def _quorum_problems(quorum: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
+def _quorum_problems(quorum: Mapping[str, Mapping[str, Any]]) -> Iterable[StatusLine]:
     for name, each in quorum.items():
         if not each["ok"]:
-            yield Remark(
+            yield StatusLine(
                 f"{name} has no quorum: {each['detail']}", trouble=True, code="SERVICE-NO-QUORUM", subject=name
             )
 
 
-def _host_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
+def _host_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[StatusLine]:
     for name, host in hosts.items():
         if host["power"] == "off":
-            yield Remark(f"{name} is powered off", trouble=True, code="HOST-POWERED-OFF")
+            yield StatusLine(f"{name} is powered off", trouble=True, code="HOST-POWERED-OFF")
         elif not host["reachable"]:
             subject = f"{name} and its BMC are" if host["power"] == "unknown" else f"{name} is"
-            yield Remark(f"{subject} unreachable: {host['why']}", trouble=True, code="HOST-UNREACHABLE")
-        for each in host["ails"]:
+            yield StatusLine(f"{subject} unreachable: {host['why']}", trouble=True, code="HOST-UNREACHABLE")
+        for each in host["host_problems"]:
             # Without its figures, which vary.
             subject = "-".join(word for word in _WORD.findall(each.partition(":")[0]) if not word[0].isdigit())
-            yield Remark(f"{name}: {_line(each)}", trouble=True, code="HOST-DEGRADED", subject=subject, hosts=(name,))
+            yield StatusLine(
+                f"{name}: {_line(each)}", trouble=True, code="HOST-DEGRADED", subject=subject, hosts=(name,)
+            )
 
 
-def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark]:
+def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[StatusLine]:
     """Failed health checks. Hosts with the same output share a line."""
     failed: dict[tuple[str, str], list[str]] = {}
     for name, host in hosts.items():
@@ -194,7 +201,7 @@ def _service_problems(hosts: Mapping[str, Mapping[str, Any]]) -> Iterable[Remark
                 failed.setdefault((service, _line(state["seen"])), []).append(name)
     for (service, output), names in failed.items():
         text = f"{service} on {', '.join(names)} is not healthy: {output}"
-        yield Remark(text, trouble=True, code="SERVICE-UNHEALTHY", subject=service, hosts=tuple(names))
+        yield StatusLine(text, trouble=True, code="SERVICE-UNHEALTHY", subject=service, hosts=tuple(names))
 
 
 def _quorum(cloud: Cloud, views: Views, services: Iterable[str]) -> dict[str, dict[str, Any]]:
@@ -206,16 +213,16 @@ def _quorum(cloud: Cloud, views: Views, services: Iterable[str]) -> dict[str, di
     }
 
 
-def _remarks(cloud: Cloud, views: Views, services: Iterable[str]) -> Iterable[Remark]:
+def _service_status(cloud: Cloud, views: Views, services: Iterable[str]) -> Iterable[StatusLine]:
     facts = {
         name: {host.name: _facts(views, host.name, name) for host in placement.hosts}
         for name, placement in cloud.services.items()
     }
     for name in services:
-        yield from (replace(it, subject=it.subject or name) for it in catalogue()[name].remarks(cloud, facts))
+        yield from (replace(it, subject=it.subject or name) for it in catalogue()[name].status_lines(cloud, facts))
 
 
-def _proxy_problems(views: Views) -> Iterable[Remark]:
+def _proxy_problems(views: Views) -> Iterable[StatusLine]:
     """Services for which a host's local HAProxy has no backend."""
     cut: dict[str, list[str]] = {}
     for host in views:
@@ -224,7 +231,7 @@ def _proxy_problems(views: Views) -> Iterable[Remark]:
                 cut.setdefault(service, []).append(host)
     for service, hosts in cut.items():
         text = f"{', '.join(hosts)}: haproxy-local has no {service} backend available"
-        yield Remark(text, trouble=True, code="SERVICE-NO-BACKEND", subject=service)
+        yield StatusLine(text, trouble=True, code="SERVICE-NO-BACKEND", subject=service)
 
 
 def _facts(views: Views, host: str, service: str) -> Mapping[str, Any]:

@@ -21,13 +21,13 @@ from fournines.model.cells import cell_of, name_in, service_of
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Placement, Role, Spread, Strategy
 from fournines.model.columns import Letter
 from fournines.model.managed import Managed
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.overrides import Objection
-from fournines.model.ports import Mesh, Port, Proxy, Pulse, Serving
+from fournines.model.ports import LivenessProbe, Mesh, Port, Proxy, Serving
 from fournines.model.profile import Profile
 from fournines.model.resources import Resource
 from fournines.model.spec.shorthands import ScalarLists
-from fournines.model.steps import Check, Command, Disruption, Obstacle, Spared, Step
+from fournines.model.steps import Check, Command, Disruption, OkToStop, PreflightCheck, Step
 from fournines.registry import instances
 from fournines.state import Vault
 
@@ -49,12 +49,12 @@ class VoterOptions(Options):
     """A further host that only votes: it runs Corosync's qnetd, or Galera's garbd."""
 
 
-Said = Mapping[str, Mapping[str, Any]]
+FactsByHost = Mapping[str, Mapping[str, Any]]
 """Host -> the output of `Service.facts` there; empty for a member that did not respond."""
 
 
 @dataclass(frozen=True, slots=True)
-class Remark:
+class StatusLine:
     """A line of `nines status`."""
 
     text: str
@@ -83,7 +83,7 @@ class Certificate:
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class SplitBrainCheck:
     """A split-brain check: a write sent directly to one member, which must reject it while it is in a minority.
 
     The command finishes within 5 s, accumulates no data, and prints JSON: `accepted` (true, false, or null if the
@@ -163,7 +163,7 @@ class Service(ABC):
     """How each controller's local HAProxy reaches the members, under a strategy whose reach is `proxy`."""
     mesh: ClassVar[Mesh | None] = None
     """TLS tunnels between the members, for a daemon without TLS of its own."""
-    pulse: ClassVar[Pulse | None] = None
+    liveness_probe: ClassVar[LivenessProbe | None] = None
     """The liveness probe of the main daemon, which is killed when it hangs. Only for a stateless daemon that restarts
     within a second or two."""
     ports: ClassVar[tuple[Port, ...]] = ()
@@ -268,7 +268,7 @@ class Service(ABC):
         """What one of `client_hosts` needs to connect, including packages."""
         return ()
 
-    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
+    def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
         """A check that the member on that host is safe to restart, if the other members' health does not show that."""
         return None
 
@@ -281,7 +281,7 @@ class Service(ABC):
         audits. Each service documents the keys in its class docstring."""
         return None
 
-    def trial(self, cloud: Cloud, host: Host) -> Trial | None:
+    def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck | None:
         """A write that the member on that host must reject without quorum."""
         return None
 
@@ -299,16 +299,16 @@ class Service(ABC):
         """Names of the disks on that host that the member needs to be complete."""
         return ()
 
-    def quorum(self, said: Said) -> tuple[int, str] | None:
+    def quorum(self, said: FactsByHost) -> tuple[int, str] | None:
         """The number of members that serve together according to their facts, and a short description of that.
         None: the service is not quorum-based."""
         return None
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Lines for `nines status`. `facts` holds the facts of all services, by service name."""
         return ()
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         """Errors in a cloud file that is valid key by key but not as a whole. Reported before any other work."""
         return ()
 
@@ -361,11 +361,11 @@ class Service(ABC):
         """Steps that run after all other stages, because they may take days."""
         return ()
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         """Preflight checks for changes that are unsafe on a running cloud, such as removing a host that has guests."""
         return ()
 
-    def without(self, lost: Collection[str]) -> Command | None:
+    def force_quorum(self, lost: Collection[str]) -> Command | None:
         """A command that forces quorum without the `lost` hosts, which are powered off. `nines lost` runs it on each
         surviving member in turn. Must be idempotent."""
         return None

@@ -11,8 +11,8 @@ from pydantic import AfterValidator
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
-from fournines.model.offers import Complaint
-from fournines.model.steps import Command, Obstacle
+from fournines.model.offers import ConfigError
+from fournines.model.steps import Command, PreflightCheck
 
 HOST_PATTERN = r"[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?"
 _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
@@ -33,12 +33,12 @@ def is_external(cloud: Cloud, service: str) -> bool:
     return service in cloud.services and cloud.services[service].strategy.supervisor == "elsewhere"
 
 
-def stray_options(cloud: Cloud, service: str, keys: Iterable[str]) -> Iterable[Complaint]:
+def stray_options(cloud: Cloud, service: str, keys: Iterable[str]) -> Iterable[ConfigError]:
     """Keys of an external server would be ignored without the strategy, and the cloud would run its own."""
     if not is_external(cloud, service):
         for key in (key for key in keys if cloud.services[service].options[key]):
             text = f"services.{service}.{key} describes an external server: add `strategy: external`, or remove the key"
-            yield Complaint(("services", service, key), text)
+            yield ConfigError(("services", service, key), text)
 
 
 def read_password(path: str, key: str) -> str:
@@ -73,13 +73,13 @@ def unusable(path: str, key: str, why: str) -> NinesError:
     return NinesError(f"cannot use {path}: {why}", f"correct the file, or {key}", code="SERVICE-FILE-UNUSABLE")
 
 
-def switch_obstacles(cloud: Cloud, service: str, *, own: str, external: str) -> Iterable[Obstacle]:
+def switch_obstacles(cloud: Cloud, service: str, *, own: str, external: str) -> Iterable[PreflightCheck]:
     """Refuses to switch between the cloud's own servers and external ones. `own`, `external`: a file that each
     strategy leaves on the controllers."""
     path, was = (own, "its own") if is_external(cloud, service) else (external, "an external")
     for host in cloud.having("control"):
         message = f"{host.name} was built with {was} {service}, whose data would not move"
-        yield Obstacle(
+        yield PreflightCheck(
             host=host.name,
             found=Command(awaits="", argv=("sh", "-c", 'test -e "$1" && echo "$2"', "sh", path, message)),
             remedy=f"restore the previous services.{service}.strategy. To rebuild the cloud and lose all its data: "

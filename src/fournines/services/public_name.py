@@ -7,7 +7,7 @@ from pathlib import Path
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Public
-from fournines.services import Remark
+from fournines.services import StatusLine
 
 _WARN_DAYS = 14
 
@@ -18,15 +18,15 @@ def certificate(public: Public) -> str:
     return text
 
 
-def problem(public: Public) -> Remark | None:
+def problem(public: Public) -> StatusLine | None:
     """A status line if the certificate is invalid or expires soon."""
     try:
         _, expiry = _read(public)
     except NinesError as error:
-        return Remark(f"{error.message}: {error.remedy}", trouble=True, code=error.code)
+        return StatusLine(f"{error.message}: {error.remedy}", trouble=True, code=error.code)
     days = (expiry - dt.datetime.now(dt.UTC)).days
     text = f"{_describe(public)} expires in {days} days: replace the file, then run nines apply"
-    return Remark(text, trouble=True, code="PUBLIC-CERT-EXPIRING") if days < _WARN_DAYS else None
+    return StatusLine(text, trouble=True, code="PUBLIC-CERT-EXPIRING") if days < _WARN_DAYS else None
 
 
 def _describe(public: Public) -> str:

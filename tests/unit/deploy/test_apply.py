@@ -32,7 +32,7 @@ from fournines.deploy.rolling.runner import Runner
 from fournines.errors import HostError, NinesError, WaitError
 from fournines.events import Event, silent
 from fournines.model.resources import File, Leftovers, Unit
-from fournines.model.steps import Command, HostPart, Spared, Stage, Step
+from fournines.model.steps import Command, HostPart, OkToStop, Stage, Step
 
 NAMES = ("c1", "c2", "c3")
 
@@ -61,7 +61,7 @@ class Lab:
         return Stage(
             name=name,
             after=after,
-            bound=bound,
+            timeout=bound,
             parts=tuple(HostPart(host=h, resources=resources, health=self.active(h, unit)) for h in self.hosts),
         )
 
@@ -72,7 +72,7 @@ class Lab:
             host="c1",
             done=Command(awaits=f"{name} to be there", argv=("test", "-e", str(flag))),
             run=Command(awaits="", argv=("sh", "-c", f"echo c1 step {name} >> {log}; touch {flag}")),
-            bound=2,
+            timeout=2,
             when=when,
         )
 
@@ -218,11 +218,11 @@ def test_a_step_between_starts_and_restarts(lab: Lab) -> None:
 def with_restart_gate(lab: Lab, stage: Stage, must: bool) -> Stage:
     """The stage with a restart gate for each member, which c2 checks."""
 
-    def spared(name: str) -> Spared:
+    def spared(name: str) -> OkToStop:
         argv = ("test", "-e", str(lab.flag(f"spared-{name}")))
-        return Spared(host="c2", check=Command(awaits="another copy", argv=argv), must=must)
+        return OkToStop(host="c2", check=Command(awaits="another copy", argv=argv), must=must)
 
-    return replace(stage, parts=tuple(replace(part, spared=spared(part.host)) for part in stage.parts))
+    return replace(stage, parts=tuple(replace(part, ok_to_stop=spared(part.host)) for part in stage.parts))
 
 
 @pytest.mark.parametrize("must", [False, True])
@@ -397,7 +397,7 @@ def test_a_failed_start_names_host_unit_and_journal(lab: Lab) -> None:
 def test_a_step_that_fails_or_has_no_effect(lab: Lab) -> None:
     done = Command(awaits="the table to be there", argv=("sh", "-c", "echo no table; false"))
     run = Command(awaits="", argv=("sh", "-c", "echo access denied >&2; exit 2"))
-    failing = Step(name="make the table", host="c2", done=done, run=run, bound=0.3, again=())
+    failing = Step(name="make the table", host="c2", done=done, run=run, timeout=0.3, retry_delays=())
     with pytest.raises(HostError, match=r"^c2: db: make the table: exit 2: access denied$") as failed:
         lab.apply(replace(lab.stage("db"), steps=(failing,)))
     assert failed.value.code == "STEP-FAILED"
@@ -414,7 +414,7 @@ def test_a_step_that_fails_is_tried_again(lab: Lab, tmp_path: Path) -> None:
     run = Command(
         awaits="", argv=("sh", "-c", f"echo >> {tries}; test $(wc -l < {tries}) = 3 || {{ echo lost; exit 1; }}")
     )
-    step = Step(name="make the table", host="c2", done=done, run=run, bound=0.3, again=(0, 0))
+    step = Step(name="make the table", host="c2", done=done, run=run, timeout=0.3, retry_delays=(0, 0))
     outcome = lab.apply(replace(lab.stage("db"), steps=(step,)))
     assert outcome.steps == (("c2", "make the table"),)
     notes = [event.text for event in lab.events if event.kind == "note"]

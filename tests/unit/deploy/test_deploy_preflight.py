@@ -28,7 +28,7 @@ from fournines.deploy.transport import Progress
 from fournines.errors import HostError, NinesError
 from fournines.events import silent
 from fournines.model.resources import Disk, File, Package, Resource, Unit
-from fournines.model.steps import Check, Command, HostPart, Http, Obstacle, Stage, Tcp
+from fournines.model.steps import Check, Command, HostPart, Http, PreflightCheck, Stage, Tcp
 from fournines.services.tls import CA_FILE_PREFIX
 from fournines.state import Vault
 
@@ -55,7 +55,7 @@ class Cloud:
         return Stage(
             name="database",
             after=(),
-            bound=2,
+            timeout=2,
             parts=tuple(HostPart(host=name, resources=wanted, health=health) for name in self.hosts),
         )
 
@@ -129,8 +129,8 @@ def test_an_obstacle_blocks_the_apply(cloud: Cloud, tmp_path: Path) -> None:
     guests = tmp_path / "guests"
     guests.write_text("g7 has 2 guests\ng8 has 1 guests\n")
     found = Command(awaits="", argv=("cat", str(guests)))
-    obstacles = tuple(Obstacle(host=host, found=found, remedy="move them") for host in ("c1", "c2"))
-    stage = replace(cloud.stage(), obstacles=obstacles)
+    obstacles = tuple(PreflightCheck(host=host, found=found, remedy="move them") for host in ("c1", "c2"))
+    stage = replace(cloud.stage(), preflight_checks=obstacles)
     error = refused(cloud, stage)
     assert error.codes == ("PREFLIGHT-BLOCKED",)
     assert (error.message, error.remedy) == ("database: g7 has 2 guests\ndatabase: g8 has 1 guests", "move them")
@@ -323,7 +323,7 @@ def test_a_health_check_that_fails_because_the_port_is_in_use(cloud: Cloud) -> N
         server.listen()
         url = f"http://127.0.0.1:{port}/"
         health = Http(awaits="the API to answer", url=url, timeout=0.2)
-        stage = replace(cloud.stage(*DB, health=health), bound=0.5)
+        stage = replace(cloud.stage(*DB, health=health), timeout=0.5)
         with pytest.raises(HostError, match=rf"database: .*the API to answer: port {port} of 127.0.0.1 ") as caught:
             cloud.apply(stage)
     assert caught.value.code == "UNIT-PORT-IN-USE"

@@ -33,7 +33,7 @@ def test_a_failed_secret_step(host, tmp_path, monkeypatch):
     password = state.vault().password("database nova")
     argv = ("sh", "-c", f'echo "{ERANGE}: $(cat)" >&2; exit 34')
     command = Command(awaits="the pool", argv=argv, stdin=f"{password} and calvin", secret=True)
-    step = Step(name="make pools", host="c1", done=command, run=command, again=(0,))
+    step = Step(name="make pools", host="c1", done=command, run=command, retry_delays=(0,))
     stages = (Stage(name="ceph", after=(), parts=(), steps=(step,)),)
     events = []
     with pytest.raises(HostError) as caught:
@@ -58,7 +58,7 @@ def test_a_step_whose_check_is_slower_than_its_timeout_completes(host, tmp_path)
 
 def test_steps_wait_as_long_as_a_daemon_may_take_to_start(tmp_path):
     cloud = load(Path(__file__).parents[3] / "clouds/lab.yaml", catalogue())
-    bounds = {step.name: step.bound for stage in all_stages(cloud, Vault(tmp_path)) for step in stage.steps}
+    bounds = {step.name: step.timeout for stage in all_stages(cloud, Vault(tmp_path)) for step in stage.steps}
     assert bounds["create the RGW zone"] == cloud.timers.member_start > 60
     assert bounds["load the firewall"] == 5
 
@@ -69,7 +69,7 @@ def test_a_step_that_fails_beside_another_stage_is_retried_alone(host, tmp_path,
         done = Command(awaits=name, argv=("test", "-e", str(tmp_path / name)))
         run = Command(awaits="", argv=("sh", "-ec", f"cd {tmp_path}; {script}; touch {name}"))
         return Stage(
-            name=name, after=after, parts=(), steps=(Step(name=name, host="c1", done=done, run=run, again=(0,)),)
+            name=name, after=after, parts=(), steps=(Step(name=name, host="c1", done=done, run=run, retry_delays=(0,)),)
         )
 
     def observer(event):

@@ -18,11 +18,13 @@ from fournines.events import silent
 from fournines.hosts.fleet import fleet
 from fournines.model import load
 from fournines.model.resources import File, Identity, Package, Unit
-from fournines.model.steps import Command, HostPart, Obstacle, Stage, Step
+from fournines.model.steps import Command, HostPart, PreflightCheck, Stage, Step
 from fournines.services import catalogue
 from fournines.state import State
 
-UNSYNCHRONIZED = Obstacle(host="c2", found=Command(awaits="", argv=("echo", "no time")), remedy="ntp", advisory=True)
+UNSYNCHRONIZED = PreflightCheck(
+    host="c2", found=Command(awaits="", argv=("echo", "no time")), remedy="ntp", advisory=True
+)
 
 
 @pytest.fixture
@@ -51,8 +53,8 @@ def read_only():
 def test_all_problems_are_reported_together_and_nothing_is_installed(hosts, tmp_path):
     hosts["c1"].put("/proc/sys/kernel/hostname", "debian")
     hosts["c3"] = replace(hosts["c3"], doubles=NOWHERE)
-    kvm = Obstacle(host="c2", found=Command(awaits="", argv=("echo", "c2 has no KVM")), remedy="enable VT-x")
-    wanted = stages(obstacles=(kvm, UNSYNCHRONIZED))
+    kvm = PreflightCheck(host="c2", found=Command(awaits="", argv=("echo", "c2 has no KVM")), remedy="enable VT-x")
+    wanted = stages(preflight_checks=(kvm, UNSYNCHRONIZED))
     with pytest.raises(HostError) as planned:
         plan(wanted, hosts, {"c1": read_only})
     with pytest.raises(HostError) as applied:
@@ -71,7 +73,7 @@ def test_all_problems_are_reported_together_and_nothing_is_installed(hosts, tmp_
 
 
 def test_an_obstacle_of_the_base_stage_is_an_unsynchronized_clock(hosts):
-    (stage,) = stages(obstacles=(UNSYNCHRONIZED,))
+    (stage,) = stages(preflight_checks=(UNSYNCHRONIZED,))
     with pytest.raises(HostError) as caught:
         plan((replace(stage, name="base"),), hosts)
     assert (caught.value.code, caught.value.hosts) == ("CLOCK-UNSYNCHRONIZED", ("c2",))
@@ -79,7 +81,7 @@ def test_an_obstacle_of_the_base_stage_is_an_unsynchronized_clock(hosts):
 
 def test_advisory_problems_only_warn_on_a_deployed_host(hosts, tmp_path):
     apply(stages(), hosts, silent, tmp_path / "log")
-    wanted, events = stages("b", obstacles=(UNSYNCHRONIZED,)), []
+    wanted, events = stages("b", preflight_checks=(UNSYNCHRONIZED,)), []
     warnings = plan(wanted, hosts, {"c1": read_only}).as_json()["warnings"]
     assert warnings == ["c1: its BMC account is read-only; give it the role Operator", "c2: no time; ntp"]
     assert apply(wanted, hosts, events.append, tmp_path / "log", {"c1": read_only}).changed
@@ -88,7 +90,7 @@ def test_advisory_problems_only_warn_on_a_deployed_host(hosts, tmp_path):
 
 def test_an_advisory_step_stops_only_the_first_deployment(hosts, tmp_path):
     done, run = (Command(awaits="the time", argv=(word,)) for word in ("false", "true"))
-    step = Step(name="sync", host="c1", done=done, run=run, bound=0.1, when="before", remedy="ntp", advisory=True)
+    step = Step(name="sync", host="c1", done=done, run=run, timeout=0.1, when="before", remedy="ntp", advisory=True)
     for _ in range(2):
         with pytest.raises(WaitError) as caught:
             apply(stages(steps=(step,)), hosts, silent, tmp_path / "log")

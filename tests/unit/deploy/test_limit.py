@@ -16,7 +16,7 @@ from fournines.deploy.limit import limited, select
 from fournines.errors import NinesError
 from fournines.events import silent
 from fournines.model.resources import File, Unit
-from fournines.model.steps import Command, HostPart, Obstacle, Stage, Step
+from fournines.model.steps import Command, HostPart, PreflightCheck, Stage, Step
 
 Apply = Callable[..., set[str]]
 FAILS = Command(awaits="nothing", argv=("false",))
@@ -46,7 +46,7 @@ def test_a_pattern_that_matches_nothing_is_refused(limit: str) -> None:
 def stage(content: str, hosts: str = "c1 c2 g1 g2", sick: str = "") -> Stage:
     resources = (File(path="/etc/a.conf", content=content), Unit(name="a.service", reads=("/etc/a.conf",)))
     parts = (HostPart(host=name, resources=resources, health=FAILS if name == sick else None) for name in hosts.split())
-    return Stage(name="a", after=(), parts=tuple(parts), bound=0.1)
+    return Stage(name="a", after=(), parts=tuple(parts), timeout=0.1)
 
 
 @pytest.fixture
@@ -93,7 +93,8 @@ def test_a_controller_is_not_restarted_while_its_peer_is_down(run: Apply, fleet:
         (replace(stage("new"), steps=(Step(name="x", host="c1", done=FAILS, run=FAILS),)), "DEPLOY-LIMIT-REFUSED"),
         (
             replace(
-                stage("new"), obstacles=(Obstacle(host="c1", found=replace(FAILS, argv=("echo", "no")), remedy=""),)
+                stage("new"),
+                preflight_checks=(PreflightCheck(host="c1", found=replace(FAILS, argv=("echo", "no")), remedy=""),),
             ),
             "PREFLIGHT-BLOCKED",
         ),

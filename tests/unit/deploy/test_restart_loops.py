@@ -114,7 +114,7 @@ def hosts(make_host, monkeypatch):
 def stage(name="nova-compute", health=TRUE, disks=(), **more):
     resources = (Unit(name=f"{name}.service", disks=disks),)
     parts = tuple(HostPart(host=host, resources=resources, health=health) for host in ("g1", "g2"))
-    return Stage(name=name, parts=parts, **{"after": (), "bound": 0.2, **more})
+    return Stage(name=name, parts=parts, **{"after": (), "timeout": 0.2, **more})
 
 
 def test_active_for_seconds_of_each_round_is_not_healthy(hosts, tmp_path):
@@ -170,7 +170,7 @@ def test_a_step_that_times_out_names_the_host_that_loops(hosts, tmp_path):
 
 
 def test_a_health_timeout_names_the_failing_dependency(hosts, tmp_path):
-    api = Stage(name="api", after=("db",), parts=(HostPart(host="c1", resources=(), health=FALSE),), bound=0.1)
+    api = Stage(name="api", after=("db",), parts=(HostPart(host="c1", resources=(), health=FALSE),), timeout=0.1)
     with pytest.raises(WaitError, match=r"^g1: db: db\.service ") as caught:
         apply((stage("db"), api), hosts, begins_to_loop(hosts["g1"], "db"), tmp_path / "log")
     assert caught.value.code == "UNIT-RESTART-LOOP"

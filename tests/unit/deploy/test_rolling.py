@@ -47,7 +47,9 @@ def changed(built, name, *, exclusive=False, also="true", bound=20):
 
         def step(what, done, run):
             run = Command(awaits="", argv=("sh", "-c", f"echo {host} {what} {name} >>{built.flag('calls')}; {run}"))
-            return (Step(name=what, host=host, done=Command(awaits="", argv=("test", *done)), run=run, again=()),)
+            return (
+                Step(name=what, host=host, done=Command(awaits="", argv=("test", *done)), run=run, retry_delays=()),
+            )
 
         before = step("leave", ("-e", str(flag)), f"{also} && touch {flag}")
         after = step("join", ("!", "-e", str(flag)), f"rm {flag}")

@@ -243,7 +243,11 @@ def test_only_hosts_with_their_own_kernel_synchronize_their_clock(lab: Cloud, va
     first, *others = cloud.hosts
     stage = base.stage(cloud.with_hosts([replace(first, container=True)]), vault)
     steps = [step for step in stage.steps if step.name == "synchronize the clock"]
-    assert [step.host for step in steps] == [each.host for each in stage.obstacles] == [host.name for host in others]
+    assert (
+        [step.host for step in steps]
+        == [each.host for each in stage.preflight_checks]
+        == [host.name for host in others]
+    )
     assert steps[0].run.argv[-3:] == ("apply", "ntp1.example.net", "10.0.0.1")
     assert Sysctl(key="kernel.panic", value="30") not in stage.parts[0].resources
 

@@ -20,7 +20,7 @@ from fournines.drills.minority import Tried, Watch, attempt, cut_by, in_minority
 from fournines.errors import HostError
 from fournines.hosts import PowerState
 from fournines.model.steps import Command
-from fournines.services import Trial
+from fournines.services import SplitBrainCheck
 
 CONTROL = ("c1", "c2", "c3")
 
@@ -155,7 +155,7 @@ class CutOffHost:
         self.state = "off"
 
 
-TRIAL = Trial(Command(awaits="", argv=("try",)))
+TRIAL = SplitBrainCheck(Command(awaits="", argv=("try",)))
 
 
 def reply(accepted: bool | None) -> str:
@@ -170,7 +170,7 @@ def test_one_trial() -> None:
         assert attempt(CutOffHost(output=nonsense), TRIAL)[0] == "unknown"
 
 
-def watched(host: CutOffHost, trial: Trial = TRIAL) -> Watch:
+def watched(host: CutOffHost, trial: SplitBrainCheck = TRIAL) -> Watch:
     with Watch({("galera", "c1"): trial}, {"c1": host}) as watch:
         until = time.monotonic() + 20
         while not host.calls and time.monotonic() < until and not trial.after_s:
@@ -204,13 +204,13 @@ def test_a_host_that_powers_off_slowly_passes() -> None:
 
 
 def test_a_heal_before_the_first_trial_gives_unknown() -> None:
-    (verdict,) = watched(CutOffHost(output=reply(True)), Trial(TRIAL.command, after_s=60)).verdicts()
+    (verdict,) = watched(CutOffHost(output=reply(True)), SplitBrainCheck(TRIAL.command, after_s=60)).verdicts()
     assert verdict.verdict == "unknown"
     assert "galera on c1: healed" in verdict.detail
 
 
 def test_the_heal_waits_for_trials_except_on_unreachable_hosts() -> None:
-    late = Trial(TRIAL.command, after_s=60)
+    late = SplitBrainCheck(TRIAL.command, after_s=60)
     wanted = {("galera", "c1"): TRIAL, ("pacemaker", "c1"): late, ("pacemaker", "c2"): late}
     gone, there = CutOffHost(name="c1", state="off"), CutOffHost(name="c2", output=reply(False))
     with Watch(wanted, {"c1": gone, "c2": there}) as watch:

@@ -13,9 +13,9 @@ import pytest
 from pydantic import BaseModel, ConfigDict
 
 from fournines.errors import SpecError
-from fournines.model import Offer, json_schema_of, load, resolve
+from fournines.model import ServiceDefinition, json_schema_of, load, resolve
 from fournines.model.cloud import Cloud, Disk, Endpoint, Failover, Host, Needs, Role, Ssh, Strategy
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.spec import load_spec
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP, EXTERNAL, QUORUM
 from fournines.services import catalogue
@@ -33,7 +33,7 @@ class StoreOptions(NoOptions):
     mode: str | None = None
 
 
-def offers(*found: type[Offer]) -> Mapping[str, Offer]:
+def offers(*found: type[ServiceDefinition]) -> Mapping[str, ServiceDefinition]:
     return {offer.name: offer() for offer in found}
 
 
@@ -52,7 +52,7 @@ class Store:
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
         return tuple(host for host in hosts if host.roles & {*self.roles})
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         return ()
 
 
@@ -106,7 +106,7 @@ def file(tmp_path: Path) -> Path:
     return path
 
 
-def load_error(file: Path, text: str, found: Mapping[str, Offer] = FOUR) -> SpecError:
+def load_error(file: Path, text: str, found: Mapping[str, ServiceDefinition] = FOUR) -> SpecError:
     file.write_text(text)
     with pytest.raises(SpecError) as caught:
         load(file, found)

@@ -214,7 +214,9 @@ def test_every_daemon_logs_in_as_its_regions_user(joined):
 def test_no_step_or_probe_reads_keystones_tables(joined):
     cloud = two(*EVERYTHING)
     found = stages(cloud, TWO.vault())
-    actions = repr([(each.steps, each.obstacles) for each in found]) + repr([each.rows for each in probes_of(cloud)])
+    actions = repr([(each.steps, each.preflight_checks) for each in found]) + repr(
+        [each.rows for each in probes_of(cloud)]
+    )
     assert not re.search(r"(FROM|JOIN|USE) keystone\b|table='keystone", actions)
     (catalog,) = next(each for each in found if each.name == "keystone").steps
     assert json.loads(catalog.done.stdin) == json.loads(catalog.run.stdin) | {"dry_run": True}

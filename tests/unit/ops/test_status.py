@@ -23,7 +23,7 @@ from fournines.errors import HostError
 from fournines.hosts import Fleet
 from fournines.model.cloud import Cloud
 from fournines.ops import certs, status, status_table
-from fournines.services import Remark
+from fournines.services import StatusLine
 from fournines.state import State
 
 PACEMAKER = {"vip": False, "quorate": True, "online": ["c1", "c2", "c3"]}
@@ -114,8 +114,12 @@ def assert_problems(found: Mapping[str, Any], *expected: tuple[str | None, ...])
 def test_lines_have_every_problem_and_remark_with_its_code(
     cloud: Cloud, state: State, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    remarks = [Remark("a note", code="A-NOTE"), Remark("[red]bad", True, "A-PROBLEM"), Remark("uncoded", True)]
-    monkeypatch.setattr(status, "_remarks", lambda *_: remarks)
+    remarks = [
+        StatusLine("a note", code="A-NOTE"),
+        StatusLine("[red]bad", True, "A-PROBLEM"),
+        StatusLine("uncoded", True),
+    ]
+    monkeypatch.setattr(status, "_service_status", lambda *_: remarks)
     monkeypatch.setattr(status, "clock_skew_errors", lambda _: [HostError("g1", "skew", code="A-CLOCK")])
     found = of(cloud, state, views(g2=GONE), off="g2")
     assert found["lines"] == [

@@ -223,6 +223,6 @@ def test_bad_options_are_refused(options, key):
 
 def test_status_reports_each_stale_controller_and_an_unfinished_restore(job):
     facts = {"a": {"age": 3600}, "b": {"age": 30 * 3600}, "c": {"age": None, "restoring": True}, "unreachable": {}}
-    found = list(catalogue()["backup"].remarks(job.cloud, {"backup": facts}))
+    found = list(catalogue()["backup"].status_lines(job.cloud, {"backup": facts}))
     assert [each.code for each in found if each.trouble] == ["RESTORE-UNFINISHED", "BACKUP-STALE", "BACKUP-STALE"]
     assert (found[-1].code, "1.0 h" in found[-1].text) == ("BACKUP-AGE", True)

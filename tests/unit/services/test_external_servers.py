@@ -50,7 +50,7 @@ def test_all_daemons_use_the_external_servers(external: Cloud, vault: Vault) -> 
     holding = [each for each in files.values() if "top$ecret" in each.content or url in each.content]
     assert all(each.secret and not each.mode & 0o7 for each in holding)
     checks = [check for stage in built for step in stage.steps for check in (step.run, step.done)]
-    checks += [each.found for stage in built for each in stage.obstacles]
+    checks += [each.found for stage in built for each in stage.preflight_checks]
     assert not [each for each in checks if isinstance(each, Command) and "top$ecret" in " ".join(each.argv)]
 
 
@@ -67,7 +67,7 @@ def test_each_strategy_refuses_the_others_files(cloud: Cloud, external: Cloud, v
         (stage,) = (each for each in stages.stages(old, vault) if each.name == service)
         written = {each.path for part in stage.parts for each in part.resources if isinstance(each, File)}
         for wanted, refused in ((new, True), (old, False)):
-            found = next(iter(catalogue()[service].obstacles(wanted, vault))).found
+            found = next(iter(catalogue()[service].preflight_checks(wanted, vault))).found
             assert isinstance(found, Command)
             assert bool(written & {*found.argv}) == refused
 

@@ -121,7 +121,7 @@ def test_a_controller_ejects_itself_before_its_broker_blocks(metal, vault):
 )
 def test_a_disk_limit_that_a_host_cannot_meet_is_refused(metal, vault, tmp_path, times_free, has, refused):
     limit = int(shutil.disk_usage(tmp_path).free * times_free) // 10**6
-    every = catalogue()["rabbitmq"].obstacles(metal(rabbitmq={"disk_free_megabytes": limit}), vault)
+    every = catalogue()["rabbitmq"].preflight_checks(metal(rabbitmq={"disk_free_megabytes": limit}), vault)
     obstacles = [each for each in every if "/var/lib/rabbitmq" in each.found.argv]
     assert [each.host for each in obstacles] == ["ctl1", "ctl2", "ctl3"]
     conf, check = tmp_path / "rabbitmq.conf", obstacles[0].found

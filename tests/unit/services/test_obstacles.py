@@ -58,7 +58,7 @@ def database() -> Iterator[sqlite3.Connection]:
 def found(cloud: Cloud, vault: Vault, database: sqlite3.Connection, service: str) -> list[str]:
     """The obstacles found on the first controller. All controllers run the same queries."""
     rows: list[str] = []
-    for obstacle in catalogue()[service].obstacles(cloud, vault):
+    for obstacle in catalogue()[service].preflight_checks(cloud, vault):
         assert isinstance(obstacle.found, Command)
         assert obstacle.remedy
         if obstacle.host == cloud.services["galera"].hosts[0].name:

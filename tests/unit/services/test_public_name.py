@@ -76,7 +76,7 @@ def test_the_operators_certificate_is_selected_by_sni(vault: Vault, tmp_path: Pa
         if isinstance(each, Unit) and each.name == "haproxy.service"
     )
     assert "/etc/haproxy/tls/public.pem" in unit.reload_reads
-    assert not list(catalogue()["haproxy"].remarks(cloud, {}))
+    assert not list(catalogue()["haproxy"].status_lines(cloud, {}))
 
 
 def test_wildcard_certificate_is_accepted(vault: Vault, tmp_path: Path) -> None:
@@ -102,7 +102,7 @@ def test_invalid_certificate_is_rejected_before_deployment(vault: Vault, tmp_pat
         with pytest.raises(NinesError, match=detail) as caught:
             stages.stages(named(path), vault)
         assert caught.value.code == code
-        (remark,) = catalogue()["haproxy"].remarks(named(path), {})
+        (remark,) = catalogue()["haproxy"].status_lines(named(path), {})
         assert (remark.code, remark.trouble) == (code, True)
         assert detail in remark.text
 
@@ -110,5 +110,5 @@ def test_invalid_certificate_is_rejected_before_deployment(vault: Vault, tmp_pat
 def test_status_warns_before_the_certificate_expires(vault: Vault, tmp_path: Path) -> None:
     path = tmp_path / "expiring.pem"
     path.write_text("".join(vault.certificate("expiring", [NAME], days=10, renew_before=0)))
-    (remark,) = catalogue()["haproxy"].remarks(named(path), {})
+    (remark,) = catalogue()["haproxy"].status_lines(named(path), {})
     assert (remark.code, remark.trouble) == ("PUBLIC-CERT-EXPIRING", True)

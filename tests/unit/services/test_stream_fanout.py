@@ -23,4 +23,4 @@ def test_brokers_keep_replicating_after_clients_stop(name, value, clients, broke
     assert ("25700-26199" in firewall.ruleset(cloud, host)) is brokers
     assert ("{25700, 26199}" in files["/etc/rabbitmq/advanced.config"]) is brokers
     assert (f"Wants={streams.UNIT}" in files["/etc/systemd/system/rabbitmq-server.service"]) is brokers
-    assert any("stream_fanout" in each.remedy for each in service.obstacles(cloud, vault)) is not brokers
+    assert any("stream_fanout" in each.remedy for each in service.preflight_checks(cloud, vault)) is not brokers

@@ -1,4 +1,4 @@
-"""The split-brain checks (`Service.trial`): a write is accepted, rejected, or inconclusive."""
+"""The split-brain checks (`Service.split_brain_check`): a write is accepted, rejected, or inconclusive."""
 
 from __future__ import annotations
 
@@ -154,7 +154,7 @@ def test_failed_certificate_verification_is_inconclusive(tmp_path: Path) -> None
 
 def test_trials_do_not_depend_on_installed_programs(cloud: Cloud) -> None:
     host = cloud.host("c1")
-    trials = {name: service.trial(cloud, host) for name, service in catalogue().items()}
+    trials = {name: service.split_brain_check(cloud, host) for name, service in catalogue().items()}
     assert {name for name, trial in trials.items() if trial} == {"etcd", "galera", "ovn-db", "pacemaker", "rabbitmq"}
     for trial in filter(None, trials.values()):
         for word in trial.command.argv:

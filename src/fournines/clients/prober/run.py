@@ -202,7 +202,7 @@ class Prober:
         seq = turn = self._plan.shard
         task: asyncio.Task[None] | None = None
         # No follow-ups for costly probes, or where error ratios are counted. Shards already probe often enough.
-        follows_up = not (probe.lasting or self._plan.continuous or shards > 1)
+        follows_up = not (probe.creates_resources or self._plan.continuous or shards > 1)
         while True:
             due = first + turn * beat.interval_s
             intended = await self._next(probe, due, task) if follows_up else due
@@ -254,7 +254,7 @@ class Prober:
         )
         self._writer.put(sample.as_line())
         self._follow_up.ended(sample)
-        if probe.lasting:
+        if probe.creates_resources:
             # The drill deletes or reports any leftovers.
             with contextlib.suppress(ProbeError, aiohttp.ClientError, OSError):
                 async with asyncio.timeout(UNDO_S):
@@ -370,7 +370,7 @@ async def _warm(session: Session, plan: Plan) -> None:
                 await probe.once(session, seq)
 
     every = [api_probe(beat.probe) for beat in plan.beats]
-    reads = [probe for probe in every if not (probe.writes or probe.lasting)]
+    reads = [probe for probe in every if not (probe.writes or probe.creates_resources)]
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(_WARM_S):
             await asyncio.gather(*(warm_up(probe) for probe in reads), return_exceptions=True)

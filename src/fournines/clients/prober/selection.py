@@ -35,7 +35,7 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
     probes = [probe for probe in catalogue().values() if counterpart(cloud, probe.service) in cloud.services]
     # A dependent region's faults do not affect Keystone, and its audits cannot read Keystone's tables.
     probes = [probe for probe in probes if not (cloud.identity and probe.service == "keystone")]
-    choice = [probe.name for probe in probes if probe.on_request and (possible(cloud) or not probe.lasting)]
+    choice = [probe.name for probe in probes if probe.on_request and (possible(cloud) or not probe.creates_resources)]
     if wrong := [name for name in requested if name not in choice]:
         available = ", ".join(choice) or "none"
         raise DrillError(

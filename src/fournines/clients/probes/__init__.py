@@ -86,7 +86,7 @@ class Probe(ABC):
     """The key in `Api.endpoints` at which it requests that path."""
     fetches: ClassVar[str | None] = None
     """The key of the object that it reads, which is stored before its first request."""
-    lasting: ClassVar[bool] = False
+    creates_resources: ClassVar[bool] = False
     """It creates guests, floating IPs or volumes, named by `_cleanup.name_of` and deleted after each request."""
     on_request: ClassVar[bool] = False
     """It is optional: it runs only when requested by name, because it is costly for the cloud."""
@@ -103,7 +103,7 @@ class Probe(ABC):
     @property
     def commits(self) -> bool:
         """Whether it needs a database commit."""
-        return self.rows is not None or self.lasting
+        return self.rows is not None or self.creates_resources
 
 
 class ApiProbe(Probe):

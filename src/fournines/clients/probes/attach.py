@@ -28,7 +28,7 @@ class Attach(ApiProbe):
     interval_s = 35
     deadline_s = 40
     guest_path = "/cgi-bin/disks"
-    lasting = True
+    creates_resources = True
     on_request = True
 
     async def once(self, session: Session, seq: int) -> str | None:

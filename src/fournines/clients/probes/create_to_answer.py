@@ -39,7 +39,7 @@ class CreateToAnswer(ApiProbe):
     through = ("volume-io", "dhcp", "fip")
     interval_s = 80
     deadline_s = 90
-    lasting = True
+    creates_resources = True
     on_request = True
 
     async def once(self, session: Session, seq: int) -> str | None:

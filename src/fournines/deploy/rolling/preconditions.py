@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from fournines.deploy.driver import StageDriver, on_each
-from fournines.deploy.gather import look
+from fournines.deploy.gather import gather
 from fournines.deploy.rolling.phase import Restart
 from fournines.errors import WaitError
 from fournines.model.steps import HostPart, Stage
@@ -55,7 +55,7 @@ def _unhealthy(members: Mapping[StageDriver, Sequence[HostPart]]) -> dict[StageD
         )
         for driver, parts in members.items()
     )
-    states = look(stages, next(iter(members)).fleet)
+    states = gather(stages, next(iter(members)).fleet)
     return {
         driver: [part for part in parts if part.health and not states[part.host].health[driver.stage.name].ok]
         for driver, parts in members.items()
@@ -66,7 +66,7 @@ def await_ok_to_stop(restarts: Sequence[Restart]) -> list[Restart]:
     """Returns those whose check passed. Raises NotOkToStopError."""
     passed: list[Restart] = []
     for each in restarts:
-        if not each.units or not (spared := each.part.spared):
+        if not each.units or not (spared := each.part.ok_to_stop):
             continue
         if (seen := each.driver.objection(each.part)) is None:
             passed.append(each)

@@ -15,7 +15,7 @@ from itertools import count
 from random import Random
 from typing import TypeVar
 
-from fournines.drills.campaign.double import Aimed, doubled
+from fournines.drills.campaign.double import Aimed, combine_faults
 from fournines.drills.campaign.kinds import Kind
 from fournines.drills.faults import HEALED_AFTER_S
 from fournines.drills.windows import Windows
@@ -102,7 +102,7 @@ class Choice:
         if not self.double or rng.random() >= DOUBLE_SHARE:
             return one
         kind = _one_of(self.kinds, rng)
-        return doubled(one, (kind.fault, _target(kind, rng))) or one
+        return combine_faults(one, (kind.fault, _target(kind, rng))) or one
 
     def after(self, number: int) -> Iterator[Planned]:
         """All drills after this number; 0 for all."""

@@ -9,7 +9,7 @@ Aimed = tuple[str, str]
 """(fault, target)"""
 
 
-def doubled(one: Aimed, other: Aimed) -> Aimed | None:
+def combine_faults(one: Aimed, other: Aimed) -> Aimed | None:
     """The combined fault, or None if the two are incompatible.
 
     A fault that silences its hosts goes second, since nothing can be injected on them afterwards.

@@ -12,7 +12,7 @@ from fournines import __version__
 from fournines.clients.prober.selection import probes_of
 from fournines.clients.probes import Connections
 from fournines.deploy import stages as deploy
-from fournines.deploy.gather import look
+from fournines.deploy.gather import gather
 from fournines.deploy.inspect import inspect
 from fournines.deploy.journal import journaled
 from fournines.deploy.lock import cloud_lock
@@ -86,7 +86,7 @@ class Site:
             views = self._await_healthy()
             self._emit("start", "look", "package versions, and the faults that each host supports")
             stages = deploy.stages(self.cloud, self.state.vault())
-            gathered = look(stages, self.fleet)
+            gathered = gather(stages, self.fleet)
             found, skipped = kinds(self.cloud, chosen, partial(self._check_target, views), wanted)
             why = "; ".join(dict.fromkeys(f"{each.fault}: {each.why}" for each in skipped))
             if lacking := [letter for letter in wanted if letter not in {kind.letter for kind in found}]:

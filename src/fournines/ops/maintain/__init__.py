@@ -51,14 +51,14 @@ class Duty(ABC):
         return
 
     @abstractmethod
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         """Drain the host and wait until that is done. Idempotent. Raises NinesError.
 
         Returns notes for the operator about anything that remains on the host.
         """
 
     @abstractmethod
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         """Restore the duty on a reachable host and wait until that is done. Idempotent. Raises NinesError."""
 
 

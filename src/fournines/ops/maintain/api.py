@@ -35,11 +35,11 @@ class Api(Duty):
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
         return tuple(host.name for host in cloud.hosts if servers(cloud, host.name))
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         own = servers(site.cloud, host)
         output = site.run(host, out_of_service(own, out=True))
         still_open = [name for server, name in own.items() if f" {server} " in output]
         return [f"{', '.join(still_open)}: client connections are still open, such as consoles"] if still_open else []
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         site.run(host, out_of_service(servers(site.cloud, host), out=False))

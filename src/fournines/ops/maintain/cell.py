@@ -19,11 +19,11 @@ class Cell(Duty):
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
         return tuple(host.name for host in cloud.having("cell"))
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         _set_reason(site, host, f"'{REASON}'")
         return ()
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
         _set_reason(site, host, "NULL")
 

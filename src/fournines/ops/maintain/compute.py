@@ -47,7 +47,7 @@ class Compute(Duty):
                 code="MAINTAIN-NO-COMPUTE-HOST",
             )
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         nova = Nova(site, host)
         # A repeated run must not get a host fenced that is already off.
         if _service(nova)["disabled_reason"] != GUESTS_REMAIN:
@@ -69,7 +69,7 @@ class Compute(Duty):
         _mark(nova, GUESTS_REMAIN if guests else REASON)
         return [*_remaining(nova, guests, live.reasons, cold), *_unconfirmed(nova)]
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
         nova = Nova(site, host)
 

@@ -33,7 +33,7 @@ class Control(Duty):
                     code="DRBD-PEER-NOT-READY",
                 )
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         # Draining the other duties may have taken hours.
         if peers := {peer for _, peer in drbd.peer_copies(site.cloud, host)}:
             self.possible(site, host, site.look(peers))
@@ -51,6 +51,6 @@ class Control(Duty):
                 site.wait_healthy(self.name, other)
         return ()
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
         site.run(host, standby(on=False))

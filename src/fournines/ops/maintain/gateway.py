@@ -45,7 +45,7 @@ class Gateway(Duty):
                 code="MAINTAIN-ROUTER-NO-STANDBY",
             )
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         others = self._others(site, host, site.look(self.hosts(site.cloud)))
         served = read_routers(site, self.name, host, NAME)["active"]
         site.run(host, drain(on=True))
@@ -62,7 +62,7 @@ class Gateway(Duty):
             raise timed_out(self.name, "to move to other gateways", names, remedy)
         return [f"router {name} has no gateway until {host} is back: no other host took it over" for name in names]
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
         site.run(host, drain(on=False))
 

@@ -23,10 +23,10 @@ class Jobs(Duty):
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
         return tuple(host.name for host in cloud.having("control") if _declared(cloud, host.name))
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         return _wait(site, ((name, step) for name, each in _declared(site.cloud, host) for step in each.before))
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
         for name, each in _declared(site.cloud, host):
             for step in each.after:
@@ -42,10 +42,10 @@ class PacemakerJobs(Duty):
     def hosts(self, cloud: Cloud) -> tuple[str, ...]:
         return tuple(host.name for host in cloud.having("control") if self._waits(cloud, host.name))
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         return _wait(site, self._waits(site.cloud, host))
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         """The waits change nothing."""
 
     def _waits(self, cloud: Cloud, host: str) -> list[tuple[str, Step]]:

@@ -36,7 +36,7 @@ def force_quorum(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
     # The quorums of other cells are not concerned, and may be down themselves.
     concerned = {host.cell for host in site.cloud.hosts if host.name in lost} or {None}
     quorums = [name for name in _forcible(site.cloud) if cells.cell_of(name) in concerned]
-    commands = {name: command for name in quorums if (command := catalogue()[name].without(lost))}
+    commands = {name: command for name in quorums if (command := catalogue()[name].force_quorum(lost))}
     left = _survivors(site, [services[name] for name in commands], lost)
     site.observer(Event("done", "look", f"remaining: {', '.join(left)}", seconds=time.monotonic() - began))
     for name, command in commands.items():
@@ -64,7 +64,7 @@ def voters(cloud: Cloud) -> tuple[str, ...]:
 
 def _forcible(cloud: Cloud) -> list[str]:
     quorums = (name for name, each in cloud.services.items() if each.strategy.alive == "majority")
-    return [name for name in quorums if catalogue()[name].without(())]
+    return [name for name in quorums if catalogue()[name].force_quorum(())]
 
 
 def _survivors(site: Site, members: Collection[Placement], lost: Sequence[str]) -> tuple[str, ...]:

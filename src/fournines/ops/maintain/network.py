@@ -66,13 +66,13 @@ class Network(Duty):
         if Dhcp(sdk, host).additions() is None:
             raise _no_other_agent("DHCP", host)
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         sdk = site.client().sdk
         agent = _L3Agent(site, sdk, host)
         agent.update(description=REASON)
         return [*Dhcp(sdk, host).serve_elsewhere(site, self.name), *agent.drain()]
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
         agent = _L3Agent(site, site.client().sdk, host)
         for router in agent.undrain():

@@ -62,7 +62,7 @@ def enter(site: Site, host: str, batch: Collection[str] = (), *, outage: bool = 
         site.observer(Event("start", duty.name, "draining", host=host))
         begun = time.monotonic()
         try:
-            left += duty.take(site, host)
+            left += duty.drain(site, host)
         except NinesError as error:
             error.remedy = _resume_or_undo(error.remedy, host)
             raise
@@ -86,7 +86,7 @@ def leave(site: Site, host: str) -> Done:
     for duty in wanted:
         site.observer(Event("start", duty.name, "restoring", host=host))
         begun = time.monotonic()
-        duty.give(site, host)
+        duty.undrain(site, host)
         site.observer(Event("done", duty.name, "restored", host=host, seconds=time.monotonic() - begun))
     return Done(host, tuple(duty.name for duty in wanted), (), time.monotonic() - began)
 

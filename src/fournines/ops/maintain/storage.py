@@ -36,11 +36,11 @@ class Storage(Duty):
                 code="MAINTAIN-CEPH-UNSAFE",
             )
 
-    def take(self, site: Site, host: str) -> Sequence[str]:
+    def drain(self, site: Site, host: str) -> Sequence[str]:
         _ceph(site, "out", host)
         return ()
 
-    def give(self, site: Site, host: str) -> None:
+    def undrain(self, site: Site, host: str) -> None:
         site.wait_healthy(self.name, host)
         _ceph(site, "back", host)
 

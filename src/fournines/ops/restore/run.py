@@ -82,7 +82,7 @@ def examine(
     skip_hosts.require_skippable(cloud, without)
     site.observer(Event("start", "look"))
     stages = skip_hosts.stages_without(deploy.stages(replace(cloud, away=frozenset(without)), site.vault), without)
-    stages = tuple(replace(each, obstacles=()) if each.name == backup_options.NAME else each for each in stages)
+    stages = tuple(replace(each, preflight_checks=()) if each.name == backup_options.NAME else each for each in stages)
     states, _ = preflight(stages, site.fleet)
     new = tuple(name for name, state in states.items() if not state.deployed)
     if members(cloud, MON) and {*members(cloud, MON)} <= {*new} and not {*members(cloud, OSD)} <= {*new}:

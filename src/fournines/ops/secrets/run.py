@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.deploy import shared_state
-from fournines.deploy.gather import look
+from fournines.deploy.gather import gather
 from fournines.deploy.rolling.runner import Runner
 from fournines.errors import NinesError
 from fournines.events import Event
@@ -120,7 +120,7 @@ class Rotator:
         site.vault.rotate(rotation)
         self.converge(runner=runner)
         # An apply leaves a member stale if the others cannot do without it.
-        states = look(site.stages(), site.fleet)
+        states = gather(site.stages(), site.fleet)
         if stale := [f"{each.subject} on {host}" for host, state in states.items() for each in state.changes]:
             remedy = "see nines plan, then run it again"
             raise NinesError(f"not converged: {some(stale)}", remedy, code="SECRETS-NOT-CONVERGED")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
-from fournines.services import Remark
+from fournines.services import StatusLine
 from fournines.services.external import is_external
 from fournines.state import Vault
 from fournines.state.rotation import KINDS, Kind, time_of
@@ -27,11 +27,13 @@ def rotated(cloud: Cloud, vault: Vault) -> dict[Kind, str | None]:
     return {kind: time_of(label).isoformat() if label else None for kind, label in labels.items()}
 
 
-def remarks(vault: Vault) -> Iterable[Remark]:
+def status_lines(vault: Vault) -> Iterable[StatusLine]:
     """Notes for `nines status`, not problems: the cloud works in every phase."""
     rotation = vault.rotation()
     if rotation.phase:
-        yield Remark(f"a rotation is in the phase {rotation.phase}: nines secrets rotate", code="SECRETS-UNFINISHED")
+        yield StatusLine(
+            f"a rotation is in the phase {rotation.phase}: nines secrets rotate", code="SECRETS-UNFINISHED"
+        )
     elif held := rotation.of("ceph").held:
         users = ", ".join(f"client.{user}" for user in held)
-        yield Remark(f"old Ceph keys stay valid for guests ({users}): nines secrets", code="SECRETS-KEY-HELD")
+        yield StatusLine(f"old Ceph keys stay valid for guests ({users}): nines secrets", code="SECRETS-KEY-HELD")

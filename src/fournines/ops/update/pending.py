@@ -17,7 +17,7 @@ from fournines.model.names import some
 from fournines.ops.upgrade.releases import major, project_of
 from fournines.parallel import parallel
 from fournines.programs import on_host
-from fournines.services import Remark, catalogue
+from fournines.services import StatusLine, catalogue
 
 _BRIEF_S = 20.0
 
@@ -86,7 +86,7 @@ def _new_release(one: Update) -> bool:
     return one.installed is not None and release(one.installed) != release(one.version)
 
 
-def remarks(fleet: Fleet) -> list[Remark]:
+def status_lines(fleet: Fleet) -> list[StatusLine]:
     """Lines for `nines status`, which reports unreachable hosts itself."""
 
     def brief(host: str) -> Mapping[str, Any]:
@@ -97,7 +97,7 @@ def remarks(fleet: Fleet) -> list[Remark]:
     return remarks_of(dict(zip(fleet, parallel(brief, fleet), strict=True)))
 
 
-def remarks_of(said: Mapping[str, Mapping[str, Any]]) -> list[Remark]:
+def remarks_of(said: Mapping[str, Mapping[str, Any]]) -> list[StatusLine]:
     """Notes, not problems: Debian publishes security updates most weeks. Pure."""
 
     def having(key: str) -> str:
@@ -110,4 +110,4 @@ def remarks_of(said: Mapping[str, Mapping[str, Any]]) -> list[Remark]:
         (having("phase"), "an update has not finished: nines update", "UPDATE-UNFINISHED"),
         (having("upgrade"), "an upgrade has not finished: nines upgrade", "UPGRADE-UNFINISHED"),
     )
-    return [Remark(f"{hosts}: {text}", code=code) for hosts, text, code in lines if hosts]
+    return [StatusLine(f"{hosts}: {text}", code=code) for hosts, text, code in lines if hosts]

@@ -201,7 +201,7 @@ class _Update:
                 units = [
                     it.name for it in part.resources if isinstance(it, Unit) and (reboots or it.name in stale.units)
                 ]
-                found.append(Restart(driver, replace(part, spared=None) if name in sole else part, units))
+                found.append(Restart(driver, replace(part, ok_to_stop=None) if name in sole else part, units))
         return found
 
     def drain(self, host: str, batch: Sequence[str]) -> bool:

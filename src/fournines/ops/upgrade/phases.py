@@ -21,7 +21,7 @@ from functools import partial
 
 from fournines.deploy.apply import WRITE_TIMEOUT
 from fournines.deploy.driver import drivers
-from fournines.deploy.gather import desired_state, look
+from fournines.deploy.gather import desired_state, gather
 from fournines.deploy.rolling.phase import CLOUD, Phase
 from fournines.errors import HostError, NinesError
 from fournines.events import Event
@@ -171,8 +171,10 @@ class Procedure:
 
     def _migrate_schema(self, project: Project, cell: str | None, host: str) -> None:
         # This refuses options that the new release does not have.
-        own_parts = (replace(each.stage, parts=(each.part,), steps=(), obstacles=()) for each in project.members[host])
-        look(tuple(own_parts), self._site.fleet)
+        own_parts = (
+            replace(each.stage, parts=(each.part,), steps=(), preflight_checks=()) for each in project.members[host]
+        )
+        gather(tuple(own_parts), self._site.fleet)
         own = nova_cell.DATABASE if cell else project.database
         self._manage(own, "schema migration", project.upgrade.expand or own.upgrade or own.migrate, host)
         if not cell:

@@ -7,7 +7,7 @@ from functools import partial
 
 from fournines.deploy import base, package_source
 from fournines.deploy.apply import WRITE_TIMEOUT
-from fournines.deploy.gather import HostState, look
+from fournines.deploy.gather import HostState, gather
 from fournines.deploy.skip_hosts import skippable, stages_without
 from fournines.deploy.transport import run_parallel
 from fournines.errors import HostError, NinesError
@@ -33,7 +33,7 @@ def survey(
     hosts = {host for project in projects for host in project.members}
     unapplied = hosts
     if not resuming:
-        unapplied = behind(site.cloud, projects, look(stages, site.fleet))
+        unapplied = behind(site.cloud, projects, gather(stages, site.fleet))
         require_applied(site, stages_without(stages, unapplied))
     if not dry_run:
         resources = [{**each.as_data(), "service": base.NAME} for each in package_source.resources(site.cloud)]

@@ -114,7 +114,7 @@ def _cleaned_up(api: Api, probes: Iterable[Probe], report: Callable[[str], None]
     """Delete the resources of these probes before and after the block, since its end interrupts their requests."""
 
     def remove() -> None:
-        if any(probe.lasting for probe in probes):
+        if any(probe.creates_resources for probe in probes):
             try:
                 cleanup.remove(api)
             except DrillError as error:

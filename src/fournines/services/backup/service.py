@@ -12,12 +12,12 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
-from fournines.model.steps import Command, Obstacle, Step
+from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Remark, Said, Service
+from fournines.services import FactsByHost, Service, StatusLine
 from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.backup.options import NAME, BackupOptions, options, recipients
 from fournines.services.external import read_authority, read_password
@@ -57,10 +57,10 @@ class Backup(Service):
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         return ("python3-boto3",) if options(cloud).s3 else ()
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         if options(cloud).recipients_file is None:
             text = "services.backup needs recipients_file: a file with the public key that `age-keygen` prints"
-            yield Complaint(("services", self.name), text)
+            yield ConfigError(("services", self.name), text)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         chosen = options(cloud)
@@ -102,22 +102,22 @@ class Backup(Service):
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(awaits="a backup", argv=(*COMMAND, "age"))
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         if any(member.get("restoring") for member in facts[self.name].values()):
-            yield Remark(f"{_RESTORING}: the APIs stay down until it ends", trouble=True, code="RESTORE-UNFINISHED")
+            yield StatusLine(f"{_RESTORING}: the APIs stay down until it ends", trouble=True, code="RESTORE-UNFINISHED")
         ages = {host: member["age"] for host, member in facts[self.name].items() if "age" in member}
         for host, age in ages.items():
             if age is None or age > STALE_S:
                 found = "there is none" if age is None else f"the newest is {age / 3600:.0f} h old"
-                yield Remark(f"backups on {host}: {found}", trouble=True, code="BACKUP-STALE")
+                yield StatusLine(f"backups on {host}: {found}", trouble=True, code="BACKUP-STALE")
         if taken := [age for age in ages.values() if age is not None]:
-            yield Remark(f"the newest backup is {min(taken) / 3600:.1f} h old", code="BACKUP-AGE")
+            yield StatusLine(f"the newest backup is {min(taken) / 3600:.1f} h old", code="BACKUP-AGE")
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         """Schema migrations must not run on half-loaded databases."""
         found = Command(awaits="", argv=("sh", "-c", 'test -e "$1" && echo "$2"', "sh", MARKER, _RESTORING))
         for host in cloud.services[self.name].hosts:
-            yield Obstacle(host=host.name, found=found, remedy="run nines restore again")
+            yield PreflightCheck(host=host.name, found=found, remedy="run nines restore again")
 
     def last_steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Last, when all databases exist. A wrong key, folder or bucket shows now, not at night."""

@@ -13,13 +13,13 @@ from typing import Literal
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.ports import Port
 from fournines.model.resources import Absent, File, Resource, Unit
-from fournines.model.steps import Command, Spared
+from fournines.model.steps import Command, OkToStop
 from fournines.model.strategies import SPREAD
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service
+from fournines.services import FactsByHost, Options, Service, StatusLine
 from fournines.services.bind.onhost.dns_query import PORT
 from fournines.services.render import REQUEST_PATH_PRIORITY, template, unit
 from fournines.state import Vault
@@ -57,13 +57,13 @@ class Bind(Service):
     def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:
         return self.name in chosen or "designate" in chosen
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         if "designate" not in cloud.services:
             text = "services.bind: it serves only Designate's zones; add `designate: {}` under services, or remove it"
-            yield Complaint(("services", self.name), text)
+            yield ConfigError(("services", self.name), text)
         name = network(cloud)
         if lacking := [host.name for host in cloud.services[self.name].hosts if name not in host.addresses]:
-            yield Complaint(
+            yield ConfigError(
                 ("services", self.name, "network"),
                 f"services.bind.network: no address on the {name} network for {', '.join(lacking)}; give each "
                 "controller one, or choose another network",
@@ -93,20 +93,20 @@ class Bind(Service):
     def health(self, cloud: Cloud, host: Host) -> Command:
         return _check("named to respond", "responds", CANARY, *_listening(cloud, host))
 
-    def spared(self, cloud: Cloud, host: Host) -> Spared:
+    def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop:
         """A restarted server responds before it has loaded the catalog's zones."""
         hosts = cloud.services[self.name].hosts
         others = [each.management for each in hosts if each.name != host.name and each.name not in cloud.away]
-        return Spared(host=host.name, check=_check("the other name servers' zones", "serves", CANARY, *others))
+        return OkToStop(host=host.name, check=_check("the other name servers' zones", "serves", CANARY, *others))
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return _check("the serials of the zones", "facts", host.management)
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         for host, found in facts[self.name].items():
             if zones := [zone for zone, age in found.get("behind", {}).items() if age > catch_up_s(cloud)]:
                 listed = ", ".join(zones[:3]) + (" and others" if zones[3:] else "")
-                yield Remark(f"bind on {host} lacks changes to {listed}", trouble=True, code="DNS-ZONES-STALE")
+                yield StatusLine(f"bind on {host} lacks changes to {listed}", trouble=True, code="DNS-ZONES-STALE")
 
 
 def network(cloud: Cloud) -> str:

@@ -12,7 +12,7 @@ from dataclasses import asdict, replace
 from fournines.model.cloud import Cloud, Host
 from fournines.model.derived import per_cloud
 from fournines.model.names import ENCRYPTED_TYPE
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.ceph.onhost.ceph_rules import class_pool, rule_name
 from fournines.services.ceph.options import options
@@ -75,26 +75,26 @@ def _domains(cloud: Cloud, device_class: str | None) -> list[Domain]:
     return list(found.values())
 
 
-def complaints(cloud: Cloud) -> Iterable[Complaint]:
+def validate(cloud: Cloud) -> Iterable[ConfigError]:
     """Each disk is in a listed class, and each class has a failure domain for every replica."""
     chosen = options(cloud)
     listed = f"services.ceph.classes: [{', '.join(chosen.classes)}]"
     named = {("pool_classes", str(key)): name for key, name in chosen.pool_classes.items()}
     for keys, name in (named | {("stored_gigabytes", name): name for name in chosen.stored_gigabytes}).items():
         if name not in chosen.classes:
-            yield Complaint(("services", "ceph", *keys), f"services.ceph.{'.'.join(keys)}: {name} is not in {listed}")
+            yield ConfigError(("services", "ceph", *keys), f"services.ceph.{'.'.join(keys)}: {name} is not in {listed}")
     for host in cloud.having("storage") if chosen.classes else ():
         for disk in host.disks:
             if disk.device_class not in chosen.classes:
                 loc = ("hosts", host.name, "disks", disk.name)
-                yield Complaint(loc, f"{'.'.join(loc)}: no pool would use this disk; give it a `class` of {listed}")
+                yield ConfigError(loc, f"{'.'.join(loc)}: no pool would use this disk; give it a `class` of {listed}")
     kind = chosen.failure_domain
     for name in chosen.classes:
         domains = {host.rack if kind == "rack" else host.name for host in hosts_of(cloud, name)}
         if name == ENCRYPTED_TYPE:
-            yield Complaint(("services", "ceph", "classes"), f"{listed}: {name} is a volume type; rename the class")
+            yield ConfigError(("services", "ceph", "classes"), f"{listed}: {name} is a volume type; rename the class")
         elif len(domains) < chosen.size:
-            yield Complaint(
+            yield ConfigError(
                 ("services", "ceph", "classes"),
                 f"{listed}: {chosen.size} replicas need disks with `class: {name}` in {chosen.size} {kind}s, not "
                 f"{len(domains)}; add such disks, or remove the class",

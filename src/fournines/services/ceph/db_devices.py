@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.model.resources import Disk
-from fournines.model.steps import Command, Obstacle
+from fournines.model.steps import Command, PreflightCheck
 from fournines.programs import on_host
 from fournines.services.ceph.cluster import Osd
 from fournines.services.ceph.onhost.ceph_db_shares import MIB, SIGNATURE
@@ -58,12 +58,12 @@ def of(osds: Sequence[Osd], fsid: str) -> tuple[DbDevice, ...]:
     )
 
 
-def obstacles(host: str, devices: Sequence[DbDevice]) -> Iterable[Obstacle]:
+def preflight_checks(host: str, devices: Sequence[DbDevice]) -> Iterable[PreflightCheck]:
     wanted = [
         {"device": each.path, "plan": each.plan, "osds": {osd.id: osd.uuid for osd in each.osds}} for each in devices
     ]
     if wanted:
-        yield Obstacle(
+        yield PreflightCheck(
             host=host,
             found=Command(
                 awaits="", argv=("python3", "-ISc", on_host("ceph_db_check.py"), host), stdin=json.dumps(wanted)

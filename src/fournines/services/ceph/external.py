@@ -16,8 +16,8 @@ from typing import NamedTuple
 
 from fournines.errors import SpecError
 from fournines.model.cloud import Cloud, Host
-from fournines.model.offers import Complaint
-from fournines.model.steps import Command, Obstacle, Step
+from fournines.model.offers import ConfigError
+from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.programs import on_host
 from fournines.services.ceph.onhost.ceph_same_cluster import EXTERNAL
 from fournines.services.ceph.options import is_external, options
@@ -167,36 +167,36 @@ def access_step(cloud: Cloud, service: str, names: Iterable[str]) -> Step:
     return Step(name=name, host=host, when="before", done=command, run=command, remedy=remedy, advisory=True)
 
 
-def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
     unreachable = Command(awaits="", argv=("python3", "-ISc", on_host("ceph_unreachable.py"), *options(cloud).monitors))
     for host in clients(cloud):
         remedy = "correct services.ceph.monitors, or open a route to the monitors and to the OSDs' ports 6800 to 7568"
-        yield Obstacle(host=host.name, found=unreachable, remedy=remedy, advisory=True)
+        yield PreflightCheck(host=host.name, found=unreachable, remedy=remedy, advisory=True)
     for ours in users(cloud):
         command, remedy = _trial(cloud, "refused", [ours])
-        yield Obstacle(host=cloud.having("control")[0].name, found=command, remedy=remedy)
+        yield PreflightCheck(host=cloud.having("control")[0].name, found=command, remedy=remedy)
 
 
-def complaints(cloud: Cloud) -> Iterable[Complaint]:
+def validate(cloud: Cloud) -> Iterable[ConfigError]:
     """For a cloud file that is meant to be built. Key files are read only if they exist."""
     chosen, found = options(cloud), users(cloud)
     for name in ("role", "classes", "pool_classes", "stored_gigabytes"):
         if getattr(chosen, name):
-            yield Complaint(("services", "ceph", name), f"services.ceph.{name}: not with `strategy: external`")
+            yield ConfigError(("services", "ceph", name), f"services.ceph.{name}: not with `strategy: external`")
     if not any(getattr(chosen, name) for name in REQUIRED):
         return
     for host in cloud.having("storage"):
         text = f"hosts.{host.name}.roles: with an external Ceph no host has the role storage; remove it and its disks"
-        yield Complaint(("hosts", host.name, "roles"), text)
+        yield ConfigError(("hosts", host.name, "roles"), text)
     for name in ("glance", "cinder") if found else ():
         if name not in found:
-            yield Complaint(_USERS, f"services.ceph.users.{name} is required, such as `{name}: {{key_file: PATH}}`")
+            yield ConfigError(_USERS, f"services.ceph.users.{name} is required, such as `{name}: {{key_file: PATH}}`")
     if (name := user_name(cloud, "cinder")) != "cinder" and name in _access(cloud):
         text = f"services.ceph.users.cinder.name: {name} is reserved for another service's keyring; use another user"
-        yield Complaint((*_USERS, "cinder", "name"), text)
+        yield ConfigError((*_USERS, "cinder", "name"), text)
     for user in dict.fromkeys(found.values()):
         try:
             if os.path.exists(os.path.expanduser(user.key_file)):
                 key(user)
         except SpecError as error:
-            yield Complaint((*_USERS, user.entry, "key_file"), f"{error.message}; {error.remedy}")
+            yield ConfigError((*_USERS, user.entry, "key_file"), f"{error.message}; {error.remedy}")

@@ -10,7 +10,7 @@ from fournines.model.resources import Directory, File, Link, Resource, Unit
 from fournines.model.steps import Check, Command, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.programs import on_host
-from fournines.services import Remark, Said, Service
+from fournines.services import FactsByHost, Service, StatusLine
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import osd, pools
 from fournines.services.ceph.cluster import CONF, LIBRARY
@@ -71,8 +71,8 @@ class CephMgr(Service):
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         return digests.facts(self.name, cloud, host)
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        return digests.remarks(facts[self.name])
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        return digests.status_lines(facts[self.name])
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         if ceph.options(cloud).classes:

@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.ports import Port
 from fournines.model.resources import File, Resource, Unit
-from fournines.model.steps import Check, Command, Obstacle, Step
+from fournines.model.steps import Check, Command, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, QUORUM
 from fournines.programs import on_host
-from fournines.services import Remark, Said, Service
+from fournines.services import FactsByHost, Service, StatusLine
 from fournines.services.ceph import classes, external
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CONF, LIBRARY
@@ -94,18 +94,18 @@ class Ceph(Service):
             run=program(awaits, "forget", ",".join(hosts), timeout=120),
         )
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         kind, fsid = ("external", str(ceph.options(cloud).fsid)) if is_external(cloud) else ("own", ceph.fsid(vault))
         argv = ("python3", "-ISc", on_host("ceph_same_cluster.py"), kind, fsid, ceph.mon_host(cloud))
         for host in cloud.having("control"):
-            yield Obstacle(
+            yield PreflightCheck(
                 host=host.name,
                 found=Command(awaits="", argv=argv),
                 remedy="restore services.ceph and the monitors' addresses; replace only a minority of monitors in one "
                 f"apply. If that Ceph has never held data, remove {CONF} on the controllers",
             )
         if is_external(cloud):
-            yield from external.obstacles(cloud)
+            yield from external.preflight_checks(cloud)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(
@@ -114,29 +114,29 @@ class Ceph(Service):
             timeout=10,
         )
 
-    def quorum(self, said: Said) -> tuple[int, str]:
+    def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """The size of the largest quorum that any monitor said."""
         size = max([len(facts.get("quorum") or ()) for facts in said.values()], default=0)
         return size, f"{size} of {len(said)} mons"
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Health, health checks, capacity, dead disks and slow requests."""
         if is_external(cloud):
-            yield Remark("ceph: operated externally; its health and capacity are unknown", code="CEPH-EXTERNAL")
+            yield StatusLine("ceph: operated externally; its health and capacity are unknown", code="CEPH-EXTERNAL")
             return
         status = next((each for each in facts[self.name].values() if each.get("health")), None)
         if status is None:
             errors = (each["error"] for each in facts[self.name].values() if each.get("error"))
             why = next(errors, "no mon reports it")
-            yield Remark(f"ceph: health unknown: {why}", trouble=True, code="CEPH-HEALTH-UNKNOWN")
+            yield StatusLine(f"ceph: health unknown: {why}", trouble=True, code="CEPH-HEALTH-UNKNOWN")
             return
         pgs = ", ".join(f"{number} {state}" for state, number in sorted(status["pgs"].items()))
-        yield Remark(f"ceph: {status['health']}; placement groups: {pgs or 'none yet'}", code="CEPH-HEALTH")
+        yield StatusLine(f"ceph: {status['health']}; placement groups: {pgs or 'none yet'}", code="CEPH-HEALTH")
         for warning in status["warnings"]:
             # A host in maintenance has noout set on purpose, and is reported as being in maintenance.
             expected = bool(status.get("noout")) and warning.startswith("OSD_FLAGS:")
             check = warning.partition(":")[0]
-            yield Remark(f"ceph: {warning}", trouble=not expected, code="CEPH-HEALTH-CHECK", subject=check)
+            yield StatusLine(f"ceph: {warning}", trouble=not expected, code="CEPH-HEALTH-CHECK", subject=check)
         if status["bytes"]:
             kind, fits = ceph.options(cloud).failure_domain, status["fits"]
             # By default monitors never mark a whole rack out (mon_osd_down_out_subtree_limit).
@@ -147,11 +147,13 @@ class Ceph(Service):
                 None: f"no {kind} to spare: data stays degraded while a {kind} is down",
             }
             usage = f"ceph: {status['used'] / 2**30:.1f} of {status['bytes'] / 2**30:.1f} GiB used; {after[fits]}"
-            yield Remark(usage, trouble=fits is False, code="CEPH-RECOVERY-NO-SPACE" if fits is False else "CEPH-USAGE")
+            yield StatusLine(
+                usage, trouble=fits is False, code="CEPH-RECOVERY-NO-SPACE" if fits is False else "CEPH-USAGE"
+            )
         for host, reports in facts.get("ceph-osd", {}).items():
             for number, path in sorted(reports.get("dead", {}).items()):
                 remedy = "in the cloud file, replace it with a disk under a new name, or remove it"
-                yield Remark(
+                yield StatusLine(
                     f"ceph: {host}: {path} of osd.{number} is dead: {remedy}",
                     trouble=True,
                     code="CEPH-DISK-DEAD",
@@ -163,32 +165,32 @@ class Ceph(Service):
         }
         yield from _slow_requests(cloud, facts.get("ceph-osd", {}), clients)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         if is_external(cloud):
-            yield from external.complaints(cloud)
+            yield from external.validate(cloud)
             yield from _missing_network(cloud) if cloud.services[self.name].built else ()
             return
         chosen = ceph.options(cloud)
         for name in (*external.REQUIRED, "pools"):
             if getattr(chosen, name):
-                yield Complaint(("services", "ceph", name), f"services.ceph.{name}: only with `strategy: external`")
+                yield ConfigError(("services", "ceph", name), f"services.ceph.{name}: only with `strategy: external`")
         hosts = cloud.having("storage")
         for host in hosts:
             if chosen.failure_domain == "rack" and host.rack is None:
                 text = f"hosts.{host.name}: needs a rack: copies are spread over racks (services.ceph.failure_domain)"
-                yield Complaint(("hosts", host.name), text)
+                yield ConfigError(("hosts", host.name), text)
         domains = {host.rack if chosen.failure_domain == "rack" else host.name for host in hosts} - {None}
         if len(domains) < chosen.size:
-            yield Complaint(
+            yield ConfigError(
                 ("services", "ceph", "size"),
                 f"services.ceph.size: {chosen.size} copies in {chosen.size} different {chosen.failure_domain}s, and "
                 f"{len(domains)} {chosen.failure_domain}{'s have' if len(domains) != 1 else ' has'} the role storage",
             )
-        yield from classes.complaints(cloud)
+        yield from classes.validate(cloud)
         yield from _missing_network(cloud)
 
 
-def _slow_requests(cloud: Cloud, reports: Said, clients: Mapping[str, str]) -> Iterable[Remark]:
+def _slow_requests(cloud: Cloud, reports: FactsByHost, clients: Mapping[str, str]) -> Iterable[StatusLine]:
     """One status line for each client with slow requests on an OSD."""
     names: dict[str, str] = {str(address): host.name for host in cloud.hosts for address in host.addresses.values()}
     waits: dict[tuple[str, str], list[float]] = {}
@@ -199,16 +201,16 @@ def _slow_requests(cloud: Cloud, reports: Said, clients: Mapping[str, str]) -> I
             waits.setdefault(who, []).append(float(op["seconds"]))
     for (client, host), seconds in sorted(waits.items()):
         text = f"ceph: {client} on {host} has {len(seconds)} slow requests, the oldest blocked for {max(seconds):.0f} s"
-        yield Remark(text, trouble=True, code="CEPH-SLOW-REQUESTS")
+        yield StatusLine(text, trouble=True, code="CEPH-SLOW-REQUESTS")
 
 
-def _missing_network(cloud: Cloud) -> Iterable[Complaint]:
+def _missing_network(cloud: Cloud) -> Iterable[ConfigError]:
     name = ceph.network(cloud)
     for host in cloud.hosts:
         uses_ceph = host.roles & {"control", "compute", "storage"}
         if uses_ceph and name not in host.addresses:
             text = f"hosts.{host.name}.networks.{name} is required: it is Ceph's public network"
-            yield Complaint(("hosts", host.name, "networks"), text)
+            yield ConfigError(("hosts", host.name, "networks"), text)
 
 
 def _initial_keyring(vault: Vault) -> str:

@@ -17,7 +17,7 @@ from fournines.model.disks import shared_db_devices
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, Disk, File, Resource, Sysctl, Unit
 from fournines.model.spec.model import MIN_DISK_GIGABYTES
-from fournines.model.steps import Check, Command, Disruption, Obstacle, Spared, Step
+from fournines.model.steps import Check, Command, Disruption, OkToStop, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, REPLICATED
 from fournines.programs import on_host
 from fournines.services import Service
@@ -94,7 +94,7 @@ class CephOsd(Service):
     def health(self, cloud: Cloud, host: Host) -> Check:
         return self._query("its OSDs to be active", "health")
 
-    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
+    def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
         """Requires `osd ok-to-stop`. Recovery from a dead disk takes hours, during which every host is healthy, but
         stopping another host could take PGs below `min_size` and block clients."""
         if not self.spread(cloud).spare:
@@ -102,7 +102,7 @@ class CephOsd(Service):
         source = on_host("ceph_maintain.py")
         argv = ("python3", "-c", source, "spared", host.name)
         check = Command(awaits="enough replicas on other hosts (osd ok-to-stop)", argv=argv, timeout=20)
-        return Spared(host=cloud.services["ceph"].hosts[0].name, check=check, must=True)
+        return OkToStop(host=cloud.services["ceph"].hosts[0].name, check=check, must=True)
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         """A stopping OSD tells the monitors, so its placement groups peer without waiting for heartbeats."""
@@ -136,19 +136,21 @@ class CephOsd(Service):
         if cloud.services[self.name].hosts:
             yield from _retire(cloud, ceph.osds(cloud, vault))
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         if cloud.services[self.name].hosts:
             yield self._stranded(cloud, vault)
             yield _class_changes(cloud, vault)
         for host in cloud.services[self.name].hosts:
-            yield from db_devices.obstacles(host.name, db_devices.of(_osds_on(cloud, host, vault), ceph.fsid(vault)))
+            yield from db_devices.preflight_checks(
+                host.name, db_devices.of(_osds_on(cloud, host, vault), ceph.fsid(vault))
+            )
 
-    def _stranded(self, cloud: Cloud, vault: Vault) -> Obstacle:
+    def _stranded(self, cloud: Cloud, vault: Vault) -> PreflightCheck:
         mon = cloud.services["ceph"].hosts[0].name
         wanted = ",".join(str(osd.id) for osd in ceph.osds(cloud, vault))
         hosts = ",".join(host.name for host in cloud.services[self.name].hosts)
         source = on_host("ceph_retire.py")
-        return Obstacle(
+        return PreflightCheck(
             host=mon,
             found=Command(awaits="", argv=("python3", "-c", source, "stranded", wanted, hosts), timeout=20),
             remedy="put it back into the cloud file, and run nines remove HOST first. If the host is dead, power "
@@ -207,7 +209,7 @@ def registration(cloud: Cloud, vault: Vault) -> Step:
     return ceph.ensure(cloud, "register the OSDs", {"osds": wanted, "racks": racks})
 
 
-def _class_changes(cloud: Cloud, vault: Vault) -> Obstacle:
+def _class_changes(cloud: Cloud, vault: Vault) -> PreflightCheck:
     by_rack = ceph.options(cloud).failure_domain == "rack"
     wanted = {
         "pools": classes.of_pools(cloud),
@@ -223,7 +225,7 @@ def _class_changes(cloud: Cloud, vault: Vault) -> Obstacle:
         ],
     }
     argv = ("python3", "-c", on_host("ceph_class_changes.py"))
-    return Obstacle(
+    return PreflightCheck(
         host=cloud.services["ceph"].hosts[0].name,
         found=Command(awaits="", argv=argv, stdin=json.dumps(wanted), timeout=20),
         remedy="do that, or restore the previous device classes in the cloud file",
@@ -254,7 +256,7 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
         host=mon,
         done=program("ceph_retire.py", "drained", own),
         run=program("ceph_retire.py", "drain", own, timeout=DRAIN_S + 300),
-        bound=15,
+        timeout=15,
         remedy="see ceph status. A backfill goes on by itself: run nines apply again when it has ended",
     )
     for host in cloud.services["ceph-osd"].hosts:

@@ -24,7 +24,7 @@ from fournines.model.resources import Absent, Directory, File, Resource, Unit, U
 from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import QUORUM_PROXIED
 from fournines.programs import on_host
-from fournines.services import Certificate, Options, Said, Service, Trial
+from fournines.services import Certificate, FactsByHost, Options, Service, SplitBrainCheck
 from fournines.services.render import QUORUM_PRIORITY, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -95,7 +95,7 @@ class Etcd(Service):
 
         # Before new members join: etcd refuses to add a member while another one is dead.
         name = "remove undeclared etcd members"
-        yield Step(name=name, host=host.name, when="before", done=command("check"), run=command("forget"), bound=20)
+        yield Step(name=name, host=host.name, when="before", done=command("check"), run=command("forget"), timeout=20)
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate, Certificate]:
         names = (host.management, host.name, "127.0.0.1", "localhost", _MEMBER_NAME)
@@ -121,8 +121,8 @@ class Etcd(Service):
             timeout=6,
         )
 
-    def trial(self, cloud: Cloud, host: Host) -> Trial:
-        return Trial(
+    def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
+        return SplitBrainCheck(
             Command(
                 awaits="etcd to accept a write",
                 argv=("python3", "-IS", "-", f"https://{host.management}:{PORT}", authority_file(cloud), CLIENT_FILE),
@@ -130,7 +130,7 @@ class Etcd(Service):
             )
         )
 
-    def quorum(self, said: Said) -> tuple[int, str]:
+    def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the largest group of members that follow the same leader."""
         following: dict[str, int] = {}
         for facts in said.values():

@@ -13,9 +13,9 @@ from fournines.model.cloud import Cloud
 from fournines.model.managed import Managed, Operation, Primitive
 from fournines.model.ports import Port
 from fournines.model.resources import File, Resource
-from fournines.model.steps import Command, Spared
+from fournines.model.steps import Command, OkToStop
 from fournines.programs import on_host
-from fournines.services import Remark, Said
+from fournines.services import FactsByHost, StatusLine
 from fournines.services.failover.disk import FailoverDisk, disks_of
 from fournines.services.render import template
 from fournines.state import Vault
@@ -66,21 +66,21 @@ def peer_copies(cloud: Cloud, host: str) -> list[tuple[FailoverDisk, str]]:
     return [(disk, peer.name) for disk in own for peer in disk.hosts if peer.name != host]
 
 
-def ok_to_stop(cloud: Cloud, host: str) -> Spared | None:
+def ok_to_stop(cloud: Cloud, host: str) -> OkToStop | None:
     """Requires that the other controller can take over every replicated disk."""
     if not (copies := peer_copies(cloud, host)):
         return None
     peer, minors = copies[0][1], (f"{disk.service}={disk.number}" for disk, _ in copies)
     argv = ("python3", "-ISc", on_host("drbd_takeover.py"), *minors)
-    return Spared(host=peer, check=Command(awaits=f"UpToDate DRBD copies on {peer}", argv=argv), must=True)
+    return OkToStop(host=peer, check=Command(awaits=f"UpToDate DRBD copies on {peer}", argv=argv), must=True)
 
 
-def remarks(disk: FailoverDisk, said: Said) -> Iterable[Remark]:
+def status_lines(disk: FailoverDisk, said: FactsByHost) -> Iterable[StatusLine]:
     states = {host: facts["drbd"] for host, facts in said.items() if facts.get("drbd")}
     if alone := [host for host, state in states.items() if state["connection"] == "StandAlone"]:
         text = f"drbd: {disk.service} is StandAlone on {' and '.join(alone)}, as after a split-brain"
-        yield Remark(text, trouble=True, code="DRBD-STANDALONE", subject=disk.service, hosts=tuple(alone))
+        yield StatusLine(text, trouble=True, code="DRBD-STANDALONE", subject=disk.service, hosts=tuple(alone))
     elif behind := [(host, state) for host, state in states.items() if state["disks"] != "UpToDate/UpToDate"]:
         host, state = behind[0]
         text = f"drbd: {disk.service} cannot fail over: {state['connection']}, {state['disks']} on {host}"
-        yield Remark(text, trouble=True, code="DRBD-DEGRADED", subject=disk.service)
+        yield StatusLine(text, trouble=True, code="DRBD-DEGRADED", subject=disk.service)

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from fournines.model.cloud import Cloud
 from fournines.model.managed import Managed, Operation, Primitive
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Command, Obstacle, Step
+from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.programs import on_host
 from fournines.services.failover import drbd
 from fournines.services.failover.disk import FailoverDisk, disk_of
@@ -84,7 +84,7 @@ def resources(disk: FailoverDisk, vault: Vault) -> Iterable[Resource]:
         yield from drbd.resources(disk, vault)
 
 
-def obstacles(cloud: Cloud, vault: Vault, service: str, path: str, pattern: str) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud, vault: Vault, service: str, path: str, pattern: str) -> Iterable[PreflightCheck]:
     """Refuses an unsuitable disk, and a change of strategy. The daemon's configuration file at `path` matches `pattern`
     only with active-backup."""
     disk = disk_of(cloud, service)
@@ -92,14 +92,14 @@ def obstacles(cloud: Cloud, vault: Vault, service: str, path: str, pattern: str)
     changed = f'grep -qs fournines "$1" && {test} -q "$2" "$1" && echo "$3"'
     for host in cloud.services[service].hosts:
         message = f"{host.name} was built with the strategy {was} for {service}, whose data would not move"
-        yield Obstacle(
+        yield PreflightCheck(
             host=host.name,
             found=Command(awaits="", argv=("sh", "-c", changed, "sh", path, pattern, message)),
             remedy=f"restore the previous services.{service}.strategy, or restore a backup on new controllers",
         )
         if disk:
             remedy = f"correct services.{service}.device; or, if the data on that disk is not needed, erase it"
-            yield Obstacle(host=host.name, found=_command(disk, vault, "obstacle"), remedy=remedy)
+            yield PreflightCheck(host=host.name, found=_command(disk, vault, "obstacle"), remedy=remedy)
 
 
 def steps(disk: FailoverDisk, vault: Vault) -> Iterable[Step]:
@@ -107,7 +107,7 @@ def steps(disk: FailoverDisk, vault: Vault) -> Iterable[Step]:
 
     def step(name: str, host: str, done: str, run: str) -> Step:
         commands = {"done": _command(disk, vault, done), "run": _command(disk, vault, run, timeout=900)}
-        return Step(name=name, host=host, when="before", again=(), done=commands["done"], run=commands["run"])
+        return Step(name=name, host=host, when="before", retry_delays=(), done=commands["done"], run=commands["run"])
 
     if disk.replicated:
         yield from (step(f"set up DRBD for {disk.service}", host.name, "attached", "attach") for host in disk.hosts)

@@ -10,7 +10,7 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator
 
 from fournines.model.cloud import Cloud
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.services import Options
 
 
@@ -28,12 +28,12 @@ class DiskOptions(Options):
     creates its own."""
 
 
-def complaints(cloud: Cloud, service: str) -> Iterable[Complaint]:
+def validate(cloud: Cloud, service: str) -> Iterable[ConfigError]:
     placement = cloud.services[service]
     options, hosts = placement.options, placement.hosts
 
-    def complaint(key: str, text: str) -> Complaint:
-        return Complaint(("services", service, key), f"services.{service}.{key}: {text}")
+    def complaint(key: str, text: str) -> ConfigError:
+        return ConfigError(("services", service, key), f"services.{service}.{key}: {text}")
 
     if not placement.strategy.disk:
         if options["device"]:

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
 from fournines.model.resources import Absent, File, Package, Resource
-from fournines.model.steps import Command, Obstacle, Step
+from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.programs import on_host
 from fournines.services.external import read_authority, read_password
 from fournines.services.galera import connections
@@ -45,10 +45,10 @@ def resources(cloud: Cloud) -> Iterable[Resource]:
     yield File(path=ADMIN_CNF, content=admin, mode=0o600, secret=True)
 
 
-def obstacles(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
     """A host without PyMySQL finds none. Its step finds them, after the packages and before any daemon."""
     found = _command(cloud, vault, "obstacles")
-    return (Obstacle(host=host.name, found=found, remedy=_REMEDY) for host in database.hosts(cloud))
+    return (PreflightCheck(host=host.name, found=found, remedy=_REMEDY) for host in database.hosts(cloud))
 
 
 def steps(cloud: Cloud, vault: Vault) -> Iterable[Step]:

@@ -16,14 +16,14 @@ from typing import Any
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
 from fournines.model.columns import Letter
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.ports import Port, Proxy
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Disruption, Http, Obstacle, Step
+from fournines.model.steps import Check, Command, Disruption, Http, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
 from fournines.model.timers import Timers
 from fournines.programs import on_host
-from fournines.services import Certificate, Remark, Said, Trial
+from fournines.services import Certificate, FactsByHost, SplitBrainCheck, StatusLine
 from fournines.services.external import is_external, stray_options, switch_obstacles
 from fournines.services.failover import drbd, group
 from fournines.services.failover import options as disk_options
@@ -142,22 +142,22 @@ class Galera(DiskService):
     def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         return external.resources(cloud)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         if self.cell:
             return
         own = ("address",) if cloud.services[self.name].strategy.disk else ()
         yield from stray_options(
             cloud, self.name, (key for key in (*self.external_options, "ca_file") if key not in own)
         )
-        yield from disk_options.complaints(cloud, self.name)
+        yield from disk_options.validate(cloud, self.name)
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         if self.cell:
             return
         yield from switch_obstacles(cloud, self.name, own=_CNF, external=external.ADMIN_CNF)
-        yield from group.obstacles(cloud, vault, self.name, _CNF, "^datadir")
+        yield from group.preflight_checks(cloud, vault, self.name, _CNF, "^datadir")
         if is_external(cloud, self.name):
-            yield from external.obstacles(cloud, vault)
+            yield from external.preflight_checks(cloud, vault)
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
         if is_external(cloud, self.name):
@@ -190,12 +190,12 @@ class Galera(DiskService):
             return drbd.with_facts(disk, standalone.FACTS)
         return Command(awaits="Galera's status", argv=("python3", "-IS", "-"), stdin=on_host("galera_facts.py"))
 
-    def trial(self, cloud: Cloud, host: Host) -> Trial:
-        return Trial(
+    def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
+        return SplitBrainCheck(
             Command(awaits="Galera to commit a row", argv=("python3", "-IS", "-"), stdin=on_host("galera_trial.py"))
         )
 
-    def quorum(self, said: Said) -> tuple[int, str]:
+    def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the ready members of the primary component, or none if there are several (split-brain)."""
         views: dict[tuple[Any, Any], int] = {}
         for facts in said.values():
@@ -241,23 +241,23 @@ class Galera(DiskService):
             run=database.write(TRIAL_TABLE),
         )
 
-    def without(self, lost: Collection[str]) -> Command:
+    def force_quorum(self, lost: Collection[str]) -> Command:
         return Command(awaits="", argv=("tee", galera_peers.LOST), stdin="\n".join(lost) + "\n")
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         members = facts[self.name]
         for host, member in members.items():
             for option in member.get("refuses", ()):
                 name, default = option.partition("=")[0], "NONE" if "queries" in option else "OFF"
                 remedy = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {default}"'
                 text = f"the database on {host} rejects clients: {option}: {remedy}"
-                yield Remark(text, trouble=True, code="GALERA-REJECTS-CLIENTS", subject=name, hosts=(host,))
+                yield StatusLine(text, trouble=True, code="GALERA-REJECTS-CLIENTS", subject=name, hosts=(host,))
         if disk := disk_of(cloud, self.name):
-            yield from drbd.remarks(disk, members)
+            yield from drbd.status_lines(disk, members)
             return
         down = [host for host, member in members.items() if not member]
         if 0 < 2 * len(down) < len(members) and not any(each.get("status") == "Primary" for each in members.values()):
-            yield Remark(
+            yield StatusLine(
                 f"{self.name} has no primary component and may be waiting for {', '.join(down)}, which may have the "
                 f"latest commits: power it on, or if it is dead: nines lost {' '.join(down)}",
                 trouble=True,

@@ -16,7 +16,7 @@ from collections.abc import Iterable
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Placement
-from fournines.model.ports import Mesh, Port, Proxy, Pulse
+from fournines.model.ports import LivenessProbe, Mesh, Port, Proxy
 from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
@@ -46,7 +46,7 @@ class HaproxyLocal(Service):
     packages = ("haproxy",)
     ports = (Port(HEALTH_PORT, reach="host"),)
     log_units = ("haproxy-local.service",)
-    pulse = Pulse("/run/haproxy-local.sock", "show version\n")
+    liveness_probe = LivenessProbe("/run/haproxy-local.sock", "show version\n")
     leaves = ()
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:

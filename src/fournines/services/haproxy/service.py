@@ -15,12 +15,12 @@ from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Public
 from fournines.model.columns import Letter
-from fournines.model.offers import Complaint
-from fournines.model.ports import Port, Pulse
+from fournines.model.offers import ConfigError
+from fournines.model.ports import LivenessProbe, Port
 from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
 from fournines.model.steps import Check, Disruption, Http
 from fournines.model.strategies import ADDRESS
-from fournines.services import Certificate, Options, Remark, Said, Service, catalogue, public_name
+from fournines.services import Certificate, FactsByHost, Options, Service, StatusLine, catalogue, public_name
 from fournines.services.haproxy import public_vip
 from fournines.services.pacemaker import restart
 from fournines.services.render import REQUEST_PATH_PRIORITY, template
@@ -53,7 +53,7 @@ class Haproxy(Service):
     options = HaproxyOptions
     log_units = ("haproxy.service",)
     # Not the TCP port, which is also unresponsive while clients hold all connections.
-    pulse = Pulse("/run/haproxy.sock", "show version\n")
+    liveness_probe = LivenessProbe("/run/haproxy.sock", "show version\n")
     leaves = ()
     primary = "vip"
 
@@ -107,15 +107,15 @@ class Haproxy(Service):
         if cloud.public_vips:
             yield public_vip.certificate(cloud)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         if internal_clients(cloud) is not None and not public_vip.is_separate(cloud):
-            yield Complaint(
+            yield ConfigError(
                 ("services", self.name, "internal_clients"),
                 "services.haproxy.internal_clients: customers use the internal VIP too; add a public VIP, or remove "
                 "this key",
             )
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         if (public := _public_with_certificate(cloud)) and (problem := public_name.problem(public)):
             yield problem
 

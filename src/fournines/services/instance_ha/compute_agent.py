@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Spread
-from fournines.model.ports import Port, Pulse
+from fournines.model.ports import LivenessProbe, Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
@@ -39,7 +39,7 @@ class ComputeAgent(Service):
     packages = ("python3-libvirt",)
     log_units = (_UNIT, ADMISSION)
     # Otherwise a hung agent would get a host with healthy guests fenced.
-    pulse = Pulse(f"{{management}}:{PORT}", "HEAD / HTTP/1.0\r\n\r\n")
+    liveness_probe = LivenessProbe(f"{{management}}:{PORT}", "HEAD / HTTP/1.0\r\n\r\n")
     # Affects only the guests of the failed host. A brief outage of the agent itself affects none.
     failover = Failover("guest_failover", of="each", killed="", fenced=True)
 

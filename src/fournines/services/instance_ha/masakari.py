@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.steps import Check, Step
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import admin_steps
@@ -76,13 +76,13 @@ class Masakari(OpenStack):
     log_units = ("masakari-engine.service", "masakari-api.service", "masakari-purge.service")
     jobs = ("masakari-purge.service",)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         if "instance-ha" not in cloud.services:
             text = (
                 "services.masakari: needs hosts with the role compute and hosts with the role storage, or an external "
                 "Ceph: evacuation requires guest disks on Ceph"
             )
-            yield Complaint(("services", self.name), text)
+            yield ConfigError(("services", self.name), text)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
         yield Api(

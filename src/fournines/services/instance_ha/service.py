@@ -19,7 +19,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Step
 from fournines.model.strategies import ACTIVE_BACKUP
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service
+from fournines.services import FactsByHost, Options, Service, StatusLine
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import external as external_ceph
 from fournines.services.ceph.options import is_external
@@ -116,10 +116,10 @@ class InstanceHa(Service):
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(awaits="instance HA's status", argv=("python3", _PROGRAM, "check"), timeout=12)
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         for status in facts[self.name].values():
             for host, why in status.get("fence_errors", {}).items():
-                yield Remark(
+                yield StatusLine(
                     f"guests: fencing {host} failed ({' '.join(why.split())}), so its guests stay down. "
                     f"Once you have verified that it is powered off: nines lost {host}",
                     trouble=True,
@@ -132,7 +132,7 @@ class InstanceHa(Service):
                     guests = f"{left} guests left to evacuate" if left else "no guests remain"
                     how = "was confirmed off" if compute.get("confirmed") else "was fenced"
                     off = f"; it stays off until nines power on {compute['name']}" if compute.get("fenced") else ""
-                    yield Remark(
+                    yield StatusLine(
                         f"guests: {compute['name']} {how}; {guests}{off}", trouble=True, code="INSTANCE-HA-HOST-DOWN"
                     )
             for host, stranded in status.get("stranded", {}).items():
@@ -140,9 +140,9 @@ class InstanceHa(Service):
                     reason = " ".join(each["reason"].split())
                     text = f"guests: {each['name']!r} ({each['id']}) stays down on {host}: {reason}"
                     # The host's own line is the problem.
-                    yield Remark(text, code="INSTANCE-HA-GUEST-STRANDED", subject=each["id"], hosts=(host,))
+                    yield StatusLine(text, code="INSTANCE-HA-GUEST-STRANDED", subject=each["id"], hosts=(host,))
             for host, why in status.get("waits", {}).items():
-                yield Remark(
+                yield StatusLine(
                     f"guests: recovery of {host} is deferred: {why}", trouble=True, code="INSTANCE-HA-DEFERRED"
                 )
 

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.ports import Mesh, Port, Pulse
+from fournines.model.ports import LivenessProbe, Mesh, Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Tcp
 from fournines.model.strategies import LOCAL
@@ -45,7 +45,7 @@ class Memcached(Service):
     packages = ("memcached",)
     ports = (Port(PORT, reach="host"),)
     mesh = _MESH
-    pulse = Pulse(f"127.0.0.1:{PORT}", "version\r\n")
+    liveness_probe = LivenessProbe(f"127.0.0.1:{PORT}", "version\r\n")
     options = MemcachedOptions
     log_units = ("memcached.service",)
     leaves = ()

@@ -19,7 +19,7 @@ from fournines.model.resources import File, Resource
 from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import LOCAL, SPREAD
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said
+from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.metering import credentials
 from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import OpenStack, Worker
@@ -111,12 +111,12 @@ class _Agent(OpenStack):
         program = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], timeout=5).read().decode())"
         return Command(awaits="the last polls", argv=("python3", "-ISc", program, f"http://{self._address(host)}/"))
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         for kind in self.kinds(cloud):
             failing = {host: why for host, its in facts[self.name].items() if (why := its.get("failing", {}).get(kind))}
             if failing:
                 text = f"Ceilometer cannot poll {kind} on {', '.join(failing)}: {next(iter(failing.values()))}"
-                yield Remark(text, trouble=True, code="METERING-POLL-FAILED")
+                yield StatusLine(text, trouble=True, code="METERING-POLL-FAILED")
 
 
 class Ceilometer(_Agent):

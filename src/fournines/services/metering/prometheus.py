@@ -16,7 +16,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service
+from fournines.services import FactsByHost, Options, Service, StatusLine
 from fournines.services.metering import ceilometer
 from fournines.services.render import unit
 from fournines.state import Vault
@@ -71,12 +71,14 @@ class Prometheus(Service):
         argv = ("python3", "-IS", "-", URL)
         return Command(awaits="Prometheus' targets", argv=argv, stdin=on_host("prometheus_facts.py"))
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Only about agents that run: one that does not fails its own health check."""
         agents = facts.get("ceilometer-compute", {})
         for replica, its in facts[self.name].items():
             if hosts := [host for host in its.get("unscraped", ()) if agents.get(host)]:
-                yield Remark(f"Prometheus on {replica} cannot scrape {', '.join(hosts)}", code="METERING-SCRAPE-FAILED")
+                yield StatusLine(
+                    f"Prometheus on {replica} cannot scrape {', '.join(hosts)}", code="METERING-SCRAPE-FAILED"
+                )
 
 
 def _config(cloud: Cloud) -> str:

@@ -19,11 +19,11 @@ from pydantic import Field, PositiveInt, field_validator
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Strategy
 from fournines.model.names import ENCRYPTED_TYPE
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.resources import Resource, User
-from fournines.model.steps import Command, Disruption, Obstacle, Step
+from fournines.model.steps import Command, Disruption, PreflightCheck, Step
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Upgrade
+from fournines.services import FactsByHost, Options, StatusLine, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
@@ -116,20 +116,20 @@ class Cinder(OpenStack):
         only_volume = cloud.services[self.name].strategy.moves and self._options(cloud).moves == "volume"
         return not only_volume and cloud.services[self.name].strategy.supervisor == "pacemaker"
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         if self._options(cloud).moves == "all" and not cloud.services[self.name].strategy.moves:
-            yield Complaint(
+            yield ConfigError(
                 ("services", self.name, "moves"), "services.cinder.moves: requires `strategy: active-backup`"
             )
         taken = {ceph.pool_name(cloud, pool.name) for pool in ceph_pools.STANDARD if pool.name not in _DEFAULT_POOLS}
-        yield from cinder_backends.complaints(cloud, taken)
+        yield from cinder_backends.validate(cloud, taken)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         stale = stale_heartbeats.query(*self.heartbeat, cloud.timers.service_down)
         return database.facts("Cinder's service list", cloud, host, silent=f"{stale} AND NOT deleted")
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        yield from stale_heartbeats.remarks(self.name, facts, cloud.name)
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        yield from stale_heartbeats.status_lines(self.name, facts, cloud.name)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
         options = self._options(cloud)
@@ -190,23 +190,23 @@ class Cinder(OpenStack):
         if self._backends(cloud):
             yield cinder_jobs.volumes(cloud, host)
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         clustered = not cloud.services[self.name].strategy.moves
         others = f"cluster_name IS NULL AND host LIKE '{cloud.name}@%'" if clustered else "cluster_name IS NOT NULL"
-        yield from database.obstacles(
+        yield from database.preflight_checks(
             cloud,
             "SELECT CONCAT(COUNT(*), ' volumes were created under another strategy and would become unmanageable') FROM"
             f" cinder.volumes WHERE deleted = 0 AND {others} HAVING COUNT(*) > 0",
             f"restore the previous services.{self.name}.strategy",
         )
-        yield from cinder_types.obstacles(cloud)
+        yield from cinder_types.preflight_checks(cloud)
         yield from _foreign_users(cloud, vault)
         for key, path in cinder_backends.operator_files(cloud):
             for host in cloud.services[self.name].hosts:
                 message = f"{path} ({key}) is missing on {host.name}"
                 missing = ("sh", "-c", 'test ! -e "$1" && printf "%s\\n" "$2"', "sh", path, message)
                 remedy = "put the file on every controller, readable by the user cinder"
-                yield Obstacle(host=host.name, found=Command(awaits="", argv=missing), remedy=remedy)
+                yield PreflightCheck(host=host.name, found=Command(awaits="", argv=missing), remedy=remedy)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         backends = self._backends(cloud)
@@ -318,14 +318,14 @@ def _backup(cloud: Cloud, vault: Vault) -> oslo.Options:
     }
 
 
-def _foreign_users(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+def _foreign_users(cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
     """Refuses to replace the key of a backend's Ceph user that the operator created."""
     entities = sorted({f"client.{rbd.user}" for rbd in cinder_backends.in_own_ceph(cloud).values()} - {"client.cinder"})
     if not entities:
         return
     digests = (f"{each}={hashlib.sha256(ceph.cephx(vault, each).encode()).hexdigest()}" for each in entities)
     source = on_host("ceph_foreign_users.py")
-    yield Obstacle(
+    yield PreflightCheck(
         host=cloud.services["ceph"].hosts[0].name,
         found=Command(awaits="", argv=("python3", "-c", source, *digests), timeout=20),
         remedy="to keep managing this backend's user, pool and libvirt secret yourself, set its rbd_ceph_conf to a "

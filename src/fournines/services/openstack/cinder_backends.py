@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple, cast
 
 from fournines.model.cloud import Cloud
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.services.ceph.onhost.ceph_rules import class_pool
 from fournines.services.ceph.options import is_external, options, used
@@ -90,7 +90,7 @@ def operator_files(cloud: Cloud) -> Iterable[tuple[str, str]]:
             yield f"services.cinder.backends.{name}.{key}", path
 
 
-def complaints(cloud: Cloud, taken_pools: Collection[str]) -> Iterable[Complaint]:
+def validate(cloud: Cloud, taken_pools: Collection[str]) -> Iterable[ConfigError]:
     """Validates the backends. `taken_pools` are the pools of other services."""
     own = in_own_ceph(cloud)
     for name, each in configured(cloud).items():
@@ -105,7 +105,7 @@ def complaints(cloud: Cloud, taken_pools: Collection[str]) -> Iterable[Complaint
             found += _nfs(each)
         for key, text in found:
             loc = ("services", "cinder", "backends", name, *([key] if key else []))
-            yield Complaint(loc, f"{'.'.join(loc)}: {text}")
+            yield ConfigError(loc, f"{'.'.join(loc)}: {text}")
 
 
 def _syntax(name: str, backend: Backend) -> Iterable[tuple[str, str]]:

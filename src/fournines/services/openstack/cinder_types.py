@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
-from fournines.model.steps import Obstacle, Step
+from fournines.model.steps import PreflightCheck, Step
 from fournines.services.ceph.options import options
 from fournines.services.openstack.cinder_backends import CLASS_PREFIX
 from fournines.services.openstack.common import admin_steps, database, oslo
@@ -54,15 +54,15 @@ def removed_services(cloud: Cloud) -> str:
     return f"SELECT s.binary, s.host FROM cinder.services s WHERE s.deleted = 0 AND {_removed(cloud, 's.host')}"
 
 
-def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
-    yield from database.obstacles(
+def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
+    yield from database.preflight_checks(
         cloud,
         "SELECT CONCAT(COUNT(*), ' volumes are in a device class that is no longer listed') FROM cinder.volumes"
         f" WHERE deleted = 0 AND {_removed(cloud, 'host')} HAVING COUNT(*) > 0",
         "restore services.ceph.classes, and first delete or retype those volumes",
     )
     for name in options(cloud).classes:
-        yield from database.obstacles(
+        yield from database.preflight_checks(
             cloud,
             f"SELECT 'the volume type {name} exists, and is not that of the device class' FROM cinder.volume_types t"
             f" WHERE t.deleted = 0 AND t.name = '{name}' AND NOT EXISTS (SELECT 1 FROM cinder.volume_type_extra_specs s"

@@ -15,7 +15,7 @@ from pydantic import Field, PositiveInt
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.ports import Serving
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Http, Obstacle, Step
+from fournines.model.steps import Check, Command, Http, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Service, Upgrade
@@ -202,12 +202,12 @@ class Keystone(Service):
     def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield File(path=_REGION, content=f"{cloud.region}\n")
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         """A dependent region's name is part of its users' names, which Heat's trusts and the catalogue refer to."""
         script = f'was=$(cat {_REGION}) && [ "$was" != "$1" ] && echo "$0 was built as the region $was"'
         for host in self.client_hosts(cloud):
             found = Command(awaits="", argv=("sh", "-c", script, host.name, cloud.region))
-            yield Obstacle(host=host.name, found=found, remedy="restore the previous `region`")
+            yield PreflightCheck(host=host.name, found=found, remedy="restore the previous `region`")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         if cloud.identity:

@@ -12,7 +12,7 @@ from dataclasses import replace
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Step
 from fournines.model.strategies import ACTIVE_ACTIVE
@@ -57,7 +57,7 @@ class Octavia(OpenStack):
     name = user = "octavia"
     by_default = False
     strategies = (ACTIVE_ACTIVE,)
-    # Optional only so that `complaints` can say what to do.
+    # Optional only so that `validate` can say what to do.
     needs = (*NEEDS, Needs("neutron", changes=True), *(replace(each, optional=True) for each in ovn.NEEDS))
     endpoints = (Endpoint("octavia", 9876, "", "load-balancer"),)
     oslo = ("octavia", "octavia.api.drivers.ovn", "oslo.db", "oslo.messaging", *LIBRARIES)
@@ -76,10 +76,10 @@ class Octavia(OpenStack):
     log_units = ("octavia-api.service", f"{_AGENT}.service", "octavia-purge.service")
     jobs = ("octavia-purge.service",)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        yield from super().complaints(cloud)
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
+        yield from super().validate(cloud)
         if not uses_ovn(cloud):
-            yield Complaint(
+            yield ConfigError(
                 ("services", self.name),
                 "services.octavia: its only provider is OVN; set services.neutron.backend to ovn, or remove it",
             )

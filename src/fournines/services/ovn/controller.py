@@ -12,7 +12,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.resources import Directory, File, Resource, Unit, User
 from fournines.model.steps import Command, Disruption
 from fournines.model.strategies import LOCAL
@@ -45,12 +45,12 @@ class OvnController(OvnService):
     def fault_class(self, unit: str) -> Letter:
         return "S"
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         external = {each.physical for each in cloud.provider_networks.values() if each.external}
         for name in sorted(external) if backend.distributes_floating_ips(cloud) else ():
             attached = cloud.physical_networks[name].devices
             if lacking := [host.name for host in cloud.having("compute") if host.name not in attached]:
-                yield Complaint(
+                yield ConfigError(
                     ("hosts", lacking[0]),
                     f"hosts.{lacking[0]}: distributed floating IPs need every compute host on the network {name}; "
                     "attach them, or set services.neutron.distributed_floating_ips to false",

@@ -13,7 +13,7 @@ from fournines.model.resources import Directory, File, Resource, Unit, User
 from fournines.model.steps import Command, Disruption, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
-from fournines.services import Certificate, Said, Trial
+from fournines.services import Certificate, FactsByHost, SplitBrainCheck
 from fournines.services.ovn import common
 from fournines.services.ovn.common import CENTRAL_PEM, CHASSIS_PORT, NORTH_PORT, SOUTH_PORT, USER, OvnService
 from fournines.services.ovn.onhost.ovn_cluster import CONFIG, DATABASES, RUN, STORE
@@ -70,10 +70,10 @@ class OvnDatabase(OvnService):
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return _status("the OVN databases' status", "facts")
 
-    def trial(self, cloud: Cloud, host: Host) -> Trial:
-        return Trial(_status("the northbound database to accept a write", "trial"))
+    def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
+        return SplitBrainCheck(_status("the northbound database to accept a write", "trial"))
 
-    def quorum(self, said: Said) -> tuple[int, str]:
+    def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the largest group of members that follow the same two leaders."""
         groups = Counter((each["nb"], each["sb"]) for each in said.values() if each.get("nb") and each.get("sb"))
         if not groups:

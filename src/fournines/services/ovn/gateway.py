@@ -14,7 +14,7 @@ from fournines.model.ports import Port
 from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Command, Disruption, Http
 from fournines.programs import on_host
-from fournines.services import Remark, Said
+from fournines.services import FactsByHost, StatusLine
 from fournines.services.openstack.neutron import l3_uplink
 from fournines.services.openstack.neutron.l3_uplink import PORT
 from fournines.services.ovn import common, controller
@@ -60,7 +60,7 @@ class OvnGateway(OvnService):
         argv = ("python3", "-IS", "-", json.dumps(config))
         return Command(awaits="the router list", argv=argv, stdin=on_host("ovn_routers.py"))
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         return l3_uplink.uplink_remarks(cloud, facts[self.name])
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
 from fournines.model.resources import Directory, File, Resource
-from fournines.model.steps import Obstacle
+from fournines.model.steps import PreflightCheck
 from fournines.programs import on_host
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.oslo import Sections
@@ -38,10 +38,10 @@ def sections(cloud: Cloud, resolvers: Iterable[object]) -> Sections:
     }
 
 
-def backend_obstacles(cloud: Cloud) -> Iterable[Obstacle]:
+def backend_obstacles(cloud: Cloud) -> Iterable[PreflightCheck]:
     """Refuses a change of backend in either direction. Each one fills only its own table of tunnel IDs."""
     built, tunnels = ("openvswitch", backend.VXLAN) if backend.uses_ovn(cloud) else (backend.OVN, backend.GENEVE)
-    return database.obstacles(
+    return database.preflight_checks(
         cloud,
         f"SELECT 'this cloud was built with the Neutron backend {built}'"
         f" FROM neutron.ml2_{tunnels.network_type}_allocations LIMIT 1",

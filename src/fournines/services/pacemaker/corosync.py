@@ -17,10 +17,10 @@ from fournines.model.cloud import Cloud, Host, Spread
 from fournines.model.columns import Letter
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Disruption, Spared, Step
+from fournines.model.steps import Check, Command, Disruption, OkToStop, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
-from fournines.services import Certificate, Remark, Said, Service, VoterOptions
+from fournines.services import Certificate, FactsByHost, Service, StatusLine, VoterOptions
 from fournines.services.failover import drbd
 from fournines.services.pacemaker import restart, tie_breaker
 from fournines.services.render import template
@@ -95,7 +95,7 @@ class Corosync(Service):
                 ),
                 # Exits 0 even if Corosync rejects the file.
                 run=Command(awaits="", argv=("corosync-cfgtool", "-R"), timeout=30),
-                bound=15,
+                timeout=15,
             )
 
     def spread(self, cloud: Cloud) -> Spread:
@@ -116,7 +116,7 @@ class Corosync(Service):
             ),
         )
 
-    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
+    def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
         return drbd.ok_to_stop(cloud, host.name) or restart.drainable(cloud, host)
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
@@ -131,14 +131,14 @@ class Corosync(Service):
         argv = ("python3", "-IS", "-", host.name, str(links))
         return Command(awaits="Corosync's link status", argv=argv, stdin=on_host("corosync_links.py"), timeout=8)
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         networks = knet_networks(cloud, cloud.services[self.name].hosts)
         down: dict[int, set[str]] = {}
         for host, member in facts[self.name].items():
             for other, link in member.get("lost", ()):
                 down.setdefault(link, set()).add(" and ".join(sorted((host, other))))
         for link, pairs in sorted(down.items()):
-            yield Remark(
+            yield StatusLine(
                 f"corosync: the link on network {networks[link]} is down between {'; '.join(sorted(pairs))}: "
                 "if the other link fails too, a host is fenced",
                 trouble=True,

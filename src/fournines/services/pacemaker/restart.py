@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.steps import Command, Disruption, Spared, Step
+from fournines.model.steps import Command, Disruption, OkToStop, Step
 from fournines.programs import on_host
 from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.onhost.cib_transition import SETTLE_S
@@ -22,7 +22,7 @@ def disruption(cloud: Cloud, host: Host, unit: str) -> Disruption:
         host=host.name,
         done=_command(host, "drained", "Pacemaker to move the node's resources"),
         run=_command(host, "drain"),
-        again=(),
+        retry_delays=(),
     )
     undrain = Step(
         name="take the Pacemaker node out of standby",
@@ -34,11 +34,11 @@ def disruption(cloud: Cloud, host: Host, unit: str) -> Disruption:
     return Disruption(units=(unit,), impact=impact, exclusive=True, before=(drain,), after=(undrain,))
 
 
-def drainable(cloud: Cloud, host: Host) -> Spared | None:
+def drainable(cloud: Cloud, host: Host) -> OkToStop | None:
     """Defers a restart whose drain would be refused, so that the apply goes on to start the other nodes."""
     if "pacemaker" not in cloud.services or len(cloud.services["pacemaker"].hosts) == 1:
         return None
-    return Spared(host=host.name, check=_command(host, "drainable", "another online Pacemaker node"), must=True)
+    return OkToStop(host=host.name, check=_command(host, "drainable", "another online Pacemaker node"), must=True)
 
 
 def move_vip(cloud: Cloud, host: Host) -> Step:
@@ -50,7 +50,7 @@ def move_vip(cloud: Cloud, host: Host) -> Step:
         host=host.name,
         done=Command(awaits="the VIP to leave the host", argv=("sh", "-c", elsewhere, "sh", cloud.vip)),
         run=_command(host, "move-vip"),
-        bound=15,
+        timeout=15,
         advisory=True,
     )
 

@@ -14,12 +14,12 @@ from xml.etree.ElementTree import Element
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Bmc, Cloud, Host, Needs
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Disruption, Spared, Step
+from fournines.model.steps import Check, Command, Disruption, OkToStop, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP, QUORUM
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service, Trial, catalogue
+from fournines.services import FactsByHost, Options, Service, SplitBrainCheck, StatusLine, catalogue
 from fournines.services.failover import drbd
 from fournines.services.pacemaker import cib, ipmi, managed, restart
 from fournines.state import Vault
@@ -73,14 +73,14 @@ class Pacemaker(Service):
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         return ipmi.packages(cloud)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         known = [name for name in cloud.services if {ACTIVE_ACTIVE, ACTIVE_BACKUP} <= {*catalogue()[name].strategies}]
         for name in PacemakerOptions.model_validate(cloud.services[self.name].options).supervises:
             if name not in known:
                 text = (
                     f"services.pacemaker.supervises: cannot supervise {name!r}; choose from {', '.join(sorted(known))}"
                 )
-                yield Complaint(("services", self.name, "supervises"), text)
+                yield ConfigError(("services", self.name, "supervises"), text)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         hosts = cloud.services[self.name].hosts
@@ -123,7 +123,7 @@ class Pacemaker(Service):
             stdin=on_host("pacemaker_facts.py"),
         )
 
-    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
+    def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
         return drbd.ok_to_stop(cloud, host.name)
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
@@ -136,28 +136,28 @@ class Pacemaker(Service):
             stdin=on_host("pacemaker_facts.py"),
         )
 
-    def trial(self, cloud: Cloud, host: Host) -> Trial:
+    def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
         """Checks for the VIP. A host without quorum must have released it, or been fenced, by the fence timeout."""
         timers = cloud.timers
         command = Command(awaits="the VIP check", argv=("sh", "-c", _HOLDS_VIP, "nines", *_vips(cloud)), timeout=5)
-        return Trial(command, after_s=timers.vip_failover() + timers.fence_timeout)
+        return SplitBrainCheck(command, after_s=timers.vip_failover() + timers.fence_timeout)
 
-    def without(self, lost: Collection[str]) -> Command:
+    def force_quorum(self, lost: Collection[str]) -> Command:
         """Confirms the fencing manually, as their BMCs may be dead too. Resources that waited for it then start."""
         script = f'{_STOP_WAITING}; for host; do stonith_admin --confirm "$host"; done'
         return Command(awaits="", argv=("sh", "-ec", script, "sh", *lost), timeout=60)
 
-    def quorum(self, said: Said) -> tuple[int, str]:
+    def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the members of the quorate partition."""
         quorate = [facts for facts in said.values() if facts.get("quorate") is True]
         online = max([len(facts.get("online") or []) for facts in quorate], default=0)
         return online, f"{online} of {len(said)} online"
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Conditions that would prevent recovery from the next host failure."""
         members = facts[self.name].values()
         if unfenced := sorted({host for member in members for host in member.get("unfenced", ())}):
-            yield Remark(
+            yield StatusLine(
                 f"pacemaker cannot fence {', '.join(unfenced)}: the BMC is unreachable, or its account may not reset "
                 f"the host; if such a host dies, its guests stay down. See nines power status {unfenced[0]}",
                 trouble=True,
@@ -167,7 +167,7 @@ class Pacemaker(Service):
         for option in sorted({option for member in members for option in member.get("idle", ())}):
             remedy = f"run on a controller: crm_attribute --name {option.partition('=')[0]} --delete"
             text = f"pacemaker has {option} and will not recover from failures; {remedy}"
-            yield Remark(text, trouble=True, code="PACEMAKER-RECOVERY-DISABLED", subject=option)
+            yield StatusLine(text, trouble=True, code="PACEMAKER-RECOVERY-DISABLED", subject=option)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         hosts = cloud.services[self.name].hosts
@@ -183,7 +183,7 @@ class Pacemaker(Service):
                 timeout=20,
             ),
             run=Command(awaits="", argv=("python3", _CIB_PROGRAM, "replace"), stdin=desired, timeout=restart.TIMEOUT_S),
-            bound=90,
+            timeout=90,
             exclusive=True,
         )
         names = ("nines", *(host.name for host in hosts))
@@ -193,7 +193,7 @@ class Pacemaker(Service):
             host=hosts[0].name,
             done=Command(awaits="Pacemaker to drop removed nodes", argv=("sh", "-c", f"! {_REMOVED_NODES}", *names)),
             run=Command(awaits="", argv=("sh", "-c", remove, *names), timeout=60),
-            bound=15,
+            timeout=15,
         )
 
     def _configuration(self, cloud: Cloud) -> Element:
@@ -224,7 +224,7 @@ def start_step(cloud: Cloud, unit: str) -> Step:
         host=cloud.services["pacemaker"].hosts[0].name,
         done=Command(awaits=f"Pacemaker to run {name}", argv=("sh", "-c", found)),
         run=Command(awaits="", argv=("crm_resource", "--cleanup", "--resource", name), timeout=60),
-        bound=90,
+        timeout=90,
     )
 
 

@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Absent, File, Package, Resource
-from fournines.model.steps import Command, Obstacle, Step
+from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.programs import on_host
 from fournines.services.external import is_external, read_authority, read_password, unusable
 from fournines.services.rabbitmq.options import RabbitmqOptions
@@ -61,13 +61,13 @@ def health(host: Host) -> Command:
     return _command(host, "any", CONF)
 
 
-def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
     """One working broker is enough to change a running cloud. A host without pika finds no obstacle: see `steps`."""
     request = _request(_options(cloud))
     for host in cloud.having("control"):
         for verb in ("none", "some"):
             found = replace(_command(host, verb, "-"), stdin=request)
-            yield Obstacle(host=host.name, found=found, remedy=_REMEDY, advisory=verb == "some")
+            yield PreflightCheck(host=host.name, found=found, remedy=_REMEDY, advisory=verb == "some")
 
 
 def steps(cloud: Cloud) -> Iterable[Step]:

@@ -12,13 +12,13 @@ from dataclasses import replace
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host, Spread
 from fournines.model.columns import Letter
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Disruption, Obstacle, Spared, Step
+from fournines.model.steps import Check, Command, Disruption, OkToStop, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
-from fournines.services import Certificate, Remark, Said, Trial
+from fournines.services import Certificate, FactsByHost, SplitBrainCheck, StatusLine
 from fournines.services.external import is_external, stray_options, switch_obstacles
 from fournines.services.failover import drbd, group
 from fournines.services.failover import options as disk_options
@@ -161,15 +161,15 @@ class Rabbitmq(DiskService):
     def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         return external.resources(cloud)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         if self.cell:
             return
         placement = cloud.services[self.name]
         if placement.options["address"] and not placement.strategy.disk:
             text = "services.rabbitmq.address: requires `strategy: active-backup`; an external cluster has `addresses`"
-            yield Complaint(("services", self.name, "address"), text)
+            yield ConfigError(("services", self.name, "address"), text)
         yield from stray_options(cloud, self.name, (*self.external_options, "port", "ca_file"))
-        yield from disk_options.complaints(cloud, self.name)
+        yield from disk_options.validate(cloud, self.name)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Forgets removed brokers: until then queues keep their replicas there, and get none on the replacement. Runs
@@ -190,20 +190,20 @@ class Rabbitmq(DiskService):
                     awaits="RabbitMQ to drop removed nodes", argv=("sh", "-c", f"! {{ {_REMOVED_NODES}; }}", *names)
                 ),
                 run=Command(awaits="", argv=("sh", "-c", forget, *names), timeout=120),
-                bound=15,
+                timeout=15,
             )
         # Only in this phase, because the check starts an Erlang VM.
         if hosts and vault.rotation().phase == "retire" and "rabbitmq" in vault.rotation().kinds:
             yield from (accounts.delete_retired(cloud, vault, host) for host in (hosts if disk else hosts[:1]))
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
         if not self.cell:
             yield from switch_obstacles(cloud, self.name, own=node.DEFINITIONS, external=external.CONF)
-            yield from group.obstacles(cloud, vault, self.name, _CONF, "rabbit@localhost$")
-        yield from streams.obstacles(cloud, cloud.services[self.name].hosts)
+            yield from group.preflight_checks(cloud, vault, self.name, _CONF, "rabbit@localhost$")
+        yield from streams.preflight_checks(cloud, cloud.services[self.name].hosts)
         if is_external(cloud, self.name):
-            yield from external.obstacles(cloud)
+            yield from external.preflight_checks(cloud)
         if not cloud.profile.operator_hosts:
             return
         database = galera.settings(cloud, self.cell)
@@ -212,7 +212,7 @@ class Rabbitmq(DiskService):
         megabytes = (limit, limit if self.cell else disk_reserve(cloud) // 1_000_000, to_install)
         for host in cloud.services[self.name].hosts:
             argv = ("python3", "-IS", "-", host.name, _CONF, "/var/lib/rabbitmq", *map(str, megabytes))
-            yield Obstacle(
+            yield PreflightCheck(
                 host=host.name,
                 found=Command(awaits="", argv=argv, stdin=on_host("rabbitmq_disk.py")),
                 remedy="free up disk space there, or lower services.rabbitmq.disk_free_megabytes",
@@ -233,7 +233,7 @@ class Rabbitmq(DiskService):
             timeout=10,
         )
 
-    def spared(self, cloud: Cloud, host: Host) -> Spared | None:
+    def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
         """Queues get their replica on a new or returning broker some seconds after it starts. With only two of three
         replicas, restarting another broker would stall the queue and all its clients."""
         if disk_of(cloud, self.name):
@@ -241,7 +241,7 @@ class Rabbitmq(DiskService):
         brokers = [f"rabbit@{other.name}" for other in cloud.services[self.name].hosts]
         argv = ("python3", node.BROKER, "whole", f"rabbit@{host.name}", *brokers)
         check = Command(awaits="each queue to have a replica on every broker", argv=argv, timeout=30)
-        return Spared(host=host.name, check=check)
+        return OkToStop(host=host.name, check=check)
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         """No `rabbitmq-upgrade drain`: it also cuts the clients, and the queues elect new leaders either way."""
@@ -257,17 +257,17 @@ class Rabbitmq(DiskService):
         facts = Command(awaits="RabbitMQ's status", argv=argv, timeout=15)
         return drbd.with_facts(disk, facts) if (disk := disk_of(cloud, self.name)) else facts
 
-    def trial(self, cloud: Cloud, host: Host) -> Trial:
+    def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
         program = on_host("rabbitmq_trial.py")
-        return Trial(
+        return SplitBrainCheck(
             Command(awaits="RabbitMQ to confirm a message", argv=("python3", "-", _CHECK), stdin=program),
         )
 
-    def without(self, lost: Collection[str]) -> Command:
+    def force_quorum(self, lost: Collection[str]) -> Command:
         program = on_host("rabbitmq_lost.py")
         return Command(awaits="", argv=("python3", "-IS", "-", _CHECK), stdin=program, timeout=510)
 
-    def quorum(self, said: Said) -> tuple[int, str]:
+    def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the most running brokers that any member sees, or none after a partition or split-brain."""
         if any(facts.get("partitions") for facts in said.values()):
             return 0, "network partition"
@@ -277,18 +277,18 @@ class Rabbitmq(DiskService):
         running = max([len(facts.get("running") or []) for facts in said.values()], default=0)
         return running, f"{running} of {len(said)} running"
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Names the broker whose alarm blocks the cluster; the health checks only show that publishing fails."""
         alarms = {
             (reporter if host == node.MOVING else host, kind)
             for reporter, member in facts[self.name].items()
             for host, kind in member.get("alarms", ())
         }
-        yield from drbd.remarks(disk, facts[self.name]) if (disk := disk_of(cloud, self.name)) else ()
+        yield from drbd.status_lines(disk, facts[self.name]) if (disk := disk_of(cloud, self.name)) else ()
         for host, kind in sorted(alarms):
             remedy = "free up disk space there" if kind == "disk" else "raise services.rabbitmq.memory_megabytes"
             text = f"{self.name}: {kind} alarm on {host}; all brokers block publishers until it clears: {remedy}"
-            yield Remark(
+            yield StatusLine(
                 text,
                 trouble=True,
                 code="RABBITMQ-DISK-ALARM" if kind == "disk" else "RABBITMQ-MEMORY-ALARM",

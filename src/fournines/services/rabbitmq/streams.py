@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from fournines.model.cloud import Cloud, Host
 from fournines.model.ports import Port
 from fournines.model.resources import File, Resource
-from fournines.model.steps import Command, Obstacle
+from fournines.model.steps import Command, PreflightCheck
 from fournines.programs import on_host
 from fournines.services.render import unit
 
@@ -79,9 +79,9 @@ def resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
     yield File(path=f"/etc/systemd/system/{UNIT}", content=text)
 
 
-def obstacles(cloud: Cloud, brokers: Iterable[Host]) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud, brokers: Iterable[Host]) -> Iterable[PreflightCheck]:
     for host in () if replicated(cloud) else brokers:
-        yield Obstacle(
+        yield PreflightCheck(
             host=host.name,
             found=Command(awaits="", argv=("sh", "-c", _IN_USE)),
             remedy="set services.rabbitmq.stream_fanout to false instead of removing it",

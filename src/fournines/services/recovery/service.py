@@ -11,7 +11,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service
+from fournines.services import FactsByHost, Options, Service, StatusLine
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack import cinder_backends
@@ -73,20 +73,20 @@ class Recovery(Service):
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return self.health(cloud, host)
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Notes, not problems: a customer's resource must not block maintenance."""
         for scan in map(Scan.model_validate, facts[self.name].values()):
             for each in sorted(scan.findings, key=lambda it: it.leaked)[:_STATUS_LINES]:
                 text = f"recovery: {each.title}: {each.advice}"
                 if each.leaked:
-                    yield Remark(text, code="RECOVERY-LEAKED", subject=each.id)
+                    yield StatusLine(text, code="RECOVERY-LEAKED", subject=each.id)
                 else:
-                    yield Remark(text, code="RECOVERY-STUCK", subject=each.id)
+                    yield StatusLine(text, code="RECOVERY-STUCK", subject=each.id)
             if (more := len(scan.findings) - _STATUS_LINES) > 0:
-                yield Remark(f"recovery: {more} more; nines repair --dry-run lists all", code="RECOVERY-STUCK")
+                yield StatusLine(f"recovery: {more} more; nines repair --dry-run lists all", code="RECOVERY-STUCK")
             if scan.unreadable:
                 text = f"recovery: cannot check {', '.join(scan.unreadable)}: {next(iter(scan.unreadable.values()))}"
-                yield Remark(text, code="RECOVERY-UNREADABLE")
+                yield StatusLine(text, code="RECOVERY-UNREADABLE")
 
 
 def repair_command(keys: Iterable[str] = ()) -> Command:

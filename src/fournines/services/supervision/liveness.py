@@ -1,7 +1,7 @@
 """Restarts hung daemons that have no redundancy on their host (`onhost/liveness.py`).
 
 Nothing can route around a host's own Open vSwitch, proxies, cache or agent, and systemd only notices when they exit. A
-service opts in through `Service.pulse`.
+service opts in through `Service.liveness_probe`.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Remark, Said, Service, catalogue
+from fournines.services import FactsByHost, Service, StatusLine, catalogue
 from fournines.services.openstack.patches import digests
 from fournines.services.render import REQUEST_PATH_PRIORITY, unit
 from fournines.state import Vault
@@ -36,7 +36,7 @@ class Liveness(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         here = (catalogue()[name] for name, placement in cloud.services.items() if host in placement.hosts)
-        pulses = {service.log_units[0]: asdict(service.pulse) for service in here if service.pulse}
+        pulses = {service.log_units[0]: asdict(service.liveness_probe) for service in here if service.liveness_probe}
         for pulse in pulses.values():
             pulse["address"] = pulse["address"].replace("{management}", str(host.management))
         path = f"/etc/systemd/system/{_UNIT}"
@@ -53,8 +53,8 @@ class Liveness(Service):
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         return digests.facts(self.name, cloud, host)
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        return digests.remarks(facts[self.name])
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        return digests.status_lines(facts[self.name])
 
 
 def _unit() -> str:

@@ -19,7 +19,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said, Service, catalogue
+from fournines.services import FactsByHost, Options, Service, StatusLine, catalogue
 from fournines.services.haproxy import service as haproxy
 from fournines.services.openstack.common.uwsgi import DRAIN
 from fournines.services.rabbitmq import service as rabbitmq
@@ -82,40 +82,40 @@ class Outlier(Service):
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(awaits="the outlier detector's status", argv=("python3", "-IS", _PROGRAM, "check"))
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         for host, status in facts[self.name].items():
             if status.get("full"):
                 effect = "out of service until space is freed" if status["out"] else "a full disk may stop the cloud"
-                yield Remark(
+                yield StatusLine(
                     f"{host} is low on disk space under {status['full']}: {effect}",
                     trouble=True,
                     code="OUTLIER-DISK-FULL" if status["out"] else "OUTLIER-DISK-LOW",
                 )
             elif status.get("out") and status["unfit"] == "disk":
-                yield Remark(
+                yield StatusLine(
                     f"{host} has disk space again and is returning to service", trouble=True, code="OUTLIER-RETURNING"
                 )
             elif status.get("out"):
                 lost = ", ".join(f"{share:.0%} to {peer}" for peer, share in status["lost"].items() if share)
-                yield Remark(
+                yield StatusLine(
                     f"{host} is out of service after packet loss: {lost or 'none now'}",
                     trouble=True,
                     code="OUTLIER-PACKET-LOSS",
                 )
             elif status.get("unfit") == "cpu":
-                yield Remark(
+                yield StatusLine(
                     f"{host} is starved of CPU: other controllers serve its API clients",
                     trouble=True,
                     code="OUTLIER-CPU-STARVED",
                 )
             elif status.get("unfit") == "alone":
-                yield Remark(
+                yield StatusLine(
                     f"{host} gives up the VIP: it reaches no other controller on the management network",
                     trouble=True,
                     code="OUTLIER-ISOLATED",
                 )
             elif status.get("unfit") == "certificate":
-                yield Remark(
+                yield StatusLine(
                     f"{host} gives up the VIP: its TLS certificate fails verification",
                     trouble=True,
                     code="OUTLIER-CERTIFICATE",

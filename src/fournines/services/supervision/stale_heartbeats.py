@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from fournines.services import Remark, Said
+from fournines.services import FactsByHost, StatusLine
 
 
 def query(table: str, column: str, down: float) -> str:
@@ -28,10 +28,10 @@ def ages(table: str, column: str, host: str | None = None) -> str:
     )
 
 
-def remarks(service: str, facts: Mapping[str, Said], *moved: str) -> Iterable[Remark]:
+def status_lines(service: str, facts: Mapping[str, FactsByHost], *moved: str) -> Iterable[StatusLine]:
     """Reports only daemons on reachable hosts. `moved`: the host names under which Pacemaker's daemons register."""
     reachable = {host for by_host in facts.values() for host, status in by_host.items() if status} | {*moved}
     known = {daemon for status in facts[service].values() for daemon in status.get("silent", ())}
     if found := sorted(daemon for daemon in known if daemon.rpartition(" ")[2] in reachable):
         text = f"{service}: stale heartbeat from {', '.join(found)}; no work is scheduled there: nines logs HOST"
-        yield Remark(text, trouble=True, code="HEARTBEAT-STALE")
+        yield StatusLine(text, trouble=True, code="HEARTBEAT-STALE")

@@ -147,7 +147,7 @@ def test_a_campaign_waits_for_health_as_long_as_drills_do(site: Site, monkeypatc
     monkeypatch.setattr(prepare, "inspect", seen)
     monkeypatch.setattr(prepare, "Windows", lambda: Windows(healthy=1e-6))
     monkeypatch.setattr(prepare, "now", slow)
-    monkeypatch.setattr(prepare, "look", started)
+    monkeypatch.setattr(prepare, "gather", started)
     with pytest.raises(InterruptedError):
         site.begin("", Limits(1, None), 7, ["null"], double=False)
 
@@ -161,7 +161,7 @@ def healthy(site: Site, monkeypatch: pytest.MonkeyPatch) -> Site:
 
     for name in ("_await_healthy", "_check_target"):
         monkeypatch.setattr(Site, name, nothing)
-    for name in ("look", "versions", "predicted"):
+    for name in ("gather", "versions", "predicted"):
         monkeypatch.setattr(prepare, name, nothing)
     return site
 

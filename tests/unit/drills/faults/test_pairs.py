@@ -11,7 +11,7 @@ import pytest
 from views import cloud as small
 from views import healthy_views
 
-from fournines.drills.campaign.double import doubled
+from fournines.drills.campaign.double import combine_faults
 from fournines.drills.faults import Fault, Means, named, recorded
 from fournines.drills.faults._pair import Pair, both
 from fournines.drills.impact import classes, lost_parts
@@ -177,14 +177,16 @@ def test_the_second_fault_is_healed_first() -> None:
 
 
 def test_pairs_that_a_campaign_can_draw() -> None:
-    assert doubled(("power-loss", "vip"), ("osd-kill", "s1")) == ("osd-kill+power-loss", "s1+vip"), "silent last"
-    assert doubled(("osd-kill", "s1"), ("osd-kill", "s2")) == ("osd-kill+osd-kill", "s1+s2")
-    assert doubled(("osd-kill", "s1"), ("osd-kill", "mon-leader")) is None, "it may be the same host"
-    assert doubled(("power-loss", "c1"), ("deaf", "c1")) is None
-    assert doubled(("power-loss", "c1"), ("deaf", "c2")) == ("power-loss+deaf", "c1+c2")
-    assert doubled(("null", "none"), ("deaf", "c2")) is None
-    assert doubled(("freeze", "mariadb:primary"), ("freeze", "keystone:c1")) is None
-    assert doubled(("kill", "galera:c1"), ("bad-configuration", "mariadb:c1")) is None, "one daemon"
-    assert doubled(("kill", "galera:c1"), ("bad-configuration", "mariadb:primary")) is None, "it may be the same host"
-    assert doubled(("kill", "galera:c1"), ("freeze", "mariadb:c2")) == ("kill+freeze", "galera:c1+mariadb:c2")
-    assert doubled(("kill", "galera:c1"), ("freeze", "keystone:c1")) == ("kill+freeze", "galera:c1+keystone:c1")
+    assert combine_faults(("power-loss", "vip"), ("osd-kill", "s1")) == ("osd-kill+power-loss", "s1+vip"), "silent last"
+    assert combine_faults(("osd-kill", "s1"), ("osd-kill", "s2")) == ("osd-kill+osd-kill", "s1+s2")
+    assert combine_faults(("osd-kill", "s1"), ("osd-kill", "mon-leader")) is None, "it may be the same host"
+    assert combine_faults(("power-loss", "c1"), ("deaf", "c1")) is None
+    assert combine_faults(("power-loss", "c1"), ("deaf", "c2")) == ("power-loss+deaf", "c1+c2")
+    assert combine_faults(("null", "none"), ("deaf", "c2")) is None
+    assert combine_faults(("freeze", "mariadb:primary"), ("freeze", "keystone:c1")) is None
+    assert combine_faults(("kill", "galera:c1"), ("bad-configuration", "mariadb:c1")) is None, "one daemon"
+    assert combine_faults(("kill", "galera:c1"), ("bad-configuration", "mariadb:primary")) is None, (
+        "it may be the same host"
+    )
+    assert combine_faults(("kill", "galera:c1"), ("freeze", "mariadb:c2")) == ("kill+freeze", "galera:c1+mariadb:c2")
+    assert combine_faults(("kill", "galera:c1"), ("freeze", "keystone:c1")) == ("kill+freeze", "galera:c1+keystone:c1")

@@ -92,5 +92,5 @@ def test_another_mon_is_used_when_the_first_is_dead(tmp_path: Path) -> None:
                 raise HostError(host, "timed out after 60 s")
             return "[]"
 
-    Storage().take(FirstMonDead(cloud(tmp_path), {}, Vault(tmp_path), silent), "n2")
+    Storage().drain(FirstMonDead(cloud(tmp_path), {}, Vault(tmp_path), silent), "n2")
     assert asked == ["n1", "n3"]

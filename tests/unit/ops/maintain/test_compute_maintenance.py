@@ -61,7 +61,7 @@ def at(small: Cloud, tmp_path: Path, seen: list[Event], monkeypatch: pytest.Monk
 
 def drain(at: FakeSite) -> dict[str, str]:
     compute.Compute().possible(at, "g1", {})
-    return {line.split()[0]: line for line in compute.Compute().take(at, "g1")}
+    return {line.split()[0]: line for line in compute.Compute().drain(at, "g1")}
 
 
 def fails(at: FakeSite, match: str) -> str:

@@ -44,7 +44,7 @@ def duty(its_name: str, log: Log, *, after: tuple[str, ...] = (), mark: tuple[st
             if log.refuses == its_name:
                 raise NinesError("no room", "make some")
 
-        def take(self, site: Site, host: str) -> Sequence[str]:
+        def drain(self, site: Site, host: str) -> Sequence[str]:
             log.did.append(f"take {its_name}")
             if mark:
                 log.taken.setdefault(mark[1], []).append(host)
@@ -52,7 +52,7 @@ def duty(its_name: str, log: Log, *, after: tuple[str, ...] = (), mark: tuple[st
                 raise WaitError("too slow", "look")
             return [f"a cold {its_name}"]
 
-        def give(self, site: Site, host: str) -> None:
+        def undrain(self, site: Site, host: str) -> None:
             log.did.append(f"give {its_name}")
             if log.breaks == its_name:
                 raise WaitError("too slow", "look")

@@ -122,7 +122,7 @@ def neutron(clouds, duty, monkeypatch):
 
 def drain(duty, neutron):
     duty.possible(neutron, "n1", neutron.look())
-    return duty.take(neutron, "n1")
+    return duty.drain(neutron, "n1")
 
 
 @both_backends
@@ -131,7 +131,7 @@ def test_a_disabled_router_and_a_dead_host_delay_nothing(duty, neutron):
     neutron.router("unrelated", hosts=["n2", "n3"], active="n3")
     assert drain(duty, neutron) == []
     assert (neutron.all["web"].active, neutron.running("n1")) == ("n2", [])
-    duty.give(neutron, "n1")
+    duty.undrain(neutron, "n1")
     assert (neutron.running("n1"), neutron.hosts["n1"].description, neutron.now) == (["web"], "", 0)
 
 
@@ -152,7 +152,7 @@ def test_a_stream_of_new_routers_does_not_prolong_the_end(duty, neutron):
 
     create()
     neutron.meanwhile = create
-    duty.give(neutron, "n1")
+    duty.undrain(neutron, "n1")
     assert neutron.now == 10
 
 
@@ -168,7 +168,7 @@ def test_a_router_that_cannot_move_is_listed(duty, neutron):
 
 def test_a_router_that_does_not_return_is_listed(duty, neutron):
     neutron.router("odd", broken_on="n1")
-    duty.give(neutron, "n1")
+    duty.undrain(neutron, "n1")
     assert "'odd'" in neutron.events[-1].text
 
 
@@ -193,7 +193,7 @@ def test_an_unknown_router_list_is_not_an_empty_one(duty, neutron):
         drain(duty, neutron)
     assert refused.value.code == "MAINTAIN-ROUTERS-UNKNOWN"
     with pytest.raises(NinesError, match="router list of n1"):
-        duty.take(neutron, "n1")
+        duty.drain(neutron, "n1")
     assert neutron.running("n1") == ["web"]
 
 

@@ -151,7 +151,9 @@ def test_monitors_and_the_admin_key_are_on_the_controllers(site, vault):
     assert [host.name for host in cloud.services["ceph-mgr"].hosts] == ["ctl1", "ctl2"]
     assert cloud.services["ceph"].hosts == cloud.having("control")
     osd = catalogue()["ceph-osd"]
-    assert {step.host for step in osd.steps(cloud, vault)} == {osd.spared(cloud, cloud.host("sto1")).host} == {"ctl1"}
+    assert (
+        {step.host for step in osd.steps(cloud, vault)} == {osd.ok_to_stop(cloud, cloud.host("sto1")).host} == {"ctl1"}
+    )
 
 
 @pytest.mark.parametrize(

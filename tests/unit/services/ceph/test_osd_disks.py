@@ -75,7 +75,7 @@ def test_a_dead_disk_is_reported_but_does_not_fail_health(health: Health, tmp_pa
 def test_status_reports_a_dead_disk(cloud: Cloud) -> None:
     mon: dict[str, Any] = {"health": "HEALTH_WARN", "pgs": {}, "warnings": [], "bytes": 0}
     osds: dict[str, Any] = {"s1": {"dead": {}}, "s2": {"dead": {"3": "/dev/bay1"}}}
-    remarks = catalogue()["ceph"].remarks(cloud, {"ceph": {"s1": mon}, "ceph-osd": osds})
+    remarks = catalogue()["ceph"].status_lines(cloud, {"ceph": {"s1": mon}, "ceph-osd": osds})
     (remark,) = (each for each in remarks if each.trouble)
     assert remark.code == "CEPH-DISK-DEAD"
     assert all(value in remark.text for value in ("s2", "/dev/bay1", "osd.3"))

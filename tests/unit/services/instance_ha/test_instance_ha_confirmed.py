@@ -13,7 +13,7 @@ import pytest
 
 from fournines.model import Cloud
 from fournines.model.resources import File
-from fournines.services import Remark, catalogue
+from fournines.services import StatusLine, catalogue
 from fournines.services.instance_ha.onhost import instance_ha, instance_ha_state
 from fournines.services.instance_ha.onhost.instance_ha_apis import Nova
 from fournines.services.instance_ha.onhost.instance_ha_rule import decide
@@ -74,9 +74,9 @@ class Cluster(Nova):
         self.rounds(FALL)
         return self.program.outages()["outages"]
 
-    def remarks(self, cloud: Cloud) -> list[Remark]:
+    def status_lines(self, cloud: Cloud) -> list[StatusLine]:
         facts = {"hosts": [asdict(each) for each in self.program.observe()], **self.program.outages()}
-        found = list(catalogue()["instance-ha"].remarks(cloud, {"instance-ha": {"c1": facts}}))
+        found = list(catalogue()["instance-ha"].status_lines(cloud, {"instance-ha": {"c1": facts}}))
         assert all(each.trouble for each in found)
         return found
 
@@ -89,11 +89,11 @@ def cluster(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Cluster:
 
 def test_a_confirmation_replaces_a_failed_fence(cluster: Cluster, cloud: Cloud) -> None:
     outages = cluster.lose("g1")
-    assert cluster.remarks(cloud) == []
+    assert cluster.status_lines(cloud) == []
     with pytest.raises(RuntimeError):
         cluster.program._fence("g1")
     assert (cluster.rounds(), cluster.down) == ({"g1": "fence"}, set())
-    (remark,) = cluster.remarks(cloud)
+    (remark,) = cluster.status_lines(cloud)
     assert remark.code == "INSTANCE-HA-FENCE-FAILED"
     assert "Timer expired" in remark.text
     assert remark.text.endswith("nines lost g1")
@@ -103,7 +103,7 @@ def test_a_confirmation_replaces_a_failed_fence(cluster: Cluster, cloud: Cloud) 
     cluster.program._bar("g1")
     assert (cluster.ran, cluster.down) == (["ceph osd blocklist range add g1/32"], {"g1"})
     assert cluster.rounds(5) == {}, "it is not fenced again"
-    (remark,) = cluster.remarks(cloud)
+    (remark,) = cluster.status_lines(cloud)
     assert remark.code == "INSTANCE-HA-HOST-DOWN"
     assert remark.text.endswith("nines power on g1")
 

@@ -323,7 +323,7 @@ class TestEveryState:
         scenario.step()
         assert there.bodies() == requests
         facts = {"stranded": {"g1": scenario.program.evacuations.stranded("g1")}}
-        (line,) = catalogue()["instance-ha"].remarks(cloud, {"instance-ha": {"c1": facts}})
+        (line,) = catalogue()["instance-ha"].status_lines(cloud, {"instance-ha": {"c1": facts}})
         assert (line.code, line.subject, line.hosts) == ("INSTANCE-HA-GUEST-STRANDED", "a", ("g1",))
         assert reason in line.text
         assert line.text.isprintable()
@@ -529,7 +529,7 @@ def test_no_instance_ha_with_local_disks(cloud: Cloud):
 
 def test_status_accepts_facts_from_an_older_version(cloud: Cloud):
     seen = {"name": "g1", "barred": True, "waiting": ["a"], "moving": ["b"]}
-    (remark,) = catalogue()["instance-ha"].remarks(cloud, {"instance-ha": {"c1": {"runs": True, "hosts": [seen]}}})
+    (remark,) = catalogue()["instance-ha"].status_lines(cloud, {"instance-ha": {"c1": {"runs": True, "hosts": [seen]}}})
     assert remark.code == "INSTANCE-HA-HOST-DOWN"
     assert all(value in remark.text for value in ("g1", "fenced", "2 guests"))
 

@@ -92,5 +92,5 @@ def test_a_compute_host_gets_no_credentials(cloud, vault):
 
 def test_status_names_failing_polls(cloud):
     facts = {"ceilometer": {"c1": {"failing": {"images": "503"}}, "c2": {"failing": {}}, "c3": {}}}
-    (remark,) = catalogue()["ceilometer"].remarks(cloud, facts)
+    (remark,) = catalogue()["ceilometer"].status_lines(cloud, facts)
     assert (remark.code, remark.trouble) == ("METERING-POLL-FAILED", True)

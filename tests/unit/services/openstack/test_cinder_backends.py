@@ -86,7 +86,7 @@ def test_a_pool_with_the_operators_crush_rule_is_left_alone(with_backend, vault,
 
 def test_a_user_that_the_operator_created_keeps_its_key(with_backend, vault, monkeypatch):
     (obstacle,) = [
-        each for each in CINDER.obstacles(with_backend({**RBD, "rbd_user": "fast"}), vault) if each.host == "s1"
+        each for each in CINDER.preflight_checks(with_backend({**RBD, "rbd_user": "fast"}), vault) if each.host == "s1"
     ]
     cluster = MagicMock()
     monkeypatch.setattr(ceph_foreign_users, "Cluster", cluster)
@@ -113,7 +113,9 @@ def test_nfs_is_installed_on_volume_and_compute_hosts(with_backend, cloud, vault
 def test_plan_reports_a_missing_shares_file(with_backend, vault, tmp_path):
     path = tmp_path / "it's shares"
     cloud = with_backend({**NFS, "nfs_shares_config": str(path)}, strategy="active-backup")
-    found = {each.host: each.found.argv for each in CINDER.obstacles(cloud, vault) if str(path) in each.found.argv}
+    found = {
+        each.host: each.found.argv for each in CINDER.preflight_checks(cloud, vault) if str(path) in each.found.argv
+    }
     assert {*found} == {"c1", "c2", "c3"}
     assert str(path) in subprocess.run(found["c1"], capture_output=True, text=True, check=True).stdout
     path.touch()

@@ -113,6 +113,6 @@ def test_status_and_the_audit_see_a_stale_server_and_a_stuck_producer(cloud):
     late = behind([[*map(str, each), "1000"] for each in zones], lambda _: 100)
     assert late == {"old.": 800, "stuck.": 700, "new.": 2}
     facts = {"c1": {"zones": 4, "behind": {"new.": 2}}, "c2": {"zones": 4, "behind": late}}
-    (remark,) = bind.Bind().remarks(cloud, {"bind": {**facts, "c3": {}}})
+    (remark,) = bind.Bind().status_lines(cloud, {"bind": {**facts, "c3": {}}})
     assert (remark.code, remark.trouble, "c2" in remark.text) == ("DNS-ZONES-STALE", True, True)
     assert [judge(each)[0] for each in (facts, {"c1": facts["c1"]})] == ["fail", "ok"]

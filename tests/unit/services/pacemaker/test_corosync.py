@@ -162,7 +162,7 @@ def test_down_link_is_reported_while_the_member_is_reachable(tmp_path: Path, dow
 
 def test_status_names_the_network(cloud: Cloud) -> None:
     values = {"c1": {"lost": [["c3", 1]]}, "c2": {"lost": [["c3", 1]]}, "c3": {"lost": [["c1", 1], ["c2", 1]]}}
-    (remark,) = Corosync().remarks(cloud, {"corosync": values})
+    (remark,) = Corosync().status_lines(cloud, {"corosync": values})
     assert (remark.code, remark.trouble) == ("COROSYNC-LINK-DOWN", True)
     assert "storage" in remark.text
     assert re.findall(r"\bc\d\b", remark.text) == ["c1", "c3", "c2", "c3"], "each pair once"

@@ -74,13 +74,13 @@ def test_the_only_good_copy_is_not_drained(replicated, facts):
     with pytest.raises(NinesError, match="copy of rabbitmq on c2"):
         Control().possible(site, "c1", views)
     with pytest.raises(NinesError, match="copy of rabbitmq on c2"):
-        Control().take(site, "c1")
+        Control().drain(site, "c1")
 
 
 @pytest.mark.parametrize("name", ["pacemaker", "corosync"])
 def test_a_restart_asks_the_peer(replicated, name):
-    spared = catalogue()[name].spared(replicated, replicated.host("c1"))
+    spared = catalogue()[name].ok_to_stop(replicated, replicated.host("c1"))
     assert (spared.host, spared.must, spared.check.argv[3:]) == ("c2", True, ("galera=1", "rabbitmq=2"))
-    shared = catalogue()[name].spared(edited(file=CLOUDS / "pair.yaml"), replicated.host("c1"))
+    shared = catalogue()[name].ok_to_stop(edited(file=CLOUDS / "pair.yaml"), replicated.host("c1"))
     # Corosync's stage precedes the one that would start the peer's Pacemaker.
     assert (shared and (shared.must, *shared.check.argv[3:])) == {"corosync": (True, "drainable", "c1")}.get(name)

@@ -75,7 +75,7 @@ def test_unfenced_hosts_and_disabling_options(
 
 def test_status_reports_them(cloud: Cloud) -> None:
     reported = {"c1": {"unfenced": ["g1"], "idle": []}, "c2": {"unfenced": ["g1"], "idle": ["maintenance-mode=true"]}}
-    remarks = list(catalogue()["pacemaker"].remarks(cloud, {"pacemaker": {**reported, "c3": {}}}))
+    remarks = list(catalogue()["pacemaker"].status_lines(cloud, {"pacemaker": {**reported, "c3": {}}}))
     assert all(each.trouble for each in remarks)
     fence, mode = remarks
     assert (fence.code, mode.code) == ("PACEMAKER-CANNOT-FENCE", "PACEMAKER-RECOVERY-DISABLED")

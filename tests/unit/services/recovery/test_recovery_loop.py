@@ -70,7 +70,7 @@ def test_a_slow_source_rests_once_its_findings_are_decided():
 
 def test_status_is_brief_and_blocks_nothing():
     found = observed([volume(fail, f"v{number}") for number in range(25)]).findings()
-    lines = [*catalogue()["recovery"].remarks(None, {"recovery": {"c1": {}, "c2": {"at": 1, "findings": found}}})]
+    lines = [*catalogue()["recovery"].status_lines(None, {"recovery": {"c1": {}, "c2": {"at": 1, "findings": found}}})]
     assert lines[0].text == "recovery: volume v0 is stuck in creating: nines repair can set it to error"
     assert (len(lines), "15 more" in lines[-1].text, any(each.trouble for each in lines)) == (11, True, False)
 

@@ -582,16 +582,16 @@ def test_status_reports_why_a_controller_is_unfit() -> None:
     cloud = load("lab")
     facts = {"out": True, "unfit": "disk", "lost": HEALTHY, "full": "/var/lib/mysql"}
     reports = {"c1": facts, "c2": {**facts, "out": False, "unfit": ""}, "c3": {**facts, "full": ""}}
-    remarks = list(catalogue()["outlier"].remarks(cloud, {"outlier": reports}))
+    remarks = list(catalogue()["outlier"].status_lines(cloud, {"outlier": reports}))
     assert [(remark.text.split()[0], remark.code, "/var/lib/mysql" in remark.text) for remark in remarks] == [
         ("c1", "OUTLIER-DISK-FULL", True),
         ("c2", "OUTLIER-DISK-LOW", True),
         ("c3", "OUTLIER-RETURNING", False),
     ]
     alone = {**facts, "out": False, "unfit": "alone", "full": ""}
-    (remark,) = catalogue()["outlier"].remarks(cloud, {"outlier": {"c1": alone}})
+    (remark,) = catalogue()["outlier"].status_lines(cloud, {"outlier": {"c1": alone}})
     assert (remark.text.split()[0], remark.code) == ("c1", "OUTLIER-ISOLATED")
-    (remark,) = catalogue()["outlier"].remarks(cloud, {"outlier": {"c1": {**alone, "unfit": "cpu"}}})
+    (remark,) = catalogue()["outlier"].status_lines(cloud, {"outlier": {"c1": {**alone, "unfit": "cpu"}}})
     assert (remark.text.split()[0], remark.code) == ("c1", "OUTLIER-CPU-STARVED")
 
 

@@ -6,15 +6,15 @@ import re
 from typing import Any
 
 from fournines.model import Cloud
-from fournines.services import Remark, Said, catalogue
+from fournines.services import FactsByHost, StatusLine, catalogue
 
 
-def remarks(cloud: Cloud, service: str, reachable: tuple[str, ...], **facts: Any) -> list[Remark]:
-    all_facts: dict[str, Said] = {
+def remarks(cloud: Cloud, service: str, reachable: tuple[str, ...], **facts: Any) -> list[StatusLine]:
+    all_facts: dict[str, FactsByHost] = {
         service: {"c1": {}, "c2": {"silent": {}, **facts}},
         "pacemaker": {host: {"online": []} if host in reachable else {} for host in ("c1", "c2")},
     }
-    return list(catalogue()[service].remarks(cloud, all_facts))
+    return list(catalogue()[service].status_lines(cloud, all_facts))
 
 
 def test_a_stale_heartbeat_is_a_problem(cloud: Cloud) -> None:

@@ -1,4 +1,4 @@
-"""Attempts a write on this etcd member and prints the result; see `fournines.services.Trial`.
+"""Attempts a write on this etcd member and prints the result; see `fournines.services.SplitBrainCheck`.
 
     etcd_trial.py URL AUTHORITY CERTIFICATE
 

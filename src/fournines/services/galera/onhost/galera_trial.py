@@ -1,4 +1,4 @@
-"""Attempts a write on this Galera member and prints the result; see `fournines.services.Trial`.
+"""Attempts a write on this Galera member and prints the result; see `fournines.services.SplitBrainCheck`.
 
 Run as root, which MariaDB authenticates by unix_socket. Each member has one row, which each trial replaces.
 """

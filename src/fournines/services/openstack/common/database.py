@@ -9,7 +9,7 @@ from typing import Any
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.steps import CachedResult, Command, Obstacle, Step
+from fournines.model.steps import CachedResult, Command, PreflightCheck, Step
 from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.external import is_external
@@ -173,10 +173,10 @@ def sql(awaits: str, query: str, answer: str) -> Command:
     return _batched_query(awaits, query=query, answer=answer)
 
 
-def obstacles(cloud: Cloud, query: str, remedy: str) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud, query: str, remedy: str) -> Iterable[PreflightCheck]:
     """Each row of the query describes one obstacle. All members are queried, since the first may be new and empty."""
     for host in hosts(cloud):
-        yield Obstacle(host=host.name, found=_batched_query("", query=query), remedy=remedy)
+        yield PreflightCheck(host=host.name, found=_batched_query("", query=query), remedy=remedy)
 
 
 def _batched_query(awaits: str, **wanted: str) -> Command:

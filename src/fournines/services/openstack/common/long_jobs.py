@@ -38,8 +38,8 @@ def step(host: Host, jobs: str, done: Command, run: Command, timeout: float = WA
         host=where or host.name,
         done=done,
         run=run,
-        bound=timeout,
-        again=(2,),
+        timeout=timeout,
+        retry_delays=(2,),
         advisory=True,
         remedy="those that still run fail when the daemon stops, and their owners must repeat them",
     )
@@ -52,5 +52,5 @@ def disruption(
     placement = cloud.services[service]
     # Otherwise the default impact applies, which is an outage.
     served = placement.strategy.reach == "local" or (len(placement.hosts) > 1 and not placement.strategy.moves)
-    impact = f"{jobs} fail if they outlast a wait of {before[-1].bound / 60:g} minutes" if served else ""
+    impact = f"{jobs} fail if they outlast a wait of {before[-1].timeout / 60:g} minutes" if served else ""
     return Disruption(units=(unit,), impact=impact, before=before, after=(after,) if after else ())

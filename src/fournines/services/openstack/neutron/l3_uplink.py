@@ -16,7 +16,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Remark, Said, Service
+from fournines.services import FactsByHost, Service, StatusLine
 from fournines.services.openstack.neutron import physical, provider_networks, switch_restart
 from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.openstack.neutron.l3 import L3Options, NeutronL3
@@ -59,7 +59,7 @@ class L3Uplink(Service):
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(awaits="the uplink's state", argv=("python3", "-ISc", _GET, f"http://{host.management}:{PORT}/"))
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         return uplink_remarks(cloud, facts[self.name])
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
@@ -74,7 +74,7 @@ class L3Uplink(Service):
         yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
 
 
-def uplink_remarks(cloud: Cloud, by_host: Said) -> Iterable[Remark]:
+def uplink_remarks(cloud: Cloud, by_host: FactsByHost) -> Iterable[StatusLine]:
     only = next(iter([EXTERNAL] if EXTERNAL in cloud.networks else _unnumbered(cloud)), EXTERNAL)
     levels: dict[str, dict[str, int]] = {}
     for host, status in sorted(by_host.items()):
@@ -88,7 +88,7 @@ def uplink_remarks(cloud: Cloud, by_host: Said) -> Iterable[Remark]:
                 effect = "routers fail over to another host"
                 if level == max(hosts.values()):
                     effect = "no host has a better uplink, so floating IPs may be unreachable"
-                yield Remark(
+                yield StatusLine(
                     f"uplink of {host} to the network {network}: {fault}; {effect}",
                     trouble=True,
                     code="L3-GATEWAY-UNREACHABLE" if level else "L3-UPLINK-DOWN",

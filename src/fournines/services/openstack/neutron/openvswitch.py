@@ -13,8 +13,8 @@ from ipaddress import IPv4Address
 from fournines.model.cloud import Cloud, Host
 from fournines.model.columns import Letter
 from fournines.model.networks import EXTERNAL as EXTERNAL
-from fournines.model.offers import Complaint
-from fournines.model.ports import Port, Pulse
+from fournines.model.offers import ConfigError
+from fournines.model.ports import LivenessProbe, Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption
 from fournines.model.strategies import LOCAL
@@ -52,10 +52,10 @@ class OpenVSwitch(Service):
     log_units = (UNIT, "ovsdb-server.service")
     # ovs-vswitchd keeps forwarding without its database.
     helpers = ("ovsdb-server.service",)
-    pulse = Pulse("/run/openvswitch/ovs-vswitchd.{pid}.ctl", '{"id":0,"method":"version","params":[]}')
+    liveness_probe = LivenessProbe("/run/openvswitch/ovs-vswitchd.{pid}.ctl", '{"id":0,"method":"version","params":[]}')
     primary = "router"
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         # Without any physical network, routers would lead nowhere.
         external = EXTERNAL in cloud.networks or not cloud.physical_networks
         for host in cloud.services[self.name].hosts:
@@ -65,7 +65,7 @@ class OpenVSwitch(Service):
                 text = f"hosts.{host.name}: the role {roles} needs an address on the network {' and '.join(missing)}"
                 if EXTERNAL in missing and EXTERNAL not in cloud.networks:
                     text += "; or declare an interface without an address under physical_networks"
-                yield Complaint(("hosts", host.name), text)
+                yield ConfigError(("hosts", host.name), text)
 
     def listens(self, cloud: Cloud) -> Iterable[Port]:
         return (Port(backend.encapsulation(cloud).port, "udp", "links"),)

@@ -11,7 +11,7 @@ from typing import Any
 
 from fournines.model.cloud import Cloud
 from fournines.model.networks import EXTERNAL, ProviderNetwork
-from fournines.model.steps import Obstacle, Step
+from fournines.model.steps import PreflightCheck, Step
 from fournines.services.openstack.common import admin_steps, database
 from fournines.services.openstack.neutron import physical
 from fournines.services.openstack.neutron.pool import pool, pool6
@@ -111,9 +111,9 @@ def step(cloud: Cloud, vault: Vault) -> Step:
     )
 
 
-def obstacles(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
     """Changes that would disconnect ports, or take over somebody's network."""
-    yield from database.obstacles(
+    yield from database.preflight_checks(
         cloud,
         "SELECT CONCAT('the provider network ', n.name, ' has ', COUNT(*), ' ports, but the cloud file no longer has"
         f" it on that physical network and VLAN') FROM {_NETWORKS} JOIN neutron.ports p ON p.network_id = n.id"
@@ -122,7 +122,7 @@ def obstacles(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         "(openstack port list --network NAME); or keep it unmanaged: openstack network set --description '' NAME",
     )
     # Neutron itself takes SLAAC addresses from their ports.
-    yield from database.obstacles(
+    yield from database.preflight_checks(
         cloud,
         "SELECT CONCAT('the subnet ', s.cidr, ' of ', s.name, ' has ', COUNT(*), ' addresses in use, but the cloud file"
         f" has another cidr') FROM {_SUBNETS} JOIN neutron.ipallocations i ON i.subnet_id = s.id"
@@ -135,7 +135,7 @@ def obstacles(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
         f" AND (n.name = {_text(each.name)} OR COALESCE(a.description, '') = {_text(MARK)}))"
         for each in _networks(cloud)
     ]:
-        yield from database.obstacles(
+        yield from database.preflight_checks(
             cloud,
             "SELECT CONCAT('the network ', n.id, ' already uses ', COALESCE(CONCAT('VLAN ', g.segmentation_id),"
             f" 'the untagged segment'), ' of ', g.physical_network) FROM {_NETWORKS} WHERE {_any(taken)}",
@@ -143,7 +143,7 @@ def obstacles(cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
             "declared name: openstack network set --name NAME ID",
         )
     names = ", ".join(map(_text, [EXTERNAL, *cloud.physical_networks]))
-    yield from database.obstacles(
+    yield from database.preflight_checks(
         cloud,
         "SELECT CONCAT('the physical network ', g.physical_network, ' is not in the cloud file, but ', COUNT(*),"
         " ' ports are bound to it') FROM neutron.networksegments g JOIN neutron.ports p ON p.network_id = g.network_id"

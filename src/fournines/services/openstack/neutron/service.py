@@ -9,10 +9,10 @@ from typing import Literal
 from pydantic import Field, IPvAnyAddress, NonNegativeInt, PositiveInt, field_validator
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Strategy
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.resources import Resource
-from fournines.model.steps import Command, Obstacle, Step
-from fournines.services import Options, Remark, Said, Upgrade
+from fournines.model.steps import Command, PreflightCheck, Step
+from fournines.services import FactsByHost, Options, StatusLine, Upgrade
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED
 from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
@@ -122,17 +122,17 @@ class Neutron(OpenStack):
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
         return dns.oslo_groups(cloud)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        yield from super().complaints(cloud)
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
+        yield from super().validate(cloud)
         for key in _AGENT_OPTIONS if backend.uses_ovn(cloud) else ():
             if cloud.services[self.name].options[key] != NeutronOptions.model_fields[key].default:
-                yield Complaint(("services", self.name, key), f"services.neutron.{key}: OVN has no agents; remove it")
+                yield ConfigError(("services", self.name, key), f"services.neutron.{key}: OVN has no agents; remove it")
         for name, network in cloud.provider_networks.items():
             try:
                 pool(cloud, network)
             except ValueError as error:
                 if provider_networks.maintained(cloud, network):
-                    yield Complaint(
+                    yield ConfigError(
                         ("provider_networks", name), f"provider_networks.{name}: {error}; use a larger cidr"
                     )
 
@@ -148,13 +148,13 @@ class Neutron(OpenStack):
             " WHERE NOT admin_state_up",
         )
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        yield from stale_heartbeats.remarks(self.name, facts)
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        yield from stale_heartbeats.status_lines(self.name, facts)
         found = database.first_facts(facts[self.name])
         for agent, reason in sorted(found.get("closed", {}).items()):
             if not reason.startswith(MAINTAINED):
                 text = f"neutron: {agent} is disabled (admin_state_up=false): {reason or 'no reason given'}"
-                yield Remark(text, code="NEUTRON-AGENT-DISABLED")
+                yield StatusLine(text, code="NEUTRON-AGENT-DISABLED")
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
         options = NeutronOptions.model_validate(cloud.services[self.name].options)
@@ -198,14 +198,14 @@ class Neutron(OpenStack):
         yield provider_networks.step(cloud, vault)
         yield _delete_removed_agents(cloud, vault)
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         """An L3 agent hosts routers whatever the cloud file says, and the firewall would block its tunnels."""
         yield from ml2.backend_obstacles(cloud)
         down, tunnels = cloud.timers.agent_down, backend.encapsulation(cloud)
         agents = removed_hosts.running(
             cloud, "neutron.agents", "heartbeat_timestamp", down, "neutron-l3-agent", "neutron-l3"
         )
-        yield from database.obstacles(
+        yield from database.preflight_checks(
             cloud,
             "SELECT CONCAT(s.host, ' is not a network host in the cloud file, but Neutron still uses it: ',"
             " (SELECT COUNT(*) FROM neutron.routerl3agentbindings b WHERE b.l3_agent_id = s.id), ' routers')"
@@ -214,9 +214,9 @@ class Neutron(OpenStack):
             f"with nines maintain HOST, power it off, remove it from the file, and retry after {down} s. To remove "
             "only a role, see docs/operate/operations.md",
         )
-        yield from provider_networks.obstacles(cloud, vault)
+        yield from provider_networks.preflight_checks(cloud, vault)
         limit = cloud.network("tunnel").mtu - tunnels.overhead
-        yield from database.obstacles(
+        yield from database.preflight_checks(
             cloud,
             "SELECT CONCAT(COUNT(*), ' networks have an MTU of up to ', MAX(n.mtu), ', but the tunnels would carry"
             f" only {limit}') FROM neutron.networks n JOIN neutron.networksegments s"

@@ -44,7 +44,7 @@ def _forwards(cloud: Cloud, host: Host) -> Iterable[Step]:
             host=host.name,
             done=_command(awaits, "openvswitch_forwards.py", f"{daemon}.service", str(table)),
             run=_WAIT,
-            bound=cloud.timers.member_start,
+            timeout=cloud.timers.member_start,
             remedy=f"see nines logs {host.name} {backend.counterpart(cloud, 'neutron-openvswitch')}",
             advisory=advisory,
         )
@@ -68,8 +68,8 @@ def _handover(cloud: Cloud, host: Host, peers: list[Host]) -> tuple[tuple[Step],
         host=host.name,
         done=_command("routers to be active on other hosts", *program, "moved"),
         run=_command("", *program, "move", timeout=1800),
-        bound=5,
-        again=(),
+        timeout=5,
+        retry_delays=(),
         advisory=True,
     )
     after = Step(
@@ -77,7 +77,7 @@ def _handover(cloud: Cloud, host: Host, peers: list[Host]) -> tuple[tuple[Step],
         host=host.name,
         done=_command("standby routers to be ready", *program, "standing"),
         run=_command("", *program, "offer") if ovn else _WAIT,
-        bound=cloud.timers.member_start,
+        timeout=cloud.timers.member_start,
         advisory=True,
     )
     return (before,), (after,)

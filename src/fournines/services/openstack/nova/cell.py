@@ -13,12 +13,12 @@ from pydantic import PositiveInt
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.ports import Serving
-from fournines.model.steps import Check, Command, Obstacle, Step
+from fournines.model.steps import Check, Command, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
-from fournines.services import Options, Remark, Said
+from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.openstack.common import cell_access, database, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.database import Database
@@ -67,11 +67,11 @@ class NovaCell(OpenStack):
         """A console's token is in its cell's database, so each cell has its own port on the VIP."""
         return (replace(CONSOLE, name=cells.name_in(CONSOLE.name, cell), published=_CONSOLE_PORTS + number),)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         for name in ("galera", "rabbitmq") if self.cell == next(iter(cloud.cells)) else ():
             if cloud.services[name].strategy.alive != "majority":
                 text = f"services.{name}.strategy: a cloud with `cells` needs the strategy quorum; remove this key"
-                yield Complaint(("services", name, "strategy"), text)
+                yield ConfigError(("services", name, "strategy"), text)
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         conductor, proxy = (f"/usr/bin/nova-{name} --config-file={CONF}" for name in ("conductor", "novncproxy"))
@@ -106,18 +106,18 @@ class NovaCell(OpenStack):
             yield replace(step, keep=step.keep and replace(step.keep, name="schema-nova-cell"))
         yield from cell_access.steps(own, vault, DATABASE)
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         return departures.still_running(cloud, self.cell)
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         return cell_status.facts(cloud, host)
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        yield from cell_status.remarks(cloud, self.name, facts)
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        yield from cell_status.status_lines(cloud, self.name, facts)
         members = facts[cells.name_in("galera", self.cell)].values()
         if not any(facts[self.name].values()) and not any(each.get("status") == "Primary" for each in members):
             text = f"the cell {self.cell} is down: its guests cannot be changed or evacuated, and lists are partial"
-            yield Remark(text, trouble=True, code="NOVA-CELL-DOWN")
+            yield StatusLine(text, trouble=True, code="NOVA-CELL-DOWN")
 
     def _conductors(self, cloud: Cloud) -> int:
         options = NovaCellOptions.model_validate(cloud.services[self.name].options)

@@ -8,7 +8,7 @@ from dataclasses import replace
 from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.model.resources import File, Resource, Unit
-from fournines.model.steps import Obstacle, Step
+from fournines.model.steps import PreflightCheck, Step
 from fournines.services.openstack.common import cell_access, database, oslo
 from fournines.services.openstack.common.oslo import Sections
 from fournines.state import Vault
@@ -96,12 +96,12 @@ def registered(cloud: Cloud) -> str:
     return "nova.services s WHERE s.binary = 'nova-compute' AND s.deleted = 0"
 
 
-def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
     """Guests' rows never move between cells: refuses to drop, rename or renumber a cell, and to move a host."""
     declared = "".join(
         f" AND NOT (name = '{cell}' AND database_connection = '{_urls(cloud, cell)[1]}')" for cell in cloud.cells
     )
-    yield from database.obstacles(
+    yield from database.preflight_checks(
         cloud,
         "SELECT CONCAT('the cell ', name, ' is missing from `cells`, or has another id there')"
         f" FROM nova_api.cell_mappings WHERE database_connection LIKE '{_LOGIN}:34%'{declared}",
@@ -112,7 +112,7 @@ def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
         for cell, hosts in cells.compute_hosts(cloud).items()
     ]
     if cloud.cells and moved:
-        yield from database.obstacles(
+        yield from database.preflight_checks(
             cloud,
             "SELECT CONCAT(h.host, ' is in the cell ', c.name, ', and cannot move to another')"
             " FROM nova_api.host_mappings h JOIN nova_api.cell_mappings c ON c.id = h.cell_id"

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Command
-from fournines.services import Remark, Said
+from fournines.services import FactsByHost, StatusLine
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED
 from fournines.services.openstack.common import database, removed_hosts
 from fournines.services.supervision import stale_heartbeats
@@ -37,23 +37,23 @@ def facts(cloud: Cloud, host: Host) -> Command | None:
     )
 
 
-def remarks(cloud: Cloud, service: str, facts: Mapping[str, Said]) -> Iterable[Remark]:
-    yield from stale_heartbeats.remarks(service, facts, cloud.name)
+def status_lines(cloud: Cloud, service: str, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+    yield from stale_heartbeats.status_lines(service, facts, cloud.name)
     found = database.first_facts(facts[service])
     for host, reason in sorted(found.get("disabled", {}).items()):
         if not reason.startswith(MAINTAINED):
             text = f"nova: {host} is disabled and gets no new guests: {reason or 'no reason given'}"
-            yield Remark(text, code="NOVA-COMPUTE-DISABLED")
+            yield StatusLine(text, code="NOVA-COMPUTE-DISABLED")
     if errors := found.get("errors"):
         where = ", ".join(f"{number} on {host}" for host, number in sorted(errors.items()))
         text = f"guests in error: {where}: openstack server list --all-projects --status ERROR"
-        yield Remark(text, code="NOVA-GUESTS-ERROR")
+        yield StatusLine(text, code="NOVA-GUESTS-ERROR")
     for host, number in sorted(found.get("paused", {}).items()):
         guests = f"{number} guests on {host} were paused unexpectedly by the hypervisor"
         which = "openstack server list --all-projects --status ACTIVE --power-state paused"
         text = f"{guests}: {which}; `virsh domstate --reason ID` on the host shows why"
-        yield Remark(text, code="NOVA-GUESTS-PAUSED")
+        yield StatusLine(text, code="NOVA-GUESTS-PAUSED")
     for host, number in sorted(found.get("stranded", {}).items()):
         guests = f"{number} guests are on {host}, which is not a compute host in the cloud file, and cannot start"
         which = f"openstack server list --all-projects --host {host}"
-        yield Remark(f"{guests}: move each with openstack server evacuate; {which}", code="NOVA-GUESTS-STRANDED")
+        yield StatusLine(f"{guests}: move each with openstack server evacuate; {which}", code="NOVA-GUESTS-STRANDED")

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.resources import File, Resource, User
-from fournines.model.steps import Command, Disruption, Obstacle, Step
+from fournines.model.steps import Command, Disruption, PreflightCheck, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Remark, Said, memory
+from fournines.services import FactsByHost, StatusLine, memory
 from fournines.services.ceph import cluster as ceph
 from fournines.services.instance_ha import compute_agent
 from fournines.services.openstack import barbican, cinder_backends
@@ -170,37 +170,37 @@ class NovaCompute(OpenStack):
         wait = long_jobs.wait(cloud, host, unit, jobs, _tasks(cloud, host))
         yield long_jobs.disruption(cloud, self.name, unit, jobs, wait)
 
-    def complaints(self, cloud: Cloud) -> Iterable[Complaint]:
-        yield from pinning.complaints(cloud)
-        yield from pci.complaints(cloud)
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
+        yield from pinning.validate(cloud)
+        yield from pci.validate(cloud)
         for host in cloud.services[self.name].hosts:
             if options_on(cloud, host).huge_pages:
-                yield from huge_pages.complaints(cloud, host, reserved_memory(cloud, host))
+                yield from huge_pages.validate(cloud, host, reserved_memory(cloud, host))
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
-        yield from pinning.obstacles(cloud)
-        yield from pci.obstacles(cloud)
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
+        yield from pinning.preflight_checks(cloud)
+        yield from pci.preflight_checks(cloud)
         for host in cloud.services[self.name].hosts:
             if options_on(cloud, host).huge_pages:
-                yield from huge_pages.obstacles(cloud, host, reserved_memory(cloud, host))
+                yield from huge_pages.preflight_checks(cloud, host, reserved_memory(cloud, host))
         # Also applies to a deployed host with emulated guests: nova-compute would no longer start there.
         if not may_emulate(cloud):
             for host in cloud.services[self.name].hosts:
-                yield Obstacle(host=host.name, found=_kvm("lacks", host.name), remedy=REMEDY)
+                yield PreflightCheck(host=host.name, found=_kvm("lacks", host.name), remedy=REMEDY)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return _kvm("facts")
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         for host, probe in facts[self.name].items():
             if probe.get("kvm") is not False:
                 continue
             if may_emulate(cloud):
                 text = f"{self.name}: {host} runs guests by emulation, without KVM: {probe['why']}"
-                yield Remark(text, code="KVM-EMULATED")
+                yield StatusLine(text, code="KVM-EMULATED")
             else:
                 text = f"{self.name}: {host} has no usable KVM: {probe['why']}. Remedy: {REMEDY}"
-                yield Remark(text, trouble=True, code="KVM-UNAVAILABLE")
+                yield StatusLine(text, trouble=True, code="KVM-UNAVAILABLE")
 
 
 def _tasks(cloud: Cloud, host: Host) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud
-from fournines.model.steps import Obstacle, Step
+from fournines.model.steps import PreflightCheck, Step
 from fournines.services.openstack.common import admin_steps, database, removed_hosts
 from fournines.state import Vault
 
@@ -47,13 +47,13 @@ def delete_services(cloud: Cloud, vault: Vault, cell: str | None) -> Step:
     )
 
 
-def still_running(cloud: Cloud, cell: str | None) -> Iterable[Obstacle]:
+def still_running(cloud: Cloud, cell: str | None) -> Iterable[PreflightCheck]:
     """Hosts that were removed or lost the role but still run Nova's daemons. The firewall would cut them off."""
     cloud, down = cells.seen_from(cloud, cell), cloud.timers.service_down
     hosts = removed_hosts.running(cloud, "nova.services", "last_seen_up", down, "nova-compute", "nova-compute")
     # Running or paused.
     guests = "SELECT COUNT(*) FROM nova.instances i WHERE i.host = s.host AND i.deleted = 0 AND i.power_state IN (1, 3)"
-    yield from database.obstacles(
+    yield from database.preflight_checks(
         cloud,
         "SELECT CONCAT(host, ' is not a compute host in the cloud file, but Nova still uses it: ', guests, ' guests')"
         f" FROM (SELECT s.host, s.disabled, ({guests}) guests FROM {hosts} AND s.deleted = 0) there"
@@ -63,7 +63,7 @@ def still_running(cloud: Cloud, cell: str | None) -> Iterable[Obstacle]:
     )
     binary = "nova-conductor" if cell else "nova-scheduler"
     hosts = removed_hosts.running(cloud, "nova.services", "last_seen_up", down, binary, _conductors(cell))
-    yield from database.obstacles(
+    yield from database.preflight_checks(
         cloud,
         f"SELECT CONCAT(s.host, ' is not a controller in the cloud file, but still runs as one') FROM {hosts}"
         " AND s.deleted = 0",

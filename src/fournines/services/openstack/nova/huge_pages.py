@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.offers import Complaint
+from fournines.model.offers import ConfigError
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
-from fournines.model.steps import Command, Obstacle, Step
+from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.programs import on_host
 from fournines.services.openstack.nova.onhost.allocate_huge_pages import RECORD
 from fournines.services.openstack.nova.options import SERVICE, key_path, options_on
@@ -61,25 +61,25 @@ def steps(cloud: Cloud) -> Iterable[Step]:
             done=_command("check", *arguments) if arguments else released,
             run=_command("apply", *arguments, timeout=900),
             when="before",
-            again=(),
+            retry_delays=(),
             remedy=f"move its guests with nines maintain {host.name}, reboot it, then run nines again",
             advisory=True,
         )
 
 
-def complaints(cloud: Cloud, host: Host, reserved_megabytes: int) -> Iterable[Complaint]:
+def validate(cloud: Cloud, host: Host, reserved_megabytes: int) -> Iterable[ConfigError]:
     pages, loc = options_on(cloud, host).huge_pages, key_path(cloud, host.name, "huge_pages")
     if pages and not cloud.profile.operator_hosts:
-        yield Complaint(loc, "huge_pages: a lab's hosts share this machine's memory; remove the key")
+        yield ConfigError(loc, "huge_pages: a lab's hosts share this machine's memory; remove the key")
     elif pages and host.memory_gigabytes:
         usable = max(0, host.memory_gigabytes * 1024 - reserved_megabytes)
         if pages.megabytes > usable:
             most = (usable << 10) // pages.page_kilobytes
             text = f"huge_pages: {host.name} has {usable} MiB for guests; lower the count to at most {most}"
-            yield Complaint(loc, text)
+            yield ConfigError(loc, text)
 
 
-def obstacles(cloud: Cloud, host: Host, reserved_megabytes: int) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud, host: Host, reserved_megabytes: int) -> Iterable[PreflightCheck]:
     if arguments := _arguments(cloud, host):
         found = _command("obstacle", *arguments, str(reserved_megabytes), host.name)
-        yield Obstacle(host=host.name, found=found, remedy="correct its huge_pages in the cloud file")
+        yield PreflightCheck(host=host.name, found=found, remedy="correct its huge_pages in the cloud file")

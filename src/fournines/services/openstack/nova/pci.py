@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 
 from fournines.model.cloud import Cloud
 from fournines.model.derived import per_cloud
-from fournines.model.offers import Complaint
-from fournines.model.steps import Command, Obstacle
+from fournines.model.offers import ConfigError
+from fournines.model.steps import Command, PreflightCheck
 from fournines.programs import on_host
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.nova.options import PciDevice, key_path, options_by_host
@@ -34,7 +34,7 @@ def _ids(device: PciDevice) -> dict[str, str]:
     return device.model_dump(include={"vendor_id", "product_id"}, exclude_none=True)
 
 
-def complaints(cloud: Cloud) -> Iterable[Complaint]:
+def validate(cloud: Cloud) -> Iterable[ConfigError]:
     """Nova selects a device by the type and IDs of its alias, never by its address."""
     hosts: dict[PciDevice, str] = {}
     for host, options in options_by_host(cloud).items():
@@ -42,7 +42,7 @@ def complaints(cloud: Cloud) -> Iterable[Complaint]:
             hosts.setdefault(device.model_copy(update={"address": None}), host)
     for device, host in hosts.items():
         if problem := _problem(cloud, device, hosts):
-            yield Complaint(key_path(cloud, host, "pci_devices"), f"pci_devices: {problem}")
+            yield ConfigError(key_path(cloud, host, "pci_devices"), f"pci_devices: {problem}")
 
 
 def _problem(cloud: Cloud, device: PciDevice, devices: Iterable[PciDevice]) -> str:
@@ -56,12 +56,12 @@ def _problem(cloud: Cloud, device: PciDevice, devices: Iterable[PciDevice]) -> s
     return ""
 
 
-def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
     """Advisory, because a failed card must not block changes to the cloud."""
     for host, options in options_by_host(cloud).items():
         if options.pci_devices:
             wanted = json.dumps([device.model_dump() for device in options.pci_devices])
-            yield Obstacle(
+            yield PreflightCheck(
                 host=host,
                 found=Command(
                     awaits="the PCI devices", argv=("python3", "-IS", "-", wanted), stdin=on_host("pci_devices.py")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
-from fournines.model.offers import Complaint
-from fournines.model.steps import Command, Obstacle
+from fournines.model.offers import ConfigError
+from fournines.model.steps import Command, PreflightCheck
 from fournines.programs import on_host
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.oslo import Sections
@@ -18,20 +18,20 @@ def sections(options: NovaComputeOptions) -> Sections:
     return {"compute": {name: cpus for name, cpus in sets.items() if cpus}} if any(sets.values()) else {}
 
 
-def complaints(cloud: Cloud) -> Iterable[Complaint]:
+def validate(cloud: Cloud) -> Iterable[ConfigError]:
     for host, options in options_by_host(cloud).items():
         if both := cpu_set(options.dedicated_cpus) & cpu_set(options.shared_cpus):
             text = f"{host}: CPU {min(both)} is in both dedicated_cpus and shared_cpus; remove it from one"
-            yield Complaint(key_path(cloud, host, "dedicated_cpus"), text)
+            yield ConfigError(key_path(cloud, host, "dedicated_cpus"), text)
 
 
-def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
+def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
     """nova-compute refuses to start with a CPU that is not online, or without CPUs for a kind of guest that it has."""
     hosts = options_by_host(cloud)
     for host, options in hosts.items():
         if cpus := cpu_set(options.dedicated_cpus) | cpu_set(options.shared_cpus):
             argv = ("python3", "-IS", "-", host, *map(str, sorted(cpus)))
-            yield Obstacle(
+            yield PreflightCheck(
                 host=host,
                 found=Command(awaits="the online CPUs", argv=argv, stdin=on_host("offline_cpus.py")),
                 remedy="correct dedicated_cpus and shared_cpus; `lscpu -e` lists the host's CPUs",
@@ -43,7 +43,7 @@ def obstacles(cloud: Cloud) -> Iterable[Obstacle]:
         (pinned, "VCPU", "unpinned", "shared_cpus"),
     ):
         if names:
-            yield from database.obstacles(
+            yield from database.preflight_checks(
                 cloud,
                 f"SELECT CONCAT(host, ' has ', COUNT(*), ' {kind} guests, but no {key}') FROM"
                 " (SELECT SUBSTRING_INDEX(p.name, '.', 1) host FROM placement.allocations a"

@@ -13,8 +13,8 @@ from pydantic import PositiveInt
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.resources import Resource
-from fournines.model.steps import Command, Obstacle, Step
-from fournines.services import Options, Remark, Said, Upgrade
+from fournines.model.steps import Command, PreflightCheck, Step
+from fournines.services import FactsByHost, Options, StatusLine, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.openstack import barbican
@@ -117,8 +117,8 @@ class Nova(OpenStack):
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         return cell_status.facts(cloud, host)
 
-    def remarks(self, cloud: Cloud, facts: Mapping[str, Said]) -> Iterable[Remark]:
-        return cell_status.remarks(cloud, self.name, facts)
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        return cell_status.status_lines(cloud, self.name, facts)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         declared = super().resources(cloud, host, vault)
@@ -163,9 +163,9 @@ class Nova(OpenStack):
         if not cloud.having("compute"):
             yield aggregates(cloud, vault)
 
-    def obstacles(self, cloud: Cloud, vault: Vault) -> Iterable[Obstacle]:
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         yield from departures.still_running(cloud, None)
-        yield from cell_mappings.obstacles(cloud)
+        yield from cell_mappings.preflight_checks(cloud)
         yield from _zone_changes(cloud)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
@@ -247,7 +247,7 @@ def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
     }
 
 
-def _zone_changes(cloud: Cloud) -> Iterable[Obstacle]:
+def _zone_changes(cloud: Cloud) -> Iterable[PreflightCheck]:
     """Nova refuses to change the availability zone of a host that has guests."""
     zones = {host.rack: host.zone for host in cloud.hosts if host.rack}
     wanted = " ".join(f"WHEN '{rack}' THEN '{zone or _DEFAULT_ZONE}'" for rack, zone in sorted(zones.items()))
@@ -258,7 +258,7 @@ def _zone_changes(cloud: Cloud) -> Iterable[Obstacle]:
             " JOIN placement.allocations p ON p.resource_provider_id = r.id"
         )
     if wanted:
-        yield from database.obstacles(
+        yield from database.preflight_checks(
             cloud,
             f"SELECT CONCAT('the rack ', a.name, ' has guests in the zone ', COALESCE(m.value, '{_DEFAULT_ZONE}'))"
             " FROM nova_api.aggregates a LEFT JOIN nova_api.aggregate_metadata m ON m.aggregate_id = a.id"

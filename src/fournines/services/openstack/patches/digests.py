@@ -13,7 +13,7 @@ from fournines.model.cells import name_in
 from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Command
 from fournines.programs import on_host
-from fournines.services import Remark, Said
+from fournines.services import FactsByHost, StatusLine
 
 _MODULES = "/usr/lib/python3/dist-packages"
 _RPC_CLIENTS = ("keystone", "nova", "nova-cell", "neutron-openvswitch", "ovn-metadata")
@@ -342,7 +342,7 @@ def facts(service: str, cloud: Cloud, host: Host) -> Command | None:
     return Command(awaits="digests of patched code", argv=argv, stdin=on_host("patch_digests.py"))
 
 
-def remarks(by_host: Said) -> Iterable[Remark]:
+def status_lines(by_host: FactsByHost) -> Iterable[StatusLine]:
     """One for each patch and package whose code has changed. Not trouble, since the patch may still work."""
     for patch in PATCHES:
         changed: dict[str, tuple[set[str], set[str]]] = {}
@@ -354,7 +354,7 @@ def remarks(by_host: Said) -> Iterable[Remark]:
                         hosts.add(host)
                         names.add(name)
         for package, (hosts, names) in changed.items():
-            yield Remark(
+            yield StatusLine(
                 f"patch {patch.name} may no longer work on {', '.join(sorted(hosts))}: an update of {package} changed "
                 f"{', '.join(sorted(names))}. Upgrade fournines, or review the patch "
                 "(docs/internals/upstream-patches.md) before you update other hosts",

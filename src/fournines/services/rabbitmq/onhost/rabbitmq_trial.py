@@ -1,4 +1,4 @@
-"""Attempts to publish a message on this host's broker and prints the result; see `fournines.services.Trial`.
+"""Attempts to publish a message on this host's broker and prints the result; see `fournines.services.SplitBrainCheck`.
 
     rabbitmq_trial.py /etc/fournines/rabbitmq-check.json
 

@@ -1,6 +1,6 @@
 """Kills hung daemons, so that systemd restarts them. Run by liveness.service.
 
-    liveness.py < JSON      unit -> {address, question}; see `fournines.model.ports.Pulse`
+    liveness.py < JSON      unit -> {address, question}; see `fournines.model.ports.LivenessProbe`
 
 A hung daemon does not respond on its socket, but neither does one that waits for the CPU. So a daemon is killed quickly
 only if none of its threads runs or is runnable. One that is busy, or only partly deadlocked, gets STUCK_S to respond.

@@ -269,7 +269,7 @@ def test_status_reports_a_faulty_uplink(
     levels: dict[str, int], expected: list[tuple[str, str, str]], cloud: Cloud
 ) -> None:
     facts: dict[str, dict[str, Any]] = {host: {"level": level, "ready": []} for host, level in levels.items()}
-    found = list(L3Uplink().remarks(cloud, {"l3-uplink": {**facts, "n3": {}}}))
+    found = list(L3Uplink().status_lines(cloud, {"l3-uplink": {**facts, "n3": {}}}))
     for remark, (code, host, effect) in zip(found, expected, strict=True):
         assert (remark.code, remark.trouble) == (code, True)
         assert all(word in remark.text for word in (host, "external", effect))

@@ -128,7 +128,7 @@ def test_routers_need_no_address_on_an_external_network(site, rendered):
         "a1": {"level": 1, "levels": {"blue": 2, "green": 1}},
         "a2": {"level": 2, "levels": {"blue": 2, "green": 2}},
     }
-    (remark,) = L3Uplink().remarks(cloud, {"l3-uplink": facts})
+    (remark,) = L3Uplink().status_lines(cloud, {"l3-uplink": facts})
     assert (remark.code, "green" in remark.text) == ("L3-GATEWAY-UNREACHABLE", True)
 
 

@@ -102,11 +102,11 @@ def test_nova_compute_starts_only_once_kvm_works(host, capsys):
 )
 def test_emulation_is_trouble_unless_allowed(cloud, vault, provider, options, allowed):
     cloud = with_options(cloud, provider, **options)
-    checked = [each.host for each in NOVA.obstacles(cloud, vault) if "compute" in cloud.host(each.host).roles]
+    checked = [each.host for each in NOVA.preflight_checks(cloud, vault) if "compute" in cloud.host(each.host).roles]
     assert checked == ([] if allowed else ["g1", "g2"])
     assert ("virtualization.py require\n" in file_of(cloud, vault, "/nova-compute.service")) is not allowed
     facts_by_host = {"g1": {"kvm": True, "why": ""}, "g2": {"kvm": False, "why": "CAUSE"}, "silent": {}}
-    (remark,) = NOVA.remarks(cloud, {"nova-compute": facts_by_host})
+    (remark,) = NOVA.status_lines(cloud, {"nova-compute": facts_by_host})
     assert (remark.code, remark.trouble) == (("KVM-EMULATED", False) if allowed else ("KVM-UNAVAILABLE", True))
     assert "g2" in remark.text
     assert "CAUSE" in remark.text

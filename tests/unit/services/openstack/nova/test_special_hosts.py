@@ -76,7 +76,7 @@ def test_bad_options_are_refused(options, code):
 
 @pytest.mark.parametrize("key", ["huge_pages", "pci_devices"])
 def test_a_lab_refuses_what_it_cannot_build(cloud, key):
-    complaints = catalogue()["nova-compute"].complaints(with_compute(cloud, g1={key: GPU[key]}))
+    complaints = catalogue()["nova-compute"].validate(with_compute(cloud, g1={key: GPU[key]}))
     assert {each.loc for each in complaints} == {("hosts", "g1", "services", "nova-compute", key)}
 
 
@@ -89,7 +89,7 @@ def test_removing_huge_pages_removes_their_files():
 
 @pytest.mark.parametrize(("cpus", "blocked"), [("0", False), ("0,9999", True)])
 def test_a_cpu_that_is_not_online_blocks(cpus, blocked):
-    check = next(iter(pinning.obstacles(with_compute(edited(), cmp1={"shared_cpus": cpus})))).found
+    check = next(iter(pinning.preflight_checks(with_compute(edited(), cmp1={"shared_cpus": cpus})))).found
     done = subprocess.run([sys.executable, *check.argv[1:]], input=check.stdin, capture_output=True, text=True)
     assert (done.returncode == 0, "9999" in done.stdout, done.stderr) == (blocked, blocked, "")
 
@@ -111,7 +111,7 @@ def test_a_set_that_guests_use_cannot_be_removed(options, blocked):
         INSERT INTO placement.resource_providers VALUES (1, 'cmp1.example.net'), (2, 'cmp2');
         INSERT INTO placement.allocations VALUES (1, 0), (1, 0), (1, 1), (1, 17), (2, 0);
     """)
-    obstacles = [each for each in pinning.obstacles(with_compute(edited(), cmp1=options)) if each.host == "ctl1"]
+    obstacles = [each for each in pinning.preflight_checks(with_compute(edited(), cmp1=options)) if each.host == "ctl1"]
     rows = [row for each in obstacles for (row,) in database.execute(json.loads(each.found.stdin)["query"])]
     database.close()
     assert [" ".join(row.split()[2:4]) for row in rows] == blocked

@@ -161,7 +161,7 @@ def test_status_names_patch_host_and_package_of_changed_code(metal, tmp_path):
     cloud = metal()
     ((service, command),) = digest_commands(cloud, "cmp01").items()
     same = {"digests": symbols("keep_queues", "nova_node")}
-    assert not list(catalogue()[service].remarks(cloud, {service: {"cmp01": same, "cmp02": {}}}))
+    assert not list(catalogue()[service].status_lines(cloud, {service: {"cmp01": same, "cmp02": {}}}))
     (tmp_path / "entity.py").write_text(SOURCE)
     argv = [sys.executable, *command.argv[1:3], f"{tmp_path}/entity.py:Queue.delete", f"{tmp_path}/gone.py:main"]
     reported = json.loads(subprocess.run(argv, input=command.stdin, capture_output=True, text=True, check=True).stdout)
@@ -169,7 +169,7 @@ def test_status_names_patch_host_and_package_of_changed_code(metal, tmp_path):
     assert len(reported["digests"]) == 2
     for found in reported["digests"].values():
         facts = {service: {"cmp01": same, "cmp02": {"digests": same["digests"] | {symbol: found}}}}
-        (remark,) = catalogue()[service].remarks(cloud, facts)
+        (remark,) = catalogue()[service].status_lines(cloud, facts)
         assert (remark.code, remark.trouble) == ("PATCH-CODE-CHANGED", False)
         assert all(word in remark.text for word in ("keep_queues", "cmp02", "python3-kombu", "Queue.delete"))
         assert "cmp01" not in remark.text

@@ -1,12 +1,20 @@
-"""Keeps the module paths of earlier releases importable: each resolves to the same module object as its new path."""
+"""Keeps the Python names of earlier releases working, so that no other module has to mention them.
+
+An old module path resolves to the same module object as its new path. Old names are added to a module when it is
+imported. Type checkers do not see them, which keeps them out of our own source.
+"""
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Mapping
+from functools import wraps
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
+from operator import attrgetter
 from types import ModuleType
+from typing import Any
 
 ALIASES = {
     "availability": "design.faulttree",
@@ -92,6 +100,39 @@ ALIASES = {
 }
 """Old path -> new path, below `fournines`. The longest match wins, and covers its submodules."""
 
+NAMES = {
+    "deploy.gather": {"look": "gather"},
+    "drills.campaign.double": {"doubled": "combine_faults"},
+    "model": {"Offer": "ServiceDefinition"},
+    "model.offers": {"Complaint": "ConfigError", "Offer": "ServiceDefinition", "Offers": "ServiceDefinitions"},
+    "model.ports": {"Pulse": "LivenessProbe"},
+    "model.steps": {"DEFAULT_STEP_BOUND": "DEFAULT_STEP_TIMEOUT", "Obstacle": "PreflightCheck", "Spared": "OkToStop"},
+    "services": {"Remark": "StatusLine", "Said": "FactsByHost", "Trial": "SplitBrainCheck"},
+}
+"""Module -> old name -> new name."""
+
+MEMBERS = {
+    "clients.probes": {"Probe": {"lasting": "creates_resources"}},
+    "model.steps": {
+        "HostPart": {"spared": "ok_to_stop"},
+        "Stage": {"bound": "timeout", "obstacles": "preflight_checks"},
+        "Step": {"again": "retry_delays", "bound": "timeout"},
+    },
+    "ops.maintain": {"Duty": {"give": "undrain", "take": "drain"}},
+    "services": {
+        "Service": {
+            "complaints": "validate",
+            "obstacles": "preflight_checks",
+            "pulse": "liveness_probe",
+            "remarks": "status_lines",
+            "spared": "ok_to_stop",
+            "trial": "split_brain_check",
+            "without": "force_quorum",
+        }
+    },
+}
+"""Module -> class -> old member -> new member."""
+
 
 def current(name: str) -> str | None:
     """The new path of a module that moved."""
@@ -102,8 +143,77 @@ def current(name: str) -> str | None:
     return None
 
 
+def _nearest(cls: type, *names: str) -> object:
+    return next((vars(base)[name] for base in cls.__mro__ for name in names if name in vars(base)), ...)
+
+
+def _mirror(cls: type, names: Mapping[str, str]) -> None:
+    """Gives both names the nearest definition of either, so that `super()` works with both too."""
+    for pair in names.items():
+        for name in pair:
+            # Only if they differ: a copy would hide the definition of a later base in a subclass.
+            if (value := _nearest(cls, *pair)) is not _nearest(cls, name):
+                setattr(cls, name, value)
+
+
+def _alias_members(base: Any, names: Mapping[str, str]) -> None:
+    def init_subclass(cls: Any, /, **options: object) -> None:
+        super(base, cls).__init_subclass__(**options)
+        _mirror(cls, names)
+
+    base.__init_subclass__ = classmethod(init_subclass)
+    for cls in (base, *base.__subclasses__()):
+        _mirror(cls, names)
+
+
+def _alias_fields(cls: Any, names: Mapping[str, str]) -> None:
+    init = cls.__init__
+
+    @wraps(init)
+    def with_old_keywords(self: object, /, **fields: object) -> None:
+        # `dataclasses.replace` passes both names, and the old one has the change.
+        renamed = {new: fields.pop(old) for old, new in names.items() if old in fields}
+        init(self, **(fields | renamed))
+
+    cls.__init__ = with_old_keywords
+    for old, new in names.items():
+        setattr(cls, old, property(attrgetter(new)))
+
+
+def _accept_old_definitions(module: Any) -> None:
+    """`Offer` was a protocol, so its implementations need not subclass anything."""
+    check = module.check_cloud
+
+    @wraps(check)
+    def check_cloud(root: object, cloud: object, offers: Mapping[str, object]) -> object:
+        for each in offers.values():
+            _mirror(type(each), {"complaints": "validate"})
+        return check(root, cloud, offers)
+
+    module.check_cloud = check_cloud
+
+
+def _with_old_names(spec: Any, key: str) -> ModuleSpec:
+    execute = spec.loader.exec_module
+
+    def exec_module(module: ModuleType) -> None:
+        execute(module)
+        vars(module).update({old: getattr(module, new) for old, new in NAMES.get(key, {}).items()})
+        for name, members in MEMBERS.get(key, {}).items():
+            cls = getattr(module, name)
+            (_alias_fields if hasattr(cls, "__dataclass_fields__") else _alias_members)(cls, members)
+        if key == "model.offers":
+            _accept_old_definitions(module)
+
+    spec.loader.exec_module = exec_module
+    return spec
+
+
 class _Importer:
-    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+    def find_spec(self, name: str, path: Any = None, target: object = None) -> ModuleSpec | None:
+        package, _, key = name.partition(".")
+        if package == "fournines" and (key in NAMES or key in MEMBERS):
+            return _with_old_names(PathFinder.find_spec(name, path), key)
         new = current(name)
         return ModuleSpec(name, self) if new and find_spec(new) else None  # pyright: ignore[reportArgumentType]
 
