@@ -14,7 +14,7 @@ from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
 from operator import attrgetter
 from types import ModuleType
-from typing import Any
+from typing import Any, cast
 
 ALIASES = {
     "availability": "design.faulttree",
@@ -158,7 +158,7 @@ def _mirror(cls: type, names: Mapping[str, str]) -> None:
 
 def _alias_members(base: Any, names: Mapping[str, str]) -> None:
     def init_subclass(cls: Any, /, **options: object) -> None:
-        super(base, cls).__init_subclass__(**options)
+        cast("Any", super(base, cls)).__init_subclass__(**options)
         _mirror(cls, names)
 
     base.__init_subclass__ = classmethod(init_subclass)

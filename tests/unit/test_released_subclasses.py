@@ -68,7 +68,7 @@ def test_a_service_is_deployed_and_reports_its_status(installed, tmp_path):
 
 
 @pytest.mark.parametrize("base", [Third, object])
-def test_a_service_refuses_a_cloud_file_with_or_without_a_base_class(base):
+def test_a_service_refuses_a_cloud_file_with_or_without_a_base_class(installed, base):
     names = "name roles strategies designs needs failover endpoints by_default resource_patch at_most options placed"
     members = {name: getattr(Third, name) for name in names.split()}
     refusing = type("Refusing", (base,), {**members, "complaints": lambda *_: [Complaint(("sla",), "too high")]})

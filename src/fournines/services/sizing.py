@@ -11,12 +11,12 @@ from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.model.derived import per_cloud
 from fournines.model.profile import ASSUMED_CORES, ASSUMED_GIGABYTES, MAX_WORKERS, Sizes, sizes_for
+from fournines.services import catalogue
 from fournines.services.ceph import cluster as ceph
+from fournines.services.protocols import DatabaseClient
 
 _CONNECTIONS = 130
 """Database connections that one controller keeps open for each step of `Sizes.workers`, at most."""
-_MORE_CONNECTIONS = {"aodh": 15, "designate": 25, "octavia": 10}
-"""The same for optional services that `_CONNECTIONS` does not include."""
 
 
 @per_cloud
@@ -35,7 +35,8 @@ def sizes(cloud: Cloud, cell: str | None = None) -> Sizes:
         for host in hosts
         if host.memory_gigabytes
     ]
-    step = _CONNECTIONS + sum(_MORE_CONNECTIONS.get(name, 0) for name in cloud.services)
+    services = map(catalogue().get, cloud.services)
+    step = _CONNECTIONS + sum(each.database_connections for each in services if isinstance(each, DatabaseClient))
     max_workers = limit // (step * len(hosts)) if isinstance(limit, int) and hosts else MAX_WORKERS
     return sizes_for(min(cores, default=ASSUMED_CORES), min(memory, default=ASSUMED_GIGABYTES * 1024), max_workers)
 

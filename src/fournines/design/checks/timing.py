@@ -202,8 +202,8 @@ def _defaults(design: Design) -> Timers:
 
 def _as_shipped(design: Design, bound: _Bound, columns: Iterable[Column]) -> bool:
     """Whether the cloud file chose neither the bound nor its budgets. docs/plan/limits.md lists those overruns."""
-    letter, own = {bound.letter}, design.cloud.budgets
-    same = all(budget(letter, (each,), own) == budget(letter, (each,)) for each in columns)
+    own = design.cloud.budgets
+    same = all(budget({bound.letter}, (each,), own) == budget({bound.letter}, (each,)) for each in columns)
     return same and not bound.chosen and _is_default(design, bound)
 
 

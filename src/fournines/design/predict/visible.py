@@ -1,30 +1,17 @@
 """The user-visible services and their dependencies: the roots of the dependency graph.
 
-A service belongs here if users would call its absence an outage. Names follow the columns of the budget table.
+Optional services declare their own, as `Predicted`. Names follow the columns of the budget table.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Needs
-from fournines.model.columns import Column
+from fournines.model.visible import Visible
+from fournines.services import catalogue
 from fournines.services.openstack.neutron.backend import counterpart, distributes_floating_ips
-
-
-@dataclass(frozen=True, slots=True)
-class Visible:
-    """One user-visible service."""
-
-    name: str
-    title: str
-    """The name for people, used in findings, tables and reports."""
-    column: Column
-    """The column of the budget table that applies to it."""
-    needs: tuple[Needs, ...]
-    """Its dependencies. A cloud offers the service if it has all that are not optional."""
-    changes: bool = False
-    """Whether it modifies state, and so also depends on needs marked `Needs.changes`."""
+from fournines.services.protocols import Predicted
 
 
 def _apis(*names: str) -> tuple[Needs, ...]:
@@ -34,7 +21,7 @@ def _apis(*names: str) -> tuple[Needs, ...]:
 _API = _apis("keystone", "placement", "glance", "neutron", "nova", "cinder")
 _BLOCKS = Needs("ceph-osd", "all-but-one")
 
-VISIBLE: tuple[Visible, ...] = (
+_CORE = (
     Visible("token", "token issuance", "token", (Needs("keystone"),)),
     Visible("api-read", "API reads", "read", _API),
     Visible("api-write", "API writes", "write", _API, changes=True),
@@ -49,12 +36,9 @@ VISIBLE: tuple[Visible, ...] = (
     Visible("volume-io", "volume I/O", "volume-io", (_BLOCKS,)),
     Visible("floating-ip", "floating IPs", "fip", (Needs("neutron-l3"),)),
     Visible("snat", "outbound traffic by SNAT", "fip", (Needs("ovn-gateway"),)),
-    Visible("load-balancer", "load balancers", "fip", (Needs("ovn-gateway"), Needs("octavia", changes=True))),
     Visible("dhcp", "DHCP", "dhcp", (Needs("neutron-dhcp"),)),
     Visible("image-download", "image downloads", "image", (Needs("glance"), Needs("ceph-osd", "all-but-one"))),
     Visible("s3", "S3 storage", "s3", (Needs("radosgw"),)),
-    Visible("dns", "DNS queries", "dns", (Needs("bind"),)),
-    Visible("dns-change", "DNS changes", "create", (Needs("designate"),), changes=True),
     Visible("dashboard", "the dashboard", "ui", (Needs("horizon"),)),
     Visible(
         "guest",
@@ -68,9 +52,17 @@ VISIBLE: tuple[Visible, ...] = (
             _BLOCKS,
         ),
     ),
-    Visible("metering", "metering", "read", (Needs("ceilometer"),)),
-    Visible("alarms", "alarms", "create", (Needs("aodh"),), changes=True),
 )
+
+
+def _with_declared() -> tuple[Visible, ...]:
+    rows: list[Visible] = [*_CORE]
+    for row in (row for each in catalogue().values() if isinstance(each, Predicted) for row in each.visible):
+        rows.insert(next((index for index, it in enumerate(rows) if it.name == row.before), len(rows)), row)
+    return tuple(rows)
+
+
+VISIBLE = _with_declared()
 """In display order."""
 
 

@@ -13,6 +13,7 @@ from pydantic import IPvAnyNetwork, PositiveInt
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.resources import File, Resource
 from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services import Options
 from fournines.services.metering import ceilometer, credentials, prometheus
@@ -20,6 +21,7 @@ from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import Sections
+from fournines.services.protocols import DatabaseClient, Predicted
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -42,7 +44,7 @@ class AodhOptions(Options):
     addresses, the external networks and Heat."""
 
 
-class Aodh(OpenStack):
+class Aodh(OpenStack, Predicted, DatabaseClient):
     name = user = "aodh"
     by_default = False
     administers = False
@@ -53,6 +55,8 @@ class Aodh(OpenStack):
         *("aodh", "aodh-auth", "keystonemiddleware.auth_token"),
         *("oslo.concurrency", "oslo.db", "oslo.log", "oslo.messaging", "oslo.middleware", "oslo.policy"),
     )
+    visible = (Visible("alarms", "alarms", "create", (Needs("aodh"),), changes=True),)
+    database_connections = 15
     packages = ("aodh-api",)
     options = AodhOptions
     database = Database(

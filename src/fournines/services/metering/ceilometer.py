@@ -18,12 +18,14 @@ from fournines.model.ports import Port, Serving
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import LOCAL, SPREAD
+from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.metering import credentials
 from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import OpenStack, Worker
 from fournines.services.openstack.common.oslo import Sections
+from fournines.services.protocols import Predicted
 from fournines.state import Vault
 
 INTERVALS = (30, 60, 120, 300, 600, 900)
@@ -119,11 +121,12 @@ class _Agent(OpenStack):
                 yield StatusLine(text, trouble=True, code="METERING-POLL-FAILED")
 
 
-class Ceilometer(_Agent):
+class Ceilometer(_Agent, Predicted):
     name = "ceilometer"
     strategies = (SPREAD,)
     needs = (Needs("prometheus", "local"), *(Needs(api, optional=api != "keystone") for api in _CENTRAL_KINDS))
     ports = (Port(CENTRAL_PORT, reach="host"),)
+    visible = (Visible("metering", "metering", "read", (Needs("ceilometer"),), before="alarms"),)
     packages = ("ceilometer-common",)
     options = CeilometerOptions
     log_units = ("ceilometer-central.service",)

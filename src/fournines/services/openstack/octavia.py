@@ -16,6 +16,7 @@ from fournines.model.offers import ConfigError
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Step
 from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
@@ -25,6 +26,7 @@ from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.ovn import common as ovn
 from fournines.services.ovn import sync
+from fournines.services.protocols import DatabaseClient, Predicted
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -53,7 +55,7 @@ class OctaviaOptions(Options):
     """Default quota of a project."""
 
 
-class Octavia(OpenStack):
+class Octavia(OpenStack, Predicted, DatabaseClient):
     name = user = "octavia"
     by_default = False
     strategies = (ACTIVE_ACTIVE,)
@@ -61,6 +63,16 @@ class Octavia(OpenStack):
     needs = (*NEEDS, Needs("neutron", changes=True), *(replace(each, optional=True) for each in ovn.NEEDS))
     endpoints = (Endpoint("octavia", 9876, "", "load-balancer"),)
     oslo = ("octavia", "octavia.api.drivers.ovn", "oslo.db", "oslo.messaging", *LIBRARIES)
+    visible = (
+        Visible(
+            "load-balancer",
+            "load balancers",
+            "fip",
+            (Needs("ovn-gateway"), Needs("octavia", changes=True)),
+            before="dhcp",
+        ),
+    )
+    database_connections = 10
     packages = ("octavia-api", _AGENT, "python3-ovn-octavia-provider")
     options = OctaviaOptions
     database = Database(

@@ -18,6 +18,7 @@ from fournines.model.ports import Port
 from fournines.model.resources import File, Resource, Unit, User
 from fournines.model.steps import Step
 from fournines.model.strategies import ACTIVE_ACTIVE
+from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services import Upgrade
 from fournines.services.bind.service import MDNS_PORT
@@ -28,6 +29,7 @@ from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.designate import egress, pool
 from fournines.services.openstack.designate.options import NAME, DesignateOptions, options_of
+from fournines.services.protocols import DatabaseClient, Predicted
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -42,7 +44,7 @@ _ACTIVE = ("designate-central", "designate-worker", "designate-mdns")
 _PRODUCER = "designate-producer"
 
 
-class Designate(OpenStack):
+class Designate(OpenStack, Predicted, DatabaseClient):
     name = user = NAME
     by_default = False
     administers = False
@@ -58,6 +60,8 @@ class Designate(OpenStack):
     endpoints = (Endpoint(NAME, 9001, "", "dns"),)
     ports = (Port(MDNS_PORT), Port(MDNS_PORT, "udp"))
     oslo = ("designate.conf", *DAEMONS)
+    visible = (Visible("dns-change", "DNS changes", "create", (Needs("designate"),), changes=True, before="dashboard"),)
+    database_connections = 25
     packages = ("designate-api", *_ACTIVE, _PRODUCER, *etcd.CLIENT_PACKAGES)
     options = DesignateOptions
     database = Database(

@@ -1,0 +1,1 @@
+"""A toy API service in one folder."""
