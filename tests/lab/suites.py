@@ -57,7 +57,7 @@ SUITES = {
     ),
     "everyday": (
         "a customer's operations; encrypted volumes; MFA",
-        ("everyday", "encrypted_volumes", "mfa"),
+        ("everyday", "encrypted_volumes", "mfa", "pagination"),
     ),
     "site": (
         "a site's networks, overrides, storage and identity",

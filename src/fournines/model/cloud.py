@@ -142,6 +142,8 @@ class Endpoint:
     keep_alive: bool = False
     """Keep client connections open between requests. A request on a reused connection fails when the VIP's holder dies,
     whereas a new connection waits for the failover."""
+    page_sizes: tuple[tuple[str, int], ...] = ()
+    """(path of a list, the `limit` that a request without one gets)."""
 
     @property
     def hashed(self) -> bool:

@@ -69,6 +69,8 @@ class NeutronOptions(Options):
     """DHCP agents that serve each network at once."""
     max_l3_agents_per_router: int = Field(default=3, ge=0)
     """Network hosts for each router, active and standby together. 0: all of them."""
+    ports_per_page: NonNegativeInt = 1000
+    """The page size of a port list without `limit`. 0: one page, which times out with tens of thousands of ports."""
     dns_domain: str = Field(default="openstack.internal", pattern=_DOMAIN, max_length=190)
     """Guests on one network resolve each other as NAME and NAME.DOMAIN. `openstacklocal` turns that off."""
     resolvers: tuple[IPvAnyAddress, ...] = ()
@@ -118,6 +120,11 @@ class Neutron(OpenStack):
 
     def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
         return (*self.needs, *(ovn.NEEDS if options["backend"] == backend.OVN else ()))
+
+    def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
+        """Not by Neutron's `pagination_max_limit`: that also pages the QoS rule types, which fails with HTTP 500."""
+        size = NeutronOptions.model_validate(cloud.services[self.name].options).ports_per_page
+        return replace(endpoint, page_sizes=(("/v2.0/ports", size),)) if size else endpoint
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
         return dns.oslo_groups(cloud)
@@ -245,8 +252,6 @@ class Neutron(OpenStack):
                     ],
                     # The L3 agents run in legacy mode, and would never host a distributed router. OVN has no modes.
                     "enable_dvr": False,
-                    # As in Nova and Cinder. Unlimited, a list of 20,000 ports blocks a worker beyond HAProxy's timeout.
-                    "pagination_max_limit": 1000,
                     "dns_domain": f"{options.dns_domain}.",
                     "transport_url": oslo.transport_url(cloud, vault, self.name),
                     "auth_strategy": "keystone",

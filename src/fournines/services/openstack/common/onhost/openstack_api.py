@@ -30,19 +30,6 @@ def call_api(method: str, url: str, body: object = None) -> dict[str, Any]:
         sys.exit(f"{method} {url}: {error}")
 
 
-def list_all(url: str, key: str) -> list[dict[str, Any]]:
-    """The items of all pages."""
-    found: list[dict[str, Any]] = []
-    while True:
-        page = call_api("GET", url)
-        found += page[key]
-        following = [each["href"] for each in page.get(f"{key}_links", ()) if each["rel"] == "next"]
-        if not following or not page[key]:
-            return found
-        # Only the query: the link may have the cloud's public name.
-        url = f"{url.partition('?')[0]}?{following[0].partition('?')[2]}"
-
-
 def log_in() -> None:
     domain = {"name": "Default"}
     user = {"name": "admin", "domain": domain, "password": request["password"]}

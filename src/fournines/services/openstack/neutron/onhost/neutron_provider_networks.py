@@ -9,7 +9,7 @@ of the admin project with the description `mark` are deleted, and Neutron refuse
 
 from typing import Any
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, list_all, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
 
 URL = f"{request['neutron']}/v2.0"
 _FIXED = ("cidr", "ip_version", "ipv6_address_mode")
@@ -28,7 +28,7 @@ def ensure(kind: str, found: "dict[str, Any] | None", body: "dict[str, Any]") ->
 
 def ensure_subnets(network: "dict[str, Any]") -> None:
     wanted = {each["body"]["cidr"]: each["body"] for each in request["subnets"] if each["segment"] == segment(network)}
-    existing = {each["cidr"]: each for each in list_all(f"{URL}/subnets?network_id={network['id']}", "subnets")}
+    existing = {each["cidr"]: each for each in call_api("GET", f"{URL}/subnets?network_id={network['id']}")["subnets"]}
     for cidr, subnet in existing.items():
         if cidr not in wanted and subnet["description"] == request["mark"] and subnet["project_id"] == admin:
             call_api("DELETE", f"{URL}/subnets/{subnet['id']}")
@@ -38,7 +38,7 @@ def ensure_subnets(network: "dict[str, Any]") -> None:
 
 log_in()
 admin = call_api("GET", f"{request['keystone']}/projects?name=admin&domain_id=default")["projects"][0]["id"]
-networks = list_all(f"{URL}/networks?project_id={admin}", "networks")
+networks = call_api("GET", f"{URL}/networks?project_id={admin}")["networks"]
 for each in networks:
     if each["description"] == request["mark"] and segment(each) not in map(segment, request["networks"]):
         call_api("DELETE", f"{URL}/networks/{each['id']}")
