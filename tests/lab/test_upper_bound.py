@@ -1,5 +1,6 @@
 """A drill's upper bounds hold for a client that the drill knows nothing of."""
 
+import json
 import math
 import os
 from pathlib import Path
@@ -21,6 +22,7 @@ def test_an_independent_client_sees_no_outage_beyond_the_upper_bound(lab):
     """Nova's and Neutron's probes are sparse here, and their deadline outlasts the failover: none of them need fail."""
     with polling(admin_of(lab.cloud, lab.state.vault()), list(REQUESTS)) as seen:
         report = conclusive_drill(lab, "power-loss", "--target", "vip")
+    Path(report["results"], "independent-client.json").write_text(json.dumps(seen))
     inject, stop = drill_times(Path(report["results"]))
     probes = {probe["name"]: probe for probe in report["probes"]}
     outages = {name: longest_outage(requests, inject, stop) for name, requests in seen.items()}
