@@ -85,7 +85,7 @@ def test_help_lists_every_verb_with_its_whole_summary(nines: Nines) -> None:
         assert own.code == 0
         assert "\nOptions:\n" in own.out
         assert max(map(len, own.out.splitlines())) <= 80, verb
-    assert "..." not in result.out.split("Commands:")[1]
+    assert "..." not in result.out.split("Options:")[1]
 
 
 def test_an_unknown_verb_suggests_a_similar_one(nines: Nines) -> None:
