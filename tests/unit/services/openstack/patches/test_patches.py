@@ -98,6 +98,7 @@ def symbols(*names):
                 "in_flight for Cinder",
                 "in_flight for Heat",
                 "nova_fail_build",
+                "designate_pool",
                 "cinder_quota_sync",
                 "keep_queues",
                 "broker_failover",
