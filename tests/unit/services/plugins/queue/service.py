@@ -1,9 +1,8 @@
-from fournines.services.protocols import Predicted
-
 from fournines.model.cloud import Endpoint, Needs
 from fournines.model.visible import Visible
 from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, wsgi_module
+from fournines.services.protocols import Predicted
 
 CONF = "/etc/queue/queue.conf"
 
