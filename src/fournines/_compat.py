@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping
-from functools import wraps
+from functools import partial, wraps
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
+from inspect import isfunction, signature
 from operator import attrgetter
+from pkgutil import resolve_name
 from types import ModuleType
 from typing import Any, cast
 
@@ -103,13 +105,13 @@ ALIASES = {
 NAMES = {
     "deploy.gather": {"look": "gather"},
     "drills.campaign.double": {"doubled": "combine_faults"},
-    "model": {"Offer": "ServiceDefinition"},
-    "model.offers": {"Complaint": "ConfigError", "Offer": "ServiceDefinition", "Offers": "ServiceDefinitions"},
+    "model": {"Offer": "model.service:Service"},
+    "model.offers": {"Complaint": "model.protocols:ConfigError", "Offer": "Service", "Offers": "Catalogue"},
     "model.ports": {"Pulse": "LivenessProbe"},
     "model.steps": {"DEFAULT_STEP_BOUND": "DEFAULT_STEP_TIMEOUT", "Obstacle": "PreflightCheck", "Spared": "OkToStop"},
     "services": {"Remark": "StatusLine", "Said": "FactsByHost", "Trial": "SplitBrainCheck"},
 }
-"""Module -> old name -> new name."""
+"""Module -> old name -> new name, as `MODULE:NAME` if it has moved."""
 
 MEMBERS = {
     "clients.probes": {"Probe": {"lasting": "creates_resources"}},
@@ -132,6 +134,10 @@ MEMBERS = {
     },
 }
 """Module -> class -> old member -> new member."""
+
+
+_protocols: dict[type, dict[Any, list[str]]] = {}
+"""Class -> protocol -> the members that moved there. A subclass that overrides one implements the protocol."""
 
 
 def current(name: str) -> str | None:
@@ -160,6 +166,9 @@ def _alias_members(base: Any, names: Mapping[str, str]) -> None:
     def init_subclass(cls: Any, /, **options: object) -> None:
         cast("Any", super(base, cls)).__init_subclass__(**options)
         _mirror(cls, names)
+        for protocol, members in _protocols.get(base, {}).items():
+            if any(_nearest(cls, name) is not _nearest(base, name) for name in members):
+                protocol.register(cls)
 
     base.__init_subclass__ = classmethod(init_subclass)
     for cls in (base, *base.__subclasses__()):
@@ -180,17 +189,58 @@ def _alias_fields(cls: Any, names: Mapping[str, str]) -> None:
         setattr(cls, old, property(attrgetter(new)))
 
 
-def _accept_old_definitions(module: Any) -> None:
-    """`Offer` was a protocol, so its implementations need not subclass anything."""
-    check = module.check_cloud
+class _Forwarded(partial[object]):
+    """A method of a definition, which the object of its placement in the given cloud answers."""
 
-    @wraps(check)
-    def check_cloud(root: object, cloud: object, offers: Mapping[str, object]) -> object:
-        for each in offers.values():
-            _mirror(type(each), {"complaints": "validate"})
-        return check(root, cloud, offers)
 
-    module.check_cloud = check_cloud
+def _forward(service: Any, method: str, /, cloud: Any, *arguments: object, **named: object) -> object:
+    own = service.bind(cloud.services[service.name]) if service.name in cloud.services else service
+    return getattr(type(own), method)(own, cloud, *arguments, **named)
+
+
+def _restore_service(module: Any) -> None:
+    """`Service` had the members of all protocols, and one object served every cloud and strategy."""
+    base, capability, defined = module.Service, module.Capability, import_module("fournines.services.protocols")
+    found = _protocols[base] = {}
+    for protocol in (*capability.__subclasses__(), defined.Overridable):
+        members = [name for name in dir(protocol) if not name.startswith("_") and name not in vars(capability)]
+        found[protocol] = [name for name in members if name not in vars(base)]
+    instances, in_cell = module.instances, module.PerCell.in_cell
+
+    def forwarding(service: Any) -> Any:
+        vars(service).update({name: _Forwarded(_forward, service, name) for name in with_cloud})
+        vars(service).update({old: vars(service)[new] for old, new in renamed.items() if new in with_cloud})
+        return service
+
+    def state(service: object) -> dict[str, object]:
+        return {name: value for name, value in vars(service).items() if not isinstance(value, _Forwarded)}
+
+    base.__getstate__ = state
+    module.instances = lambda *where: {name: forwarding(each) for name, each in instances(*where).items()}  # pyright: ignore
+    module.PerCell.in_cell = lambda *named: forwarding(in_cell(*named))  # pyright: ignore
+    for protocol, members in found.items():
+        for name in members:
+            setattr(base, name, _nearest(protocol, name))
+    with_cloud = [name for name, it in vars(base).items() if isfunction(it) and "cloud" in signature(it).parameters]
+    renamed = MEMBERS["services"]["Service"]
+
+
+def _accept_offers(function: Any) -> Any:
+    """`Offer` was a structural protocol, so its implementations need not subclass anything."""
+
+    @wraps(function)
+    def accepting(*arguments: object, **named: object) -> object:
+        base, call = resolve_name("fournines.services:Service"), signature(function).bind(*arguments, **named)
+        offers: Mapping[str, object] = call.arguments["offers"]
+        if foreign := {name: each for name, each in offers.items() if not isinstance(each, base)}:
+            members = {
+                name: {key: getattr(it, key) for key in dir(it) if key[0] != "_"} for name, it in foreign.items()
+            }
+            adapted = {name: type(name, (base,), own)() for name, own in members.items()}
+            call.arguments["offers"] = resolve_name("fournines.services:_Catalogue")({**offers, **adapted})
+        return function(*call.args, **call.kwargs)
+
+    return accepting
 
 
 def _with_old_names(spec: Any, key: str) -> ModuleSpec:
@@ -198,12 +248,16 @@ def _with_old_names(spec: Any, key: str) -> ModuleSpec:
 
     def exec_module(module: ModuleType) -> None:
         execute(module)
-        vars(module).update({old: getattr(module, new) for old, new in NAMES.get(key, {}).items()})
+        for old, new in NAMES.get(key, {}).items():
+            setattr(module, old, resolve_name(f"fournines.{new}") if ":" in new else getattr(module, new))
+        if key == "services":
+            _restore_service(module)
+        if key == "model":
+            for name in ("json_schema_of", "load", "load_with_places", "resolve"):
+                setattr(module, name, _accept_offers(getattr(module, name)))
         for name, members in MEMBERS.get(key, {}).items():
             cls = getattr(module, name)
             (_alias_fields if hasattr(cls, "__dataclass_fields__") else _alias_members)(cls, members)
-        if key == "model.offers":
-            _accept_old_definitions(module)
 
     spec.loader.exec_module = exec_module
     return spec

@@ -20,7 +20,7 @@ N = TypeVar("N", bound=Named)
 
 
 def instances(package: ModuleType, base: type[N]) -> Mapping[str, N]:
-    """One instance of every concrete subclass of `base` that a module of the package defines, by name, sorted.
+    """One instance of every named, concrete subclass of `base` that a module of the package defines, sorted.
 
     Searches subpackages too, except `onhost` and names that begin with `_`. Raises TypeError on a duplicate name.
     """
@@ -29,7 +29,7 @@ def instances(package: ModuleType, base: type[N]) -> Mapping[str, N]:
         for value in vars(module).values():
             if not isinstance(value, type) or not issubclass(value, base) or inspect.isabstract(value):
                 continue
-            if value.__module__ == module.__name__:
+            if value.__module__ == module.__name__ and hasattr(value, "name"):
                 if value.name in found:
                     raise TypeError(f"two modules of {package.__name__} define {value.name}")
                 found[value.name] = value()

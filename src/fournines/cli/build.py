@@ -17,6 +17,8 @@ from fournines.events import Event, Observer
 from fournines.hosts import Fleet
 from fournines.hosts.fleet import prepare_hosts
 from fournines.model.cloud import Cloud
+from fournines.services import services_in
+from fournines.services.protocols import Monitored
 from fournines.state import State
 
 
@@ -59,15 +61,14 @@ def _warn_about_fencing(cloud: Cloud, fleet: Fleet, observer: Observer) -> None:
     """Emit Pacemaker's problems as notes, such as a host that it cannot fence. They do not fail the build."""
     from fournines.deploy.transport import get_host
     from fournines.hosts import run
-    from fournines.services import catalogue
 
-    service = catalogue()["pacemaker"]
+    service = services_in(cloud)["pacemaker"]
     for host in cloud.services[service.name].hosts[:1] if service.name in cloud.services else ():
-        if (command := service.facts(cloud, host)) is None:
+        if (command := Monitored.of(service).facts(cloud, host)) is None:
             continue
         with contextlib.suppress(HostError, ValueError):
             output = run(get_host(fleet, host.name), command.argv, stdin=command.stdin, timeout=command.timeout)
-            for remark in service.status_lines(cloud, {service.name: {host.name: json.loads(output)}}):
+            for remark in Monitored.of(service).status_lines(cloud, {service.name: {host.name: json.loads(output)}}):
                 observer(Event("note", service.name, remark.text))
 
 

@@ -21,11 +21,12 @@ from fournines.model.derived import per_cloud
 from fournines.model.ports import Port, Reach
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Step
-from fournines.services import catalogue
+from fournines.services import service_as
 from fournines.services.failover.disk import disks_of
 from fournines.services.haproxy import public_vip
 from fournines.services.haproxy.service import internal_clients
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
+from fournines.services.protocols import Networked
 
 PACKAGES = ("nftables",)
 UNIT = "fournines-firewall.service"
@@ -65,7 +66,7 @@ def listeners(cloud: Cloud, host: Host) -> tuple[Listener, ...]:
         here = host in placement.hosts
         if placement.strategy.supervisor == "elsewhere" or not (here or proxied or balances):
             continue
-        service = catalogue()[name]
+        service = service_as(cloud, name, Networked)
         ports = list(service.listens(cloud)) if here else []
         for endpoint in placement.endpoints:
             ports += [Port(endpoint.port)] if here else []

@@ -21,8 +21,9 @@ from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Check, Command, Tls
 from fournines.parallel import AT_ONCE
 from fournines.programs import on_host
-from fournines.services import catalogue
+from fournines.services import service_as, services_in
 from fournines.services.pacemaker import managed
+from fournines.services.protocols import External, Monitored, Networked, Replicated, Supervised
 
 BOUND = 30.0
 """Seconds after which a host counts as unreachable."""
@@ -112,7 +113,9 @@ def read_facts(cloud: Cloud, fleet: Fleet, hosts: Collection[str], services: Col
 
     def view(host: Host) -> HostView:
         commands = {
-            name: catalogue()[name].facts(cloud, host) for name in services if host in cloud.services[name].hosts
+            name: service_as(cloud, name, Monitored).facts(cloud, host)
+            for name in services
+            if host in cloud.services[name].hosts
         }
         checks = {
             name: replace(it, timeout=it.timeout * _RETRY_FACTOR).as_data() for name, it in commands.items() if it
@@ -163,21 +166,21 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = 
     checks: dict[str, Check] = {"host": _host_check(cloud, host)} if thorough else {}
     here: list[str] = []
     for name, placement in cloud.services.items():
-        if host not in (placement.hosts or catalogue()[name].client_hosts(cloud)):
+        if host not in (placement.hosts or service_as(cloud, name, External).client_hosts(cloud)):
             continue
         here.append(name)
-        service = catalogue()[name]
-        health, facts = managed.health(cloud, service, host), service.facts(cloud, host)
+        service = services_in(cloud)[name]
+        health, facts = managed.health(cloud, service, host), Monitored.of(service).facts(cloud, host)
         if health is not None:
-            parts = set(service.parts(cloud, host))
+            parts = set(Replicated.of(service).parts(cloud, host))
             disks = [path for disk in host.disks if disk.name in parts for path in (disk.path, disk.db) if path]
-            watched = tuple((unit, *disks) for unit in service.log_units if unit not in service.jobs)
+            watched = tuple((unit, *disks) for unit in service.log_units if unit not in Supervised.of(service).jobs)
             checks[f"health {name}"] = replace(health, watched=watched)
         if not thorough:
             continue
         if facts is not None:
             checks[f"facts {name}"] = facts
-        for one in service.certificates(cloud, host):
+        for one in Networked.of(service).certificates(cloud, host):
             if one.port is None:
                 continue
             served = Tls(awaits=f"the certificate {one.name}", address=one.addresses[0], port=one.port, own=one.path)
@@ -233,7 +236,13 @@ def _host_check(cloud: Cloud, host: Host) -> Command:
     """The command that runs `onhost/host_facts.py`."""
     addresses = (f"{network}={address}" for network, address in host.addresses.items())
     own = (name for name, placement in cloud.services.items() if host in placement.hosts)
-    argv = ("python3", "-IS", "-", *addresses, *(job for name in own for job in catalogue()[name].jobs))
+    argv = (
+        "python3",
+        "-IS",
+        "-",
+        *addresses,
+        *(job for name in own for job in service_as(cloud, name, Supervised).jobs),
+    )
     return Command(awaits="the host's own state", argv=argv, stdin=on_host("host_facts.py"), timeout=10)
 
 

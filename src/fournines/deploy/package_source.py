@@ -10,9 +10,10 @@ from collections.abc import Iterable
 
 from fournines.hosts.lab.image import SUITE
 from fournines.model.cloud import Cloud
+from fournines.model.protocols import Upgradable
 from fournines.model.resources import Absent, File, Package, Resource
 from fournines.model.site import DEBIAN_MIRROR
-from fournines.services import Upgrade, catalogue
+from fournines.services import Upgrade, service_as
 from fournines.services.external import read_text
 
 # apt reads the folder in alphabetical order, and the last value wins.
@@ -34,7 +35,7 @@ def upgraded(cloud: Cloud) -> dict[str, Upgrade]:
     """The services that take their packages from `site.openstack`, in the order of a deployment."""
     release = cloud.package_source.openstack
     chosen = [name for name in cloud.services if release and name in (release.services or cloud.services)]
-    return {name: upgrade for name in chosen if (upgrade := catalogue()[name].upgrade)}
+    return {name: upgrade for name in chosen if (upgrade := service_as(cloud, name, Upgradable).upgrade)}
 
 
 def package(cloud: Cloud, name: str) -> Package:

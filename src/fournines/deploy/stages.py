@@ -10,10 +10,12 @@ from fournines.deploy import base, firewall, package_source
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.derived import per_cloud
+from fournines.model.protocols import Validated
 from fournines.model.resources import File, Leftovers, Package, Resource, Unit
 from fournines.model.steps import DEFAULT_STEP_TIMEOUT, Disruption, HostPart, Stage, Step
-from fournines.services import Service, catalogue, overrides
+from fournines.services import Service, catalogue, implementing, overrides, service_as, services_in
 from fournines.services.pacemaker import managed
+from fournines.services.protocols import Drainable, External, Networked, Provisioned, Supervised
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
@@ -33,7 +35,7 @@ def stages(cloud: Cloud, vault: Vault) -> tuple[Stage, ...]:
     firewall.refuse_port_conflicts(cloud)
     services = (base.stage(cloud, vault), *own)
     cleanup = tuple(HostPart(host=host.name, resources=(Leftovers(),), health=None) for host in cloud.hosts)
-    steps = tuple(step for name in cloud.services for step in catalogue()[name].last_steps(cloud, vault))
+    steps = tuple(step for each in implementing(cloud, Provisioned) for step in each.last_steps(cloud, vault))
     after = tuple(stage.name for stage in services)
     deployed = (*services, Stage(name=LAST, after=after, parts=cleanup, steps=steps))
     _refuse_conflicts(deployed)
@@ -52,7 +54,10 @@ def renewal(cloud: Cloud, vault: Vault, hosts: Collection[str]) -> tuple[Stage, 
             # Include the CA, so that preflight refuses hosts that were built with another one.
             paths = {authority_file(cloud)}
             if stage.name in cloud.services:
-                paths = {each.path for each in catalogue()[stage.name].certificates(cloud, cloud.host(part.host))}
+                paths = {
+                    each.path
+                    for each in service_as(cloud, stage.name, Networked).certificates(cloud, cloud.host(part.host))
+                }
             own = tuple(renewed for each in part.resources if (renewed := _renewed(each, paths)))
             if own and part.host in hosts:
                 parts.append(replace(part, resources=own))
@@ -72,8 +77,12 @@ def _renewed(resource: Resource, paths: AbstractSet[str]) -> Resource | None:
 
 def packages(cloud: Cloud) -> tuple[str, ...]:
     """Every Debian package that some host of the cloud needs, sorted."""
-    wanted = {name for placement in _placements(cloud) for name in _service(placement).packages}
-    wanted |= {name for placement in _placements(cloud) for name in _service(placement).extra_packages(cloud)}
+    wanted = {name for placement in _placements(cloud) for name in _service(cloud, placement).packages}
+    wanted |= {
+        name
+        for placement in _placements(cloud)
+        for name in Provisioned.of(_service(cloud, placement)).extra_packages(cloud)
+    }
     return tuple(sorted(wanted | set(base.PACKAGES)))
 
 
@@ -87,7 +96,9 @@ def packages_by_host(stages: Iterable[Stage]) -> dict[str, set[str]]:
 
 def masked(cloud: Cloud) -> tuple[str, ...]:
     """Every unit that must never start by itself on some host of the cloud, sorted."""
-    return tuple(sorted({name for placement in _placements(cloud) for name in _service(placement).masked}))
+    return tuple(
+        sorted({name for placement in _placements(cloud) for name in Provisioned.of(_service(cloud, placement)).masked})
+    )
 
 
 def _placements(cloud: Cloud) -> Iterable[Placement]:
@@ -104,9 +115,9 @@ def _placements(cloud: Cloud) -> Iterable[Placement]:
     return cloud.services.values()
 
 
-def _service(placement: Placement) -> Service:
+def _service(cloud: Cloud, placement: Placement) -> Service:
     try:
-        return catalogue()[placement.name]
+        return services_in(cloud)[placement.name]
     except KeyError:
         raise NinesError(
             f"unknown service {placement.name}",
@@ -116,24 +127,25 @@ def _service(placement: Placement) -> Service:
 
 
 def _stage(cloud: Cloud, vault: Vault, placement: Placement) -> Stage:
-    service = _service(placement)
+    service = _service(cloud, placement)
     own = {other.name for other in _placements(cloud)}
     needed = [need.target for need in placement.needs if need.orders and need.target in own]
     clients = tuple(
         HostPart(
             host=host.name,
-            resources=tuple(service.client_resources(cloud, host, vault)),
+            resources=tuple(External.of(service).client_resources(cloud, host, vault)),
             health=service.health(cloud, host),
         )
-        for host in service.client_hosts(cloud)
+        for host in External.of(service).client_hosts(cloud)
     )
-    steps = (*service.steps(cloud, vault), *managed.admit(cloud, service))
+    steps = (*Provisioned.of(service).steps(cloud, vault), *managed.admit(cloud, service))
     return Stage(
         name=service.name,
         after=(base.NAME, *dict.fromkeys(needed)),
-        parts=tuple(_part(cloud, vault, service, host) for host in service.rolling_order(placement)) + clients,
+        parts=tuple(_part(cloud, vault, service, host) for host in Drainable.of(service).rolling_order(placement))
+        + clients,
         steps=tuple(_with_bound(cloud, step) for step in steps),
-        preflight_checks=tuple(service.preflight_checks(cloud, vault)),
+        preflight_checks=tuple(Validated.of(service).preflight_checks(cloud, vault)),
         timeout=cloud.timers.member_start,
     )
 
@@ -148,8 +160,11 @@ def _with_bound(cloud: Cloud, step: Step) -> Step:
 @per_cloud
 def _installed(cloud: Cloud, service: Service) -> tuple[Resource, ...]:
     return (
-        *(package_source.package(cloud, name) for name in (*service.packages, *service.extra_packages(cloud))),
-        *(Unit(name=name, masked=True, enabled=None, running=None) for name in service.masked),
+        *(
+            package_source.package(cloud, name)
+            for name in (*service.packages, *Provisioned.of(service).extra_packages(cloud))
+        ),
+        *(Unit(name=name, masked=True, enabled=None, running=None) for name in Provisioned.of(service).masked),
     )
 
 
@@ -161,21 +176,25 @@ def _part(cloud: Cloud, vault: Vault, service: Service, host: Host) -> HostPart:
         host=host.name,
         resources=tuple(resources),
         health=managed.health(cloud, service, host),
-        ok_to_stop=service.ok_to_stop(cloud, host),
+        ok_to_stop=Drainable.of(service).ok_to_stop(cloud, host),
         disruptions=_disruptions(cloud, vault, service, host),
         # Restarting a virtual switch (fault class S) interrupts its guests.
         alone=host.compute_only
         and cloud.services[service.name].strategy.reach == "local"
-        and service.fault_class(service.log_units[0]) != "S",
+        and Supervised.of(service).fault_class(service.log_units[0]) != "S",
     )
 
 
 def _disruptions(cloud: Cloud, vault: Vault, service: Service, host: Host) -> tuple[Disruption, ...]:
     """Unless the service says otherwise, a restart is an outage exactly if no other member serves meanwhile."""
-    declared, placement = tuple(service.disruptions(cloud, host, vault)), cloud.services[service.name]
+    declared, placement = tuple(Drainable.of(service).disruptions(cloud, host, vault)), cloud.services[service.name]
     if placement.strategy.reach == "local" or (len(placement.hosts) > 1 and not placement.strategy.moves):
         return declared
-    covered = {*service.jobs, *service.helpers, *(unit for each in declared if each.impact for unit in each.units)}
+    covered = {
+        *Supervised.of(service).jobs,
+        *Supervised.of(service).helpers,
+        *(unit for each in declared if each.impact for unit in each.units),
+    }
     units = tuple(unit for unit in service.log_units if unit not in covered)
     return (*declared, Disruption(units=units, impact=f"{service.name} is unavailable until it has restarted"))
 

@@ -26,7 +26,7 @@ from fournines.ops.facts import (
     vip_holders,
     writers,
 )
-from fournines.services import catalogue
+from fournines.services import services_in
 from fournines.services.failover.disk import disks_of
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.openstack.neutron.dhcp import one_agent_per_network
@@ -64,7 +64,7 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
         unit
         for name in cloud.services
         if managed.moves(cloud, name)
-        for unit in managed.daemons(cloud, catalogue()[name])
+        for unit in managed.daemons(cloud, services_in(cloud)[name])
     }
     if any(moving & {*(facts(views, name, PACEMAKER) or {}).get("runs", ())} for name in hosts):
         parts.add("takeover")

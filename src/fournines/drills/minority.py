@@ -18,9 +18,9 @@ from fournines.drills.audits import Verdict
 from fournines.drills.faults import Cut, Fault
 from fournines.errors import HostError
 from fournines.hosts import Fleet, Host, Power, run
-from fournines.model.cells import service_of
 from fournines.model.cloud import Cloud
-from fournines.services import SplitBrainCheck, catalogue
+from fournines.services import SplitBrainCheck, services_in
+from fournines.services.protocols import QuorumBased, Replicated
 
 NAME = "minority-accepts-nothing"
 _EVERY_S = 3.0
@@ -79,16 +79,19 @@ def trials(cut: Cut, targets: Sequence[str], cloud: Cloud) -> Mapping[Member, Sp
     """The trial for each member that this partition leaves in a minority."""
     found: dict[Member, SplitBrainCheck] = {}
     for name, placement in cloud.services.items():
-        service = catalogue()[name] if service_of(name) in catalogue() else None
+        service = services_in(cloud).get(name)
         if service is None or placement.strategy.alive != "majority":
             continue
-        members, voters = [each.name for each in placement.hosts], cloud.services.get(service.voters or name, placement)
+        members, voters = (
+            [each.name for each in placement.hosts],
+            cloud.services.get(Replicated.of(service).voters or name, placement),
+        )
         if voters.name == "corosync" and len(members) == 2 and not voters.tie_breaker:
             # Both halves have quorum, and fencing decides.
             continue
         arbitrator = [voters.tie_breaker.name] if voters.tie_breaker else []
         for host in in_minority(cut, targets, [*members, *arbitrator]):
-            if host in members and (trial := service.split_brain_check(cloud, cloud.host(host))):
+            if host in members and (trial := QuorumBased.of(service).split_brain_check(cloud, cloud.host(host))):
                 found[name, host] = trial
     return found
 

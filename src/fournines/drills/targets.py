@@ -45,6 +45,7 @@ from fournines.ops.facts import (
 from fournines.services import daemons
 from fournines.services.external import is_external
 from fournines.services.openstack.neutron.backend import counterpart
+from fournines.services.protocols import Supervised
 from fournines.state import Vault
 
 NO_TARGET = "none"
@@ -94,7 +95,7 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
     subject, _, count = target.partition(":")
     members = _members(cloud)
     if count == "primary" and subject in members:
-        word = daemons(*cloud.cells)[subject][0].primary
+        word = Supervised.of(daemons(*cloud.cells)[subject][0]).primary
         if word not in LEADERS:
             raise DrillError(
                 f"invalid target {target}: {subject} has no primary",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.model.cloud import Cloud
 from fournines.model.find import find_cloud
-from fournines.model.offers import ServiceDefinition, json_schema_of
+from fournines.model.offers import json_schema_of
 from fournines.model.resolve import load, load_with_places, resolve
 
-__all__ = ["Cloud", "ServiceDefinition", "find_cloud", "json_schema_of", "load", "load_with_places", "resolve"]
+__all__ = ["Cloud", "find_cloud", "json_schema_of", "load", "load_with_places", "resolve"]

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache
-from typing import Any, ClassVar, NamedTuple, Protocol, cast, get_args
+from typing import Any, cast, get_args
 
 from pydantic import BaseModel, ValidationError
 
 from fournines.errors import SpecError
 from fournines.model.cells import name_in
-from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs, Role, Strategy
-from fournines.model.overrides import Objection
+from fournines.model.cloud import Cloud, Role, Strategy
 from fournines.model.profile import profile_of
+from fournines.model.protocols import Configurable, FailsOver, Scheduled, Upgradable, Validated
+from fournines.model.service import Catalogue, Service
 from fournines.model.spec import identity, json_schema
 from fournines.model.spec.document import Mapping as Document
 from fournines.model.spec.document import Node, at, entries, place, plain, text, words
@@ -24,90 +25,50 @@ from fournines.model.spec.unknown_services import unknown_service
 from fournines.model.timers import Timers
 
 
-class ConfigError(NamedTuple):
-    """A service's objection to a resolved cloud, with the key path in the cloud file that it concerns."""
-
-    loc: tuple[str, ...]
-    text: str
+def _strategy_names(service: Service) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(each.name for each in (*service.strategies, *FailsOver.of(service).designs)))
 
 
-class ServiceDefinition(Protocol):
-    """The part of a service that the model uses; `fournines.services.Service` implements it.
-
-    Optional are its members `per_host`, `config_format`, `objections`, `upgrade`, `arbitrates`, `on_demand`, `lacks`,
-    `wanted`, `needs_for`, `shared`, and `per_cell` with `cell_endpoints`.
-    """
-
-    name: ClassVar[str]
-    roles: ClassVar[tuple[Role, ...]]
-    strategies: ClassVar[tuple[Strategy, ...]]
-    designs: ClassVar[tuple[Strategy, ...]]
-    needs: ClassVar[tuple[Needs, ...]]
-    failover: ClassVar[Failover | None]
-    endpoints: ClassVar[tuple[Endpoint, ...]]
-    by_default: ClassVar[bool]
-    resource_patch: ClassVar[bool]
-    at_most: ClassVar[int | None]
-
-    options: ClassVar[type[Any]]
-    """A pydantic model. Typed Any because a protocol's class variables are invariant."""
-
-    def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]: ...
-
-    def validate(self, cloud: Cloud) -> Iterable[ConfigError]: ...
-
-
-ServiceDefinitions = Mapping[str, ServiceDefinition]
-
-
-def choose_strategy(offer: ServiceDefinition, name: str | None) -> Strategy:
+def choose_strategy(service: Service, name: str | None) -> Strategy:
     """The named strategy, by default the service's first. Raises SpecError if the service does not support it."""
     if name is None:
-        return offer.strategies[0]
-    for strategy in (*offer.strategies, *offer.designs):
+        return service.strategies[0]
+    for strategy in (*service.strategies, *FailsOver.of(service).designs):
         if strategy.name == name:
             return strategy
-    supported = ", ".join(dict.fromkeys(strategy.name for strategy in (*offer.strategies, *offer.designs)))
-    raise SpecError(f"{offer.name} does not support {name}; choose from {supported}", code="FILE-BAD-STRATEGY")
+    supported = ", ".join(_strategy_names(service))
+    raise SpecError(f"{service.name} does not support {name}; choose from {supported}", code="FILE-BAD-STRATEGY")
 
 
-def read_options(offer: ServiceDefinition, data: Mapping[str, object]) -> BaseModel:
+def read_options(service: Service, data: Mapping[str, object]) -> BaseModel:
     """Validate a service's options from its entry in the cloud file. Raises pydantic's ValidationError."""
-    known = offer.options.model_fields
-    others = ("strategy", *override_keys(offer))
-    return offer.options.model_validate(
+    known = service.options.model_fields
+    others = ("strategy", *override_keys(service))
+    return service.options.model_validate(
         {key: value for key, value in data.items() if key not in others and (value is not None or key not in known)}
     )
 
 
-def override_keys(offer: ServiceDefinition) -> tuple[str, ...]:
+def override_keys(service: Service) -> tuple[str, ...]:
     """The keys of `Overrides`, if the service takes them."""
-    return tuple(Overrides.model_fields) if getattr(offer, "config_format", None) else ()
+    return tuple(Overrides.model_fields) if Configurable.of(service).config_format else ()
 
 
-def host_keys(offer: ServiceDefinition) -> tuple[str, ...]:
+def host_keys(service: Service) -> tuple[str, ...]:
     """The keys that the service takes under `hosts.HOST.services`."""
-    return (*getattr(offer, "per_host", ()), *override_keys(offer))
+    return (*Configurable.of(service).per_host, *override_keys(service))
 
 
-def read_overrides(offer: ServiceDefinition, data: Mapping[str, object]) -> Overrides:
+def read_overrides(service: Service, data: Mapping[str, object]) -> Overrides:
     """The `config` and `policy` of a service's entry. Raises pydantic's ValidationError."""
-    return Overrides.model_validate({key: data[key] for key in override_keys(offer) if key in data})
+    return Overrides.model_validate({key: data[key] for key in override_keys(service) if key in data})
 
 
-def read_host_options(
-    offer: ServiceDefinition, data: Mapping[str, object], own: Mapping[str, object]
-) -> dict[str, object]:
+def read_host_options(service: Service, data: Mapping[str, object], own: Mapping[str, object]) -> dict[str, object]:
     """The options that a host's entry `own` sets, validated together with the service's entry `data`. Raises
     pydantic's ValidationError."""
-    chosen = {key: own[key] for key in getattr(offer, "per_host", ()) if own.get(key) is not None}
-    return read_options(offer, {**data, **chosen}).model_dump(include=set(chosen)) if chosen else {}
-
-
-def is_wanted(offer: ServiceDefinition, chosen: Mapping[str, Mapping[str, object]]) -> bool:
-    """Whether a cloud with these entries under `services` runs the service."""
-    hook = getattr(offer, "wanted", None)
-    return hook(chosen) if hook else offer.by_default or offer.name in chosen
+    chosen = {key: own[key] for key in Configurable.of(service).per_host if own.get(key) is not None}
+    return read_options(service, {**data, **chosen}).model_dump(include=set(chosen)) if chosen else {}
 
 
 def unwanted_message(name: str) -> str:
@@ -118,7 +79,7 @@ def unwanted_message(name: str) -> str:
 
 
 def missing_roles(
-    offers: ServiceDefinitions,
+    offers: Catalogue,
     roles: set[str],
     chosen: Mapping[str, str | None],
     options: Mapping[str, Mapping[str, object]] | None = None,
@@ -129,12 +90,12 @@ def missing_roles(
     a host, and the dependencies of all these. Any other service without a host is left out of the cloud.
     """
     listed: Mapping[str, Mapping[str, object]] = options or {name: {} for name in chosen}
-    offers = {name: offer for name, offer in offers.items() if is_wanted(offer, listed)}
+    offers = {name: service for name, service in offers.items() if Scheduled.of(service).wanted(listed)}
     wanted = [
         name
-        for name, offer in offers.items()
-        if name in chosen or "control" in offer.roles or roles & {*offer.roles}
-        if not getattr(offer, "arbitrates", None)
+        for name, service in offers.items()
+        if name in chosen or "control" in service.roles or roles & {*service.roles}
+        if not Scheduled.of(service).arbitrates
     ]
     seen: set[str] = set()
     missing: dict[str, list[str]] = {}
@@ -143,14 +104,14 @@ def missing_roles(
         if name in seen or name not in offers or chosen.get(name) == "external":
             continue
         seen.add(name)
-        offer = offers[name]
-        wanted += [need.target for need in offer.needs if not need.soft and not need.optional]
-        if not roles & {*offer.roles}:
-            missing.setdefault(" or ".join(offer.roles), []).append(name)
+        service = offers[name]
+        wanted += [need.target for need in service.needs if not need.soft and not need.optional]
+        if not roles & {*service.roles}:
+            missing.setdefault(" or ".join(service.roles), []).append(name)
     return missing
 
 
-def check_services(root: Document, offers: ServiceDefinitions) -> Iterator[Problem]:
+def check_services(root: Document, offers: Catalogue) -> Iterator[Problem]:
     """Every problem with services and timers in a document whose ranges are expanded."""
     services = entries(at(root, "services"))
     hosts = entries(at(root, "hosts"))
@@ -168,30 +129,30 @@ def check_services(root: Document, offers: ServiceDefinitions) -> Iterator[Probl
     yield from _check_timers(root, schema)
     invalid: set[str] = set()
     for name, (key, node) in services.items():
-        offer = offers.get(name)
-        if offer is None:
+        service = offers.get(name)
+        if service is None:
             yield unknown_service(key, name, offers)
             continue
-        if not is_wanted(offer, listed):
+        if not Scheduled.of(service).wanted(listed):
             yield Problem(key, unwanted_message(name), code="FILE-SERVICE-DEPENDENCY")
-        yield from _check_shared(root, offer, "services", name)
-        if (voters := getattr(offer, "arbitrates", None)) and not at(root, "services", voters, "tie_breaker"):
+        yield from _check_shared(root, service, "services", name)
+        if (voters := Scheduled.of(service).arbitrates) and not at(root, "services", voters, "tie_breaker"):
             message = f"services.{name}: has no host; name one in services.{voters}.tie_breaker"
             yield Problem(key, message, code="FILE-BAD-TIE-BREAKER")
         for word, mark in words(at(node, "strategy")):
             try:
                 # The spec's own validation reports an unknown strategy name.
-                choose_strategy(offer, word if word in get_args(StrategyName) else None)
+                choose_strategy(service, word if word in get_args(StrategyName) else None)
             except SpecError as error:
                 yield Problem(mark, f"services.{name}.strategy: {error.message}", code=error.code)
         data = _data(node)
         for word in Overrides.model_fields:
-            if word in data and word not in (*override_keys(offer), *offer.options.model_fields):
+            if word in data and word not in (*override_keys(service), *service.options.model_fields):
                 del data[word]
                 yield _takes_no_overrides(root, ("services", name, word), offers)
         for read in (read_options, read_overrides):
             try:
-                read(offer, data)
+                read(service, data)
             except ValidationError as error:
                 invalid.add(name)
                 yield from explain(error, root, schema(), ("services", name))
@@ -211,8 +172,8 @@ def check_services(root: Document, offers: ServiceDefinitions) -> Iterator[Probl
                 yield from explain(error, root, schema(), loc)
 
 
-def _check_shared(root: Document, offer: ServiceDefinition, *loc: str) -> Iterator[Problem]:
-    if getattr(offer, "shared", False) and (provider := text(at(root, "identity", "cloud"))):
+def _check_shared(root: Document, service: Service, *loc: str) -> Iterator[Problem]:
+    if Scheduled.of(service).shared and (provider := text(at(root, "identity", "cloud"))):
         yield identity.problem(root, f"{provider} runs it for all regions; move the entry to that cloud's file", *loc)
 
 
@@ -221,16 +182,16 @@ def _data(node: Node | None) -> dict[str, object]:
     return {key: plain(entry.value) for key, entry in entries(node).items()}
 
 
-def _takes_no_overrides(root: Document, loc: tuple[str, ...], offers: ServiceDefinitions) -> Problem:
+def _takes_no_overrides(root: Document, loc: tuple[str, ...], offers: Catalogue) -> Problem:
     name, key = loc[-2:]
-    able = [each for each, offer in offers.items() if override_keys(offer)]
+    able = [each for each, service in offers.items() if override_keys(service)]
     parent = next((each for each in able if name.startswith(f"{each}-")), None)
     hint = f"write it under {parent}" if parent else f"these services do: {', '.join(able)}"
     message = f"{'.'.join(loc)}: {name} takes no `{key}`; {hint}"
     return Problem(place(root, loc, key=True), message, code="FILE-MISPLACED-KEY")
 
 
-def _check_host_keys(root: Document, loc: tuple[str, ...], offers: ServiceDefinitions) -> Iterator[Problem]:
+def _check_host_keys(root: Document, loc: tuple[str, ...], offers: Catalogue) -> Iterator[Problem]:
     name = loc[-1]
     known = host_keys(offers[name])
     for key, (mark, _) in entries(at(root, *loc)).items():
@@ -256,28 +217,28 @@ def _check_timers(root: Document, schema: Callable[[], dict[str, Any]]) -> Itera
             yield from explain(error, root, schema(), ("timers",))
 
 
-def check_cloud(root: Document, cloud: Cloud, offers: ServiceDefinitions) -> Iterator[Problem]:
+def check_cloud(root: Document, cloud: Cloud, offers: Catalogue) -> Iterator[Problem]:
     """Every problem that the services find in the resolved cloud."""
     yield from _check_tie_breakers(root, cloud)
     yield from _check_host_entries(root, cloud)
     yield from _check_release(root, cloud, offers)
     for name, placement in cloud.services.items():
-        for loc, message in offers[name].validate(cloud):
+        service = offers[name].bind(placement)
+        for loc, message in Validated.of(service).validate(cloud):
             yield Problem(place(root, loc, key=True), message, code="FILE-SERVICE-CONFIG")
         if placement.overrides:
-            objections: Iterable[Objection] = cast("Any", offers[name]).objections(cloud)
-            for each in objections:
+            for each in Configurable.of(service).objections(cloud):
                 message = f"{'.'.join(each.loc)}: {each.text}"
                 yield Problem(place(root, each.loc, key=True), message, each.word, each.known, code=each.code)
 
 
-def _check_release(root: Document, cloud: Cloud, offers: ServiceDefinitions) -> Iterator[Problem]:
+def _check_release(root: Document, cloud: Cloud, offers: Catalogue) -> Iterator[Problem]:
     if (release := cloud.package_source.openstack) is None:
         return
     if not cloud.profile.operator_hosts:
         message = "site.openstack: a lab's hosts have no apt sources of their own; remove it"
         yield Problem(place(root, ("site", "openstack"), key=True), message, code="FILE-MISPLACED-KEY")
-    known = [name for name in cloud.services if getattr(offers[name], "upgrade", None) and cloud.services[name].hosts]
+    known = [name for name, each in cloud.services.items() if each.hosts and Upgradable.of(offers[name]).upgrade]
     for name in (name for name in release.services if name not in known):
         message = f"site.openstack.services: {show(name)} is not an OpenStack project of this cloud"
         yield Problem(place(root, ("site", "openstack", "services")), message, name, known, code="FILE-UNKNOWN-NAME")
@@ -321,13 +282,10 @@ def missing_role_message(role: str, names: list[str]) -> str:
     return f"no host has the role {role}, required by {', '.join(names[:6])}{' ...' if len(names) > 6 else ''}"
 
 
-def json_schema_of(offers: ServiceDefinitions) -> dict[str, Any]:
+def json_schema_of(offers: Catalogue) -> dict[str, Any]:
     """The JSON Schema of a cloud file, the services' own options included."""
     return json_schema(
-        {
-            name: (offer.options, tuple(dict.fromkeys(each.name for each in (*offer.strategies, *offer.designs))))
-            for name, offer in offers.items()
-        },
+        {name: (service.options, _strategy_names(service)) for name, service in offers.items()},
         Timers.model_json_schema()["properties"],
-        {name: host_keys(offer) for name, offer in offers.items()},
+        {name: host_keys(service) for name, service in offers.items()},
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
-from typing import Any, cast
+from typing import cast
 
 from pydantic import ValidationError
 
@@ -13,10 +13,7 @@ from fournines.errors import SpecError
 from fournines.model.cells import name_in
 from fournines.model.cloud import Host, Needs, Placement
 from fournines.model.offers import (
-    ServiceDefinition,
-    ServiceDefinitions,
     choose_strategy,
-    is_wanted,
     missing_role_message,
     missing_roles,
     read_host_options,
@@ -26,18 +23,21 @@ from fournines.model.offers import (
 )
 from fournines.model.overrides import Overrides
 from fournines.model.profile import profile_of
+from fournines.model.protocols import FailsOver, LoadBalanced, PerCell, Scheduled
+from fournines.model.service import Catalogue, Service
 from fournines.model.spec import ServiceChoice, Spec
 from fournines.model.strategies import ACTIVE_ACTIVE, CLONED, EXTERNAL
 
 
-def place_services(spec: Spec, offers: ServiceDefinitions, hosts: tuple[Host, ...]) -> dict[str, Placement]:
+def place_services(spec: Spec, offers: Catalogue, hosts: tuple[Host, ...]) -> dict[str, Placement]:
     """Raises SpecError for unknown or unplaceable services and dependency cycles."""
     listed = {name: choice.options for name, choice in spec.services.items()}
+    rules = {name: Scheduled.of(service) for name, service in offers.items()}
     for name in spec.services:
         if name not in offers:
             message = f"services: unknown service {name}; choose from {', '.join(offers)}"
             raise SpecError(message, code="FILE-UNKNOWN-NAME")
-        if not is_wanted(offers[name], listed):
+        if not rules[name].wanted(listed):
             raise SpecError(unwanted_message(name), code="FILE-SERVICE-DEPENDENCY")
     roles = {str(role) for host in hosts for role in host.roles}
     chosen = {name: choice.strategy for name, choice in spec.services.items()}
@@ -45,27 +45,24 @@ def place_services(spec: Spec, offers: ServiceDefinitions, hosts: tuple[Host, ..
         raise SpecError(missing_role_message(role, names), code="FILE-MISSING-ROLE")
     placed = {
         name: placement
-        for name, offer in sorted(offers.items())
-        if is_wanted(offer, listed)
-        and (profile_of(spec.provider.kind).resource_patches or not offer.resource_patch)
-        and (placement := _place(offer, spec, hosts))
+        for name, service in sorted(offers.items())
+        if rules[name].wanted(listed)
+        and (profile_of(spec.provider.kind).resource_patches or not rules[name].resource_patch)
+        and (placement := _place(service, spec, hosts))
     }
     needed = {*spec.services, *(need.target for placement in placed.values() for need in placement.needs)}
-    placed = {
-        name: each for name, each in placed.items() if name in needed or not getattr(offers[name], "on_demand", 0)
-    }
-    for name in [name for name in placed if spec.identity.cloud and getattr(offers[name], "shared", False)]:
+    placed = {name: each for name, each in placed.items() if name in needed or not rules[name].on_demand}
+    for name in [name for name in placed if spec.identity.cloud and rules[name].shared]:
         if name in needed:
             placed[name] = Placement(name, EXTERNAL, (), (), ())
         else:
             del placed[name]
     external = [name for name, placement in placed.items() if placement.built and not placement.hosts]
-    for name, offer in sorted(offers.items()) if external else ():
-        hook = getattr(offer, "with_external", None)
-        members: tuple[Host, ...] | None = hook(external, hosts) if hook else None
+    for name, service in sorted(offers.items()) if external else ():
+        members = rules[name].with_external(external, hosts)
         if members == ():
             placed[name] = Placement(name, EXTERNAL, (), (), ())
-        elif members and (placement := _place(offer, spec, hosts, members)):
+        elif members and (placement := _place(service, spec, hosts, members)):
             placed[name] = placement
     placed = _with_cells(spec, offers, hosts, placed)
     placed = {
@@ -91,11 +88,11 @@ def place_services(spec: Spec, offers: ServiceDefinitions, hosts: tuple[Host, ..
 
 
 def _with_cells(
-    spec: Spec, offers: ServiceDefinitions, hosts: tuple[Host, ...], placed: dict[str, Placement]
+    spec: Spec, offers: Catalogue, hosts: tuple[Host, ...], placed: dict[str, Placement]
 ) -> dict[str, Placement]:
     """Adds each cell's placements. Their needs stay within the cell where it has the target. Any other service's need
     of a target that only cells have becomes one for each cell."""
-    repeated = [name for name in placed if getattr(offers[name], "per_cell", False)] if spec.cells else []
+    repeated = [name for name in placed if PerCell.of(offers[name]).per_cell] if spec.cells else []
     only_cells = {name for name in repeated if offers[name].roles == ("cell",)}
 
     def expanded(need: Needs) -> list[Needs]:
@@ -112,50 +109,52 @@ def _with_cells(
         members = tuple(host for host in controllers if host.cell == cell)
         elsewhere = {host.name for host in controllers if host.cell != cell}
         for name in repeated:
-            offer, first = offers[name], placed[name]
+            service, first = offers[name], placed[name]
             found[name_in(name, cell)] = Placement(
                 name_in(name, cell),
-                offer.strategies[0],
+                service.strategies[0],
                 members,
                 tuple(
                     replace(need, target=name_in(need.target, cell)) if need.target in repeated else need
-                    for need in offer.needs
+                    for need in service.needs
                     if not need.soft
                 ),
-                cast("Any", offer).cell_endpoints(cell, entry.id),
+                PerCell.of(service).cell_endpoints(cell, entry.id),
                 {key: None if key == "tie_breaker" else value for key, value in first.options.items()},
-                offer.failover,
+                FailsOver.of(service).failover,
                 overrides={host: each for host, each in first.overrides.items() if host not in elsewhere},
             )
     return found
 
 
-def _place(
-    offer: ServiceDefinition, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Host, ...] = ()
-) -> Placement | None:
+def _place(service: Service, spec: Spec, hosts: tuple[Host, ...], eligible: tuple[Host, ...] = ()) -> Placement | None:
     """Place the service on the hosts with its roles; None if there are none."""
-    choice = spec.services.get(offer.name, ServiceChoice())
-    strategy = choose_strategy(offer, choice.strategy)
+    choice = spec.services.get(service.name, ServiceChoice())
+    strategy = choose_strategy(service, choice.strategy)
     try:
-        options = read_options(offer, choice.options).model_dump()
+        options = read_options(service, choice.options).model_dump()
         entries = {
-            name: dict(host.services[offer.name]) for name, host in spec.hosts.items() if offer.name in host.services
+            name: dict(host.services[service.name])
+            for name, host in spec.hosts.items()
+            if service.name in host.services
         }
         host_options = {
-            name: own for name, entry in entries.items() if (own := read_host_options(offer, choice.options, entry))
+            name: own for name, entry in entries.items() if (own := read_host_options(service, choice.options, entry))
         }
-        overrides = _overrides(offer, {None: choice.options, **entries})
+        overrides = _overrides(service, {None: choice.options, **entries})
     except ValidationError as error:
-        lines = (f"services.{'.'.join(map(str, (offer.name, *each['loc'])))}: {each['msg']}" for each in error.errors())
+        lines = (
+            f"services.{'.'.join(map(str, (service.name, *each['loc'])))}: {each['msg']}" for each in error.errors()
+        )
         raise SpecError("\n".join(lines), code="FILE-BAD-VALUE") from None
-    lacks = getattr(offer, "lacks", None)
-    missing: tuple[str, ...] = tuple(lacks(strategy, options, profile_of(spec.provider.kind))) if lacks else ()
-    built = strategy in offer.strategies and not missing
-    if strategy == ACTIVE_ACTIVE and offer.name in _supervised(spec):
+    rules, ha = Scheduled.of(service), FailsOver.of(service)
+    missing = tuple(ha.lacks(strategy, options, profile_of(spec.provider.kind)))
+    built = strategy in service.strategies and not missing
+    if strategy == ACTIVE_ACTIVE and service.name in _supervised(spec):
         strategy = CLONED
     if strategy.supervisor == "elsewhere":
         return Placement(
-            offer.name,
+            service.name,
             strategy,
             (),
             (),
@@ -166,26 +165,26 @@ def _place(
             host_options=host_options,
             overrides=overrides,
         )
-    role = spec.services.get(getattr(offer, "beside", None) or offer.name, ServiceChoice()).options.get("role")
-    members = tuple(host for host in hosts if role in host.roles) if role else eligible or offer.placed(hosts)
-    if voters := getattr(offer, "arbitrates", None):
+    role = spec.services.get(rules.beside or service.name, ServiceChoice()).options.get("role")
+    members = tuple(host for host in hosts if role in host.roles) if role else eligible or rules.placed(hosts)
+    if voters := rules.arbitrates:
         arbitrator = spec.services.get(voters, ServiceChoice()).options.get("tie_breaker")
         members = tuple(host for host in hosts if host.name == arbitrator)
     if not members:
         return None
-    members = _spread_over_racks(members, offer.at_most, odd=strategy.alive == "majority")
-    failover = strategy.failover or offer.failover
+    members = _spread_over_racks(members, rules.at_most, odd=strategy.alive == "majority")
+    failover = strategy.failover or ha.failover
     if failover and strategy.disk and options.get("disk") == "drbd":
         # A primary suspends writes until its lost peer is fenced.
         failover = replace(failover, of="each")
     named = options.get("tie_breaker")
     tie_breaker = next((host for host in hosts if host.name == named), None)
     return Placement(
-        offer.name,
+        service.name,
         strategy,
         members,
-        tuple(needs_for(strategy, options)) if (needs_for := getattr(offer, "needs_for", None)) else offer.needs,
-        offer.endpoints,
+        tuple(ha.needs_for(strategy, options)),
+        LoadBalanced.of(service).endpoints,
         options,
         failover,
         built,
@@ -202,12 +201,10 @@ def _supervised(spec: Spec) -> Collection[object]:
     return cast("Collection[object]", names) if isinstance(names, list | tuple) else (names,)
 
 
-def _overrides(
-    offer: ServiceDefinition, entries: Mapping[str | None, Mapping[str, object]]
-) -> dict[str | None, Overrides]:
-    read = {host: read_overrides(offer, entry) for host, entry in entries.items()}
+def _overrides(service: Service, entries: Mapping[str | None, Mapping[str, object]]) -> dict[str | None, Overrides]:
+    read = {host: read_overrides(service, entry) for host, entry in entries.items()}
     return {
-        host: Overrides(offer.name, host, each.config, each.policy, each.unchecked)
+        host: Overrides(service.name, host, each.config, each.policy, each.unchecked)
         for host, each in read.items()
         if each.config or each.policy or each.unchecked
     }

@@ -18,13 +18,13 @@ from fournines.model.disks import LAB_DISK_GIGABYTES as LAB_DISK_GIGABYTES
 from fournines.model.disks import LAB_DISKS as LAB_DISKS
 from fournines.model.disks import resolve_disks
 from fournines.model.offers import (
-    ServiceDefinitions,
     check_cloud,
     check_services,
 )
 from fournines.model.placement import place_services
 from fournines.model.ports import Port
 from fournines.model.profile import profile_of
+from fournines.model.service import Catalogue
 from fournines.model.site import PackageSource, Release
 from fournines.model.spec import Host as HostSpec
 from fournines.model.spec import Spec, load_spec
@@ -37,7 +37,7 @@ FIRST_BMC_PORT = 7000
 """A lab host's BMC listens on this plus the host's index."""
 
 
-def load(path: Path, offers: ServiceDefinitions) -> Cloud:
+def load(path: Path, offers: Catalogue) -> Cloud:
     """Read a cloud file and resolve it.
 
     Raises SpecError with one `file:line:column: text` line for each problem, including problems with services.
@@ -45,7 +45,7 @@ def load(path: Path, offers: ServiceDefinitions) -> Cloud:
     return load_with_places(path, offers)[0]
 
 
-def load_with_places(path: Path, offers: ServiceDefinitions, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
+def load_with_places(path: Path, offers: Catalogue, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
     """Like `load`, but also returns the document with its positions. `changes` are `--set` overrides (`spec.edits`)."""
     cloud, root = _read(path, offers, changes)
     cloud = regions.linked(cloud, path, root, lambda other: _read(other, offers)[0])
@@ -54,7 +54,7 @@ def load_with_places(path: Path, offers: ServiceDefinitions, changes: Sequence[s
     return replace(cloud, source=path.read_bytes()), root
 
 
-def _read(path: Path, offers: ServiceDefinitions, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
+def _read(path: Path, offers: Catalogue, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
     read: list[Document] = []
 
     def further(root: Document) -> Iterator[Problem]:
@@ -64,7 +64,7 @@ def _read(path: Path, offers: ServiceDefinitions, changes: Sequence[str] = ()) -
     return resolve(load_spec(path, further, changes), offers), read[0]
 
 
-def resolve(spec: Spec, offers: ServiceDefinitions) -> Cloud:
+def resolve(spec: Spec, offers: Catalogue) -> Cloud:
     """The cloud that a valid spec describes.
 
     Raises SpecError for unknown or unplaceable services and dependency cycles. Only `load` reports file positions.

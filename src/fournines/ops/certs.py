@@ -10,7 +10,8 @@ from typing import Any
 
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
-from fournines.services import StatusLine, catalogue
+from fournines.services import StatusLine, service_as
+from fournines.services.protocols import Networked
 from fournines.state import Vault
 
 WARN = 30
@@ -27,7 +28,7 @@ def names(cloud: Cloud) -> dict[str, dict[str, str]]:
     for name, placement in cloud.services.items():
         if placement.strategy.supervisor != "elsewhere":
             for host in placement.hosts:
-                for one in catalogue()[name].certificates(cloud, host):
+                for one in service_as(cloud, name, Networked).certificates(cloud, host):
                     found.setdefault(one.name, {})[host.name] = name
     return dict(sorted(found.items()))
 

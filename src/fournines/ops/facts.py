@@ -9,8 +9,9 @@ from typing import Any
 from fournines.deploy.gather import one_line
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
-from fournines.services import catalogue
+from fournines.services import service_as
 from fournines.services.openstack.neutron.backend import counterpart
+from fournines.services.protocols import External
 
 Views = Mapping[str, HostView]
 """Host name -> result of its inspection."""
@@ -52,7 +53,7 @@ def health_problems(views: Views, cloud: Cloud, only: str | None = None) -> list
             found.append(HealthProblem(host.name, "", view.why if view else ""))
             continue
         for placement in cloud.services.values():
-            if host not in (placement.hosts or catalogue()[placement.name].client_hosts(cloud)):
+            if host not in (placement.hosts or service_as(cloud, placement.name, External).client_hosts(cloud)):
                 continue
             service = view.services.get(placement.name)
             if service is None:

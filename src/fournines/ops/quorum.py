@@ -5,8 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.model.cloud import Cloud
+from fournines.model.protocols import Scheduled
 from fournines.ops.facts import Views, facts, members
-from fournines.services import catalogue
+from fournines.services import service_as
+from fournines.services.protocols import QuorumBased, Replicated
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,8 +28,12 @@ class Quorum:
 def quorum(cloud: Cloud, views: Views, service: str) -> Quorum | None:
     """None if the service is not quorum-based, or has no members in this cloud."""
     names = members(cloud, service)
-    reported = catalogue()[service].quorum({name: facts(views, name, service) or {} for name in names})
-    if not names or reported is None or cloud.services[service].strategy.disk:
+    if not names:
+        return None
+    reported = service_as(cloud, service, QuorumBased).quorum(
+        {name: facts(views, name, service) or {} for name in names}
+    )
+    if reported is None or cloud.services[service].strategy.disk:
         return None
     serving, detail = reported
     seen = {name: views[name].services[service] for name in names if name in views and service in views[name].services}
@@ -43,8 +49,13 @@ def quorum(cloud: Cloud, views: Views, service: str) -> Quorum | None:
 
 
 def _extra_vote(cloud: Cloud, views: Views, service: str) -> int:
-    voters = catalogue()[service].voters or service
+    voters = service_as(cloud, service, Replicated).voters or service
     if host := cloud.services[voters].tie_breaker:
         seen = views[host.name].services.items() if host.name in views else ()
-        return int(any(catalogue()[name].arbitrates == voters and it.health and it.health.ok for name, it in seen))
+        return int(
+            any(
+                service_as(cloud, name, Scheduled).arbitrates == voters and it.health and it.health.ok
+                for name, it in seen
+            )
+        )
     return int(voters == "corosync" and len(members(cloud, voters)) == 2)

@@ -23,7 +23,8 @@ from fournines.ops.quorum import quorum as quorum_of
 from fournines.ops.secrets import summary as secrets
 from fournines.ops.update import pending
 from fournines.parallel import parallel
-from fournines.services import StatusLine, catalogue
+from fournines.services import StatusLine, service_as
+from fournines.services.protocols import Monitored
 from fournines.state import State, Vault
 
 Views = Mapping[str, HostView]
@@ -219,7 +220,10 @@ def _service_status(cloud: Cloud, views: Views, services: Iterable[str]) -> Iter
         for name, placement in cloud.services.items()
     }
     for name in services:
-        yield from (replace(it, subject=it.subject or name) for it in catalogue()[name].status_lines(cloud, facts))
+        yield from (
+            replace(it, subject=it.subject or name)
+            for it in service_as(cloud, name, Monitored).status_lines(cloud, facts)
+        )
 
 
 def _proxy_problems(views: Views) -> Iterable[StatusLine]:

@@ -11,7 +11,7 @@ from pydantic import AfterValidator
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.model.steps import Command, PreflightCheck
 
 HOST_PATTERN = r"[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?"

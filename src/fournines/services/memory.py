@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
-from fournines.services import catalogue
-from fournines.services.galera import service as galera
+from fournines.services import service_as
+from fournines.services.galera import base as galera
 from fournines.services.memcached import service as memcached
+from fournines.services.protocols import Sized
 from fournines.services.sizing import osd_megabytes
 
 _MIN_CONTROLLER = 4096
@@ -23,12 +24,12 @@ def used_megabytes(cloud: Cloud, host: Host) -> int:
 
 
 def _cell_controller(cloud: Cloud, cell: str | None) -> int:
-    processes = sum(count for count, _ in catalogue()[cells.name_in("nova-cell", cell)].processes(cloud))
+    processes = sum(count for count, _ in service_as(cloud, cells.name_in("nova-cell", cell), Sized).processes(cloud))
     return _BASE + processes * _PER_PROCESS + (galera.settings(cloud, cell).buffer_pool_megabytes or 0) * 5 // 4
 
 
 def _controller(cloud: Cloud) -> int:
-    services = [catalogue()[name] for name, placement in cloud.services.items() if placement.hosts]
+    services = [service_as(cloud, name, Sized) for name, placement in cloud.services.items() if placement.hosts]
     processes = sum(count for each in services if each.roles == ("control",) for count, _ in each.processes(cloud))
     names = {each.name for each in services}
     database = (galera.settings(cloud).buffer_pool_megabytes or 0) * 5 // 4 if "galera" in names else 0

@@ -11,9 +11,9 @@ from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.model.derived import per_cloud
 from fournines.model.profile import ASSUMED_CORES, ASSUMED_GIGABYTES, MAX_WORKERS, Sizes, sizes_for
-from fournines.services import catalogue
+from fournines.services import implementing
 from fournines.services.ceph import cluster as ceph
-from fournines.services.protocols import DatabaseClient
+from fournines.services.protocols import Sized
 
 _CONNECTIONS = 130
 """Database connections that one controller keeps open for each step of `Sizes.workers`, at most."""
@@ -35,8 +35,7 @@ def sizes(cloud: Cloud, cell: str | None = None) -> Sizes:
         for host in hosts
         if host.memory_gigabytes
     ]
-    services = map(catalogue().get, cloud.services)
-    step = _CONNECTIONS + sum(each.database_connections for each in services if isinstance(each, DatabaseClient))
+    step = _CONNECTIONS + sum(each.database_connections for each in implementing(cloud, Sized))
     max_workers = limit // (step * len(hosts)) if isinstance(limit, int) and hosts else MAX_WORKERS
     return sizes_for(min(cores, default=ASSUMED_CORES), min(memory, default=ASSUMED_GIGABYTES * 1024), max_workers)
 

@@ -55,7 +55,7 @@ def having(lab: Cloud, monkeypatch: pytest.MonkeyPatch, *offered: Service) -> Cl
     """The lab's hosts with these services and the two HAProxy services."""
     real = {name: catalogue()[name] for name in ("haproxy", "haproxy-local")}
     offers: Mapping[str, Service] = MappingProxyType({**real, **{service.name: service for service in offered}})
-    monkeypatch.setattr(firewall, "catalogue", lambda: offers)
+    monkeypatch.setattr("fournines.services.catalogue", lambda: offers)
     placed = {
         service.name: Placement(
             service.name, QUORUM_PROXIED if service.proxy else QUORUM, lab.hosts, (), endpoints=(), options={}

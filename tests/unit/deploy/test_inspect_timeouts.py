@@ -10,7 +10,6 @@ import pytest
 import views
 from deploy_support import LocalHost
 
-from fournines.deploy import inspect as inspect_module
 from fournines.deploy.inspect import ServiceView, inspect
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.resources import Resource
@@ -41,7 +40,7 @@ def look(monkeypatch: pytest.MonkeyPatch, make_host: Callable[[str], LocalHost],
             def facts(self, cloud: Cloud, host: Host) -> Command:
                 return command
 
-        monkeypatch.setattr(inspect_module, "catalogue", lambda: {"store": Store()})
+        monkeypatch.setattr("fournines.services.catalogue", lambda: {"store": Store()})
         cloud = views.cloud()
         cloud = replace(cloud, services={"store": Placement("store", QUORUM, cloud.hosts, (), ())})
         return inspect(cloud, {"c1": make_host("c1")}, ["c1"], **more)["c1"].services["store"]

@@ -14,7 +14,7 @@ from types import MappingProxyType
 import pytest
 from deploy_support import NOWHERE, LocalHost
 
-from fournines.deploy import base, firewall
+from fournines.deploy import base
 from fournines.deploy import inspect as inspect_module
 from fournines.deploy import stages as deploy
 from fournines.deploy.inspect import HostView, check_health, inspect
@@ -79,8 +79,7 @@ def vault(tmp_path: Path) -> Vault:
 def small(lab: Cloud, monkeypatch: pytest.MonkeyPatch, *offered: Service, **needs: tuple[Needs, ...]) -> Cloud:
     """The lab's hosts with only these services."""
     offers: Mapping[str, Service] = MappingProxyType({service.name: service for service in offered})
-    for module in (deploy, firewall, inspect_module):
-        monkeypatch.setattr(module, "catalogue", lambda: offers)
+    monkeypatch.setattr("fournines.services.catalogue", lambda: offers)
     placed = {
         name: Placement(name, QUORUM, lab.hosts, needs.get(name, ()), endpoints=(), options={}) for name in offers
     }

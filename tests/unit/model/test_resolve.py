@@ -13,7 +13,7 @@ import pytest
 from pydantic import BaseModel, ConfigDict
 
 from fournines.errors import SpecError
-from fournines.model import ServiceDefinition, json_schema_of, load, resolve
+from fournines.model import Offer, json_schema_of, load, resolve
 from fournines.model.cloud import Cloud, Disk, Endpoint, Failover, Host, Needs, Role, Ssh, Strategy
 from fournines.model.offers import ConfigError
 from fournines.model.spec import load_spec
@@ -33,7 +33,7 @@ class StoreOptions(NoOptions):
     mode: str | None = None
 
 
-def offers(*found: type[ServiceDefinition]) -> Mapping[str, ServiceDefinition]:
+def offers(*found: type[Offer]) -> Mapping[str, Offer]:
     return {offer.name: offer() for offer in found}
 
 
@@ -106,7 +106,7 @@ def file(tmp_path: Path) -> Path:
     return path
 
 
-def load_error(file: Path, text: str, found: Mapping[str, ServiceDefinition] = FOUR) -> SpecError:
+def load_error(file: Path, text: str, found: Mapping[str, Offer] = FOUR) -> SpecError:
     file.write_text(text)
     with pytest.raises(SpecError) as caught:
         load(file, found)

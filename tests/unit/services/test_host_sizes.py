@@ -15,7 +15,7 @@ from real_hosts import files
 from fournines.model.profile import sizes_for
 from fournines.services import catalogue
 from fournines.services import memory as _memory
-from fournines.services.galera import service as galera
+from fournines.services.galera import base as galera
 from fournines.services.galera.connections import connection_count
 from fournines.services.sizing import sizes
 

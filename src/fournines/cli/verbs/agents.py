@@ -6,6 +6,8 @@ from typing import Annotated
 import typer
 
 from fournines.cli.options import CloudArgument, CloudOption, either
+from fournines.services import implementing
+from fournines.services.protocols import PacemakerManaged
 
 TASK = "Deploy"
 
@@ -22,11 +24,10 @@ def agents(
     """
     from fournines.cli.clouds import load
     from fournines.errors import NinesError
-    from fournines.services import catalogue
     from fournines.services.pacemaker.agents import FOLDER, source
 
     resolved = load(either(cloud, cloud_option))
-    daemons = [daemon for name in resolved.services for daemon in catalogue()[name].serving(resolved)]
+    daemons = [daemon for each in implementing(resolved, PacemakerManaged) for daemon in each.serving(resolved)]
     try:
         out.mkdir(parents=True, exist_ok=True)
         for daemon in daemons:

@@ -12,8 +12,9 @@ from fournines.clients.tempest.features import Features, has_guests, has_volumes
 from fournines.deploy.clouds_yaml import admin_interface
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
-from fournines.services.bind import service as bind
+from fournines.services import implementing
 from fournines.services.ceph import options as ceph
+from fournines.services.protocols import TempestPlugin
 from fournines.services.render import ini
 
 Value = str | int | bool | tuple[str, ...]
@@ -169,41 +170,9 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
 def plugin_sections(cloud: Cloud, prefix: str) -> Sections:
     """The options of the plugins that the cloud uses. `prefix` is the run's."""
     endpoint = f"{admin_interface(cloud)}URL"
-    found: Sections = {}
-    if "designate" in cloud.services:
-        found["dns"] = {
-            "endpoint_type": endpoint,
-            "nameservers": tuple(bind.addresses(cloud).values()),
-            "build_interval": 3,
-            # The cleanup recognizes the tests' TLDs and blacklists by it.
-            "tld_suffix": f"{prefix}.test",
-        }
-        found["dns_feature_enabled"] = dict.fromkeys(
-            ("enforce_new_defaults", "api_v2_root_recordsets", "api_v2_quotas"), True
-        )
-    if "octavia" in cloud.services:
-        *_, vip, first, second = map(str, private_ranges(cloud)[1].subnets(new_prefix=24))
-        found["load_balancer"] = {
-            "endpoint_type": endpoint,
-            "provider": "ovn",
-            "enabled_provider_drivers": "ovn:OVN",
-            "enable_security_groups": True,
-            "test_with_ipv6": False,
-            "test_reuse_connection": False,
-            "log_user_roles": False,
-            "vip_subnet_cidr": vip,
-            "member_1_ipv4_subnet_cidr": first,
-            "member_2_ipv4_subnet_cidr": second,
-            # The defaults wait for amphorae to boot.
-            "lb_build_timeout": 300,
-            **dict.fromkeys(("build_interval", "check_interval", "lb_build_interval"), 2),
-        }
-        absent = ("l7_protocol", "terminated_tls", "pool_algorithms", "session_persistence", "prometheus_listener")
-        found["loadbalancer-feature-enabled"] = {
-            "not_implemented_is_error": False,
-            **{f"{name}_enabled": False for name in absent},
-        }
-    return found
+    plugins = sorted(implementing(cloud, TempestPlugin), key=lambda each: each.name)
+    own = (each.tempest_settings(cloud, prefix, endpoint, private_ranges(cloud)[1]) for each in plugins)
+    return {name: section for sections in own for name, section in sections.items()}
 
 
 def render(found: Sections) -> str:

@@ -73,7 +73,7 @@ def exclusions() -> tuple[Exclusion, ...]:
 def area(test_id: str) -> str:
     """One of AREAS, or that of a plugin."""
     if plugin := plugin_of(test_id):
-        return plugin.area
+        return plugin.tempest_area
     found = re.search(r"\.api\.(\w+)\.", test_id)
     return found[1].replace("_", " ") if found else "scenario"
 
@@ -98,8 +98,8 @@ def select(wanted: str, listing: Path, services: Collection[str] = ()) -> Select
     absent: set[str] = set()
     for tagged in filter(matcher(wanted), map(with_smoke_tag, listing.read_text(encoding="utf-8").split())):
         test_id = tagged.partition("[")[0]
-        if (plugin := plugin_of(test_id)) and plugin.service not in services:
-            absent.add(plugin.service)
+        if (plugin := plugin_of(test_id)) and plugin.name not in services:
+            absent.add(plugin.name)
         elif reason := next((each.reason for each in exclusions() if re.search(each.regex, tagged)), None):
             excluded[test_id] = reason
         else:

@@ -12,6 +12,7 @@ from fournines.convert.kolla import options
 from fournines.convert.kolla.files import read_ini, read_text, read_yaml
 from fournines.convert.kolla.variables import Variables
 from fournines.errors import SpecError
+from fournines.model.protocols import Scheduled
 from fournines.model.spec.placeholders import FILL_IN
 from fournines.services import catalogue
 
@@ -89,7 +90,7 @@ def _convert(draft: Draft, variables: Variables, names: Mapping[str, str], folde
 
 def _runs(draft: Draft, name: str, roles: list[str] | None = None) -> bool:
     service = catalogue()[name]
-    listed = service.wanted(draft.section("services"))
+    listed = Scheduled.of(service).wanted(draft.section("services"))
     return listed and (roles is None or any(role in roles for role in service.roles))
 
 

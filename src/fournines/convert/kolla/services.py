@@ -6,6 +6,7 @@ import re
 
 from fournines.convert.draft import Draft
 from fournines.convert.kolla.variables import Variables, is_true
+from fournines.model.protocols import FailsOver, Scheduled
 from fournines.model.spec.placeholders import FILL_IN
 from fournines.model.spec.unknown_services import OTHER_PROJECTS
 from fournines.services import catalogue
@@ -32,7 +33,7 @@ def convert(draft: Draft, variables: Variables) -> None:
             draft.section("services", service)[key] = value
 
     for name, service in catalogue().items():
-        if service.by_default or not variables.flag(f"enable_{name}"):
+        if Scheduled.of(service).by_default or not variables.flag(f"enable_{name}"):
             continue
         if name == "octavia" and variables.get("neutron_plugin_agent") != "ovn":
             draft.dropped.append("enable_octavia: nines deploys only its OVN provider, not amphorae")
@@ -75,7 +76,7 @@ def complete_external(draft: Draft) -> None:
     """Add placeholders for the options that the external services still lack."""
     for name, options in draft.section("services").items():
         if options.get("strategy") == "external":
-            required: tuple[str, ...] = getattr(catalogue()[name], "external_options", ())
+            required = FailsOver.of(catalogue()[name]).external_options
             options |= {key: FILL_IN for key in required if key not in options}
             draft.to_fill.append(
                 f"services.{name}: how to reach it, with credentials in files. Two clouds must not share pools, "

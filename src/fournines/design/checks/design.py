@@ -9,7 +9,7 @@ from functools import cached_property
 from fournines.design.predict.analysis import Analysis, analyse
 from fournines.model.cloud import Cloud, Host
 from fournines.model.timers import Timers
-from fournines.services import Service, catalogue
+from fournines.services import Service, catalogue, services_in
 
 
 @dataclass(frozen=True)
@@ -22,10 +22,10 @@ class Design:
     def timers(self) -> Timers:
         return self.cloud.timers
 
-    @property
+    @cached_property
     def services(self) -> Mapping[str, Service]:
-        """The whole service catalogue by name. The services that this cloud runs are in `cloud.services`."""
-        return catalogue()
+        """The cloud's services, and the definitions of the others."""
+        return {**catalogue(), **services_in(self.cloud)}
 
     @cached_property
     def analyses(self) -> Mapping[str, Analysis]:

@@ -11,7 +11,8 @@ from fournines.design.checks._formatting import listed
 from fournines.design.checks.design import Design
 from fournines.design.checks.finding import Code, Finding
 from fournines.model.overrides import Overrides
-from fournines.services import Service, overrides
+from fournines.services import overrides, service_as
+from fournines.services.protocols import Overridable
 
 AVAILABILITY = Code(
     "OVERRIDE-AVAILABILITY",
@@ -166,7 +167,7 @@ class OverridesCheck(Check):
             # The hosts of a group share one finding.
             found: dict[tuple[Rule, str, bool], list[tuple[str, tuple[str, ...]]]] = {}
             for entry in placement.overrides.values():
-                for rule, key, loc in _matches(design.services[name], entry):
+                for rule, key, loc in _matches(service_as(design.cloud, name, Overridable), entry):
                     found.setdefault((rule, key, entry.host is None), []).append((entry.host or "", loc))
             for (rule, key, everywhere), places in found.items():
                 where = "" if everywhere else f" on {listed([host for host, _ in places])}"
@@ -175,7 +176,7 @@ class OverridesCheck(Check):
                 yield rule.code.found(name, why, places[0][1], fix=fix)
 
 
-def _matches(service: Service, entry: Overrides) -> Iterator[tuple[Rule, str, tuple[str, ...]]]:
+def _matches(service: Overridable, entry: Overrides) -> Iterator[tuple[Rule, str, tuple[str, ...]]]:
     """The first rule that matches each key of an entry, with the key and its place."""
     rules, sectioned = _RULES[service.config_format or ""], service.config_format == "oslo"
     keys = [

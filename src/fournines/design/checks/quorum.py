@@ -14,6 +14,8 @@ from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed, verb
 from fournines.design.checks._parts import KEYS, Kind, Part, affected, hosts_by_dependency
 from fournines.model.cloud import Host, Placement
+from fournines.services import service_as
+from fournines.services.protocols import Replicated
 
 _MAX_VOTERS = 7
 """More voters than this slow every write and protect against no realistic failure."""
@@ -127,7 +129,7 @@ def _groups(design: Design) -> Sequence[_Voters]:
 
 
 def _voters(design: Design, placement: Placement) -> tuple[Host, ...]:
-    electorate = design.cloud.services[design.services[placement.name].voters or placement.name]
+    electorate = design.cloud.services[service_as(design.cloud, placement.name, Replicated).voters or placement.name]
     return (*electorate.hosts, electorate.tie_breaker) if electorate.tie_breaker else electorate.hosts
 
 

@@ -6,8 +6,10 @@ from collections.abc import Iterable, Mapping
 
 from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed
+from fournines.model.protocols import LoadBalanced
+from fournines.services import service_as
+from fournines.services.galera.base import settings
 from fournines.services.galera.connections import ConnectionCount, connection_count
-from fournines.services.galera.service import settings
 from fournines.services.haproxy.service import server_maxconn
 from fournines.services.rabbitmq import streams
 from fournines.services.sizing import sizes
@@ -104,7 +106,7 @@ def _apis(design: Design) -> Iterable[Finding]:
     for name, placement in design.cloud.services.items():
         members = len(placement.hosts)
         for endpoint in placement.endpoints:
-            capacity = design.services[name].capacity(design.cloud, endpoint.name)
+            capacity = service_as(design.cloud, name, LoadBalanced).capacity(design.cloud, endpoint.name)
             # A single member leaves no capacity at all; other checks report that.
             if endpoint.public and capacity is not None and members > 1:
                 each = server_maxconn(capacity)

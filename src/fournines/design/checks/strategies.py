@@ -8,7 +8,8 @@ from fournines.design.checks import Check, Code, Design, Finding
 from fournines.design.checks._formatting import listed
 from fournines.design.checks._parts import affected
 from fournines.model.cloud import Failover, Placement, Strategy
-from fournines.services import Service
+from fournines.model.protocols import FailsOver, Scheduled
+from fournines.services import Service, service_as
 from fournines.services.pacemaker.service import moved_units
 
 _BETTER = ("quorum", "active-active")
@@ -62,7 +63,7 @@ class Strategies(Check):
 
     def check(self, design: Design) -> Iterable[Finding]:
         for name, placement in design.cloud.services.items():
-            if design.cloud.identity and design.services[name].shared:
+            if design.cloud.identity and service_as(design.cloud, name, Scheduled).shared:
                 continue
             if placement.strategy.supervisor == "elsewhere":
                 yield EXTERNAL.found(
@@ -112,7 +113,7 @@ def _disk(design: Design, placement: Placement) -> Finding:
 def _backup(design: Design, placement: Placement) -> Iterable[Finding]:
     """Reports only services that support a better strategy."""
     service = design.services[placement.name]
-    offered = [each for each in (*service.strategies, *service.designs) if each.name in _BETTER]
+    offered = [each for each in (*service.strategies, *FailsOver.of(service).designs) if each.name in _BETTER]
     if not offered:
         return
     better = min(offered, key=lambda each: _BETTER.index(each.name))
@@ -132,7 +133,7 @@ def _backup(design: Design, placement: Placement) -> Iterable[Finding]:
 
 def _failover(service: Service, strategy: Strategy) -> Failover | None:
     """The failover that the resolver would choose for that strategy."""
-    return strategy.failover or service.failover
+    return strategy.failover or FailsOver.of(service).failover
 
 
 def _seconds(design: Design, failover: Failover | None) -> float:

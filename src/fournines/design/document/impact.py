@@ -14,7 +14,9 @@ from fournines.design.checks import Design
 from fournines.design.checks._parts import hosts_by_dependency
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host
+from fournines.services import service_as
 from fournines.services.openstack.neutron.service import NeutronOptions
+from fournines.services.protocols import Replicated
 
 Outage = float | Literal["repair", "operator"]
 """The timers' bound in seconds, or what the service waits for."""
@@ -118,7 +120,7 @@ def _losses(design: Design) -> Iterator[Loss]:
     hosts = design.cloud.hosts
     yield from (Loss("host", host.name, (host,)) for host in hosts)
     for host in design.hosts_of("ceph-osd"):
-        disks = design.services["ceph-osd"].parts(design.cloud, host)
+        disks = service_as(design.cloud, "ceph-osd", Replicated).parts(design.cloud, host)
         yield from (Loss("disk", f"{disk} of {host.name}") for disk in disks)
     parts = (part for each in design.analyses.values() for part in each.structure.parts.values())
     shared = dict.fromkeys(part.name for part in parts if part.kind == "disk" and not part.host)

@@ -20,7 +20,8 @@ from fournines.design.predict.rates import Rate
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Placement
 from fournines.model.timers import LAB, Timers
-from fournines.services import catalogue
+from fournines.services import service_as
+from fournines.services.protocols import Replicated
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +73,7 @@ def _cell_share(placement: Placement, analysis: Analysis, cloud: Cloud) -> float
 def _service_losses(
     placement: Placement, failover: Failover, analysis: Analysis, cloud: Cloud, rate: Rate
 ) -> Iterator[Loss]:
-    copies = catalogue()[placement.name].spread(cloud).copies
+    copies = service_as(cloud, placement.name, Replicated).spread(cloud).copies
     share = min(1.0, copies / len(placement.hosts)) if copies else 1.0
     share *= _cell_share(placement, analysis, cloud)
     killed = failover.timer if failover.killed is None else failover.killed

@@ -6,7 +6,7 @@
     a group is down     after a common-cause failure of hosts (`groups.py`), a service's members, feeds or switches
     a cell's members    are all down while that cell's own services are
 
-Members that hold replicas are counted by failure domain (`Service.spread`). Soft needs are ignored, as are
+Members that hold replicas are counted by failure domain (`Replicated.spread`). Soft needs are ignored, as are
 `Needs.changes` for read-only services. An external service is assumed never to fail.
 
 Part and gate names appear in the JSON and Open-PSA output, and `fournines.report.posterior` matches on part names.
@@ -34,7 +34,8 @@ from fournines.design.predict.visible import Visible
 from fournines.errors import NinesError
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Spread
-from fournines.services import Service, catalogue
+from fournines.services import service_as
+from fournines.services.protocols import Replicated
 
 _MAX_VOTERS = 10
 """The largest quorum attempted. Each extra voter more than doubles the BDD; eleven did not finish in minutes."""
@@ -106,7 +107,6 @@ class Structures:
     cloud: Cloud
     everywhere: Sequence[Part] = ()
     """Additional parts that every service depends on."""
-    services: Mapping[str, Service] = field(default_factory=catalogue)
 
     def __post_init__(self) -> None:
         self.cloud = with_public_path(self.cloud)
@@ -215,7 +215,7 @@ class Structures:
                 return self._all_down(f"{need.target}: every host of it", need.target, hosts, self._host_part)
             # The hosts are equivalent, so the first represents them all.
             return self._host(next(iter(hosts)))
-        spread = self.services[placement.name].spread(self.cloud)
+        spread = service_as(self.cloud, placement.name, Replicated).spread(self.cloud)
         if need.alive == "all-but-one":
             domains = self._domains(placement, spread)
             name = f"{need.target}: more than {spread.spare} {spread.domain}s"
@@ -283,7 +283,7 @@ class Structures:
         """The parts that belong to this member only."""
         service = placement.name
         group = service if len(placement.hosts) > 1 else ""
-        disks = self.services[service].parts(self.cloud, host)
+        disks = service_as(self.cloud, service, Replicated).parts(self.cloud, host)
         return [
             self._part(Part(f"{service} on {host.name}", "daemon", group, ("services", service), host=host.name)),
             *(

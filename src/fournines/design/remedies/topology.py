@@ -14,7 +14,8 @@ from fournines.design.checks import Design
 from fournines.design.checks._formatting import listed
 from fournines.design.remedies.change import Change
 from fournines.model.cloud import Cloud, Host, Role
-from fournines.services import catalogue
+from fournines.services import catalogue, service_as
+from fournines.services.protocols import Replicated
 
 File = Mapping[str, Any]
 """The cloud file as plain data, with ranges expanded."""
@@ -152,7 +153,7 @@ def _strategies(cloud: Cloud, file: File) -> Change | None:
 def _replicas_by_rack(cloud: Cloud, _file: File) -> Change | None:
     if not (hosts := Design(cloud).hosts_of("ceph-osd")):
         return None
-    spread = catalogue()["ceph-osd"].spread(cloud)
+    spread = service_as(cloud, "ceph-osd", Replicated).spread(cloud)
     if spread.domain == "rack" or not (spread.copies or 1) <= len({host.rack for host in hosts}) < len(hosts):
         return None
     return Change("service", "place Ceph's replicas in different racks", ("services.ceph.failure_domain=rack",))
@@ -162,7 +163,7 @@ def _replica(cloud: Cloud, _file: File) -> Change | None:
     """Tolerate the loss of one more replica, and never write to fewer than two."""
     if not (hosts := Design(cloud).hosts_of("ceph-osd")):
         return None
-    spread = catalogue()["ceph-osd"].spread(cloud)
+    spread = service_as(cloud, "ceph-osd", Replicated).spread(cloud)
     size = max(spread.spare + 3, spread.copies or 1)
     if size > min(4, len({spread.domain_of(host) for host in hosts})):
         return None

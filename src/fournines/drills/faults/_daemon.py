@@ -13,7 +13,8 @@ from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.model.cloud import Host as Specified
 from fournines.model.columns import Letter
-from fournines.services import daemons
+from fournines.services import daemons, service_as
+from fournines.services.protocols import Supervised
 
 _RUNNING = 'systemctl list-units --plain --no-legend --state=running "$1" | head -n 1 | cut -d " " -f 1'
 FIND_UNIT = f"""
@@ -55,8 +56,12 @@ class DaemonFault(Fault):
         service, unit = known[subject]
         aimed = copy.copy(self)
         aimed.subject = subject
-        aimed.units, aimed.service, aimed.letter = unit, service.name, self.letter_of(service.fault_class(unit))
-        aimed.stops = "" if unit in service.helpers else service.name
+        aimed.units, aimed.service, aimed.letter = (
+            unit,
+            service.name,
+            self.letter_of(Supervised.of(service).fault_class(unit)),
+        )
+        aimed.stops = "" if unit in Supervised.of(service).helpers else service.name
         return aimed
 
     def clashes(self, other: Fault) -> bool:
@@ -69,8 +74,10 @@ class DaemonFault(Fault):
         found: dict[Letter, list[str]] = {}
         for name, hosts in self.subjects(cloud) if not self.units else ():
             service, unit = daemons(*cloud.cells)[name]
-            members = [*(["primary"] if service.primary else []), *(host.name for host in hosts)]
-            found.setdefault(self.letter_of(service.fault_class(unit)), []).extend(f"{name}:{each}" for each in members)
+            members = [*(["primary"] if Supervised.of(service).primary else []), *(host.name for host in hosts)]
+            found.setdefault(self.letter_of(Supervised.of(service).fault_class(unit)), []).extend(
+                f"{name}:{each}" for each in members
+            )
         return [targets for _, targets in sorted(found.items())]
 
     def subjects(self, cloud: Cloud) -> Iterator[tuple[str, Sequence[Specified]]]:
@@ -78,7 +85,12 @@ class DaemonFault(Fault):
         for name, (service, unit) in daemons(*cloud.cells).items():
             placement = cloud.services.get(service.name)
             alias = cells.service_of(name) != unit.removesuffix(".service").removesuffix("@*")
-            if not alias and placement is not None and placement.hosts and unit in service.units(cloud):
+            if (
+                not alias
+                and placement is not None
+                and placement.hosts
+                and unit in service_as(cloud, service.name, Supervised).units(cloud)
+            ):
                 yield name, placement.hosts
 
     def letter_of(self, fault_class: Letter) -> Letter:

@@ -22,7 +22,7 @@ from fournines.hosts import Host, run
 from fournines.model.cloud import Host as Specified
 from fournines.model.resources import Resource, Unit
 from fournines.programs import on_host
-from fournines.services import catalogue
+from fournines.services import services_in
 
 # A unit that is not enabled is managed by Pacemaker, which decides where it starts.
 # The timer is disarmed before anything starts: only the mounts are the fault, and the wait for a healthy cloud reports
@@ -87,7 +87,7 @@ class OverlayFault(DaemonFault):
                 raise DrillError(
                     f"{name} has no {self.service}", "choose a host that runs it", code="TARGET-UNSUITABLE"
                 )
-            resources = list(catalogue()[self.service].resources(means.cloud, host, means.vault))
+            resources = list(services_in(means.cloud)[self.service].resources(means.cloud, host, means.vault))
             units = [each for each in resources if isinstance(each, Unit) and fnmatch(each.name, self.units)]
             if not units:
                 raise DrillError(f"{name} has no {self.units}", "choose a host that runs it", code="TARGET-UNSUITABLE")

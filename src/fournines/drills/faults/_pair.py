@@ -16,7 +16,8 @@ from fournines.hosts import Host, Power
 from fournines.model.cloud import Cloud
 from fournines.model.columns import SEVERITY, Letter
 from fournines.parallel import parallel
-from fournines.services import catalogue
+from fournines.services import service_as
+from fournines.services.protocols import Replicated
 
 
 class Pair(Fault):
@@ -124,7 +125,7 @@ def _exceeds_redundancy(cloud: Cloud, parts: Sequence[tuple[Fault, Sequence[str]
             return True
         stopped = {name for fault, names in parts if fault.stops == placement.name for name in names}
         lost = [host for host in placement.hosts if host.name in gone | stopped]
-        spread = catalogue()[placement.name].spread(cloud)
+        spread = service_as(cloud, placement.name, Replicated).spread(cloud)
         # A service with a single member is lost by one fault alone, and that fault's own class applies.
         several = len(placement.hosts) > 1 and placement.strategy.supervisor != "elsewhere"
         if several and len({spread.domain_of(host) for host in lost}) > spread.spare:

@@ -14,7 +14,8 @@ from fournines.errors import DrillError
 from fournines.model.cloud import Cloud
 from fournines.model.cloud import Host as Specified
 from fournines.model.resources import Resource, Unit
-from fournines.services import catalogue
+from fournines.services import services_in
+from fournines.services.protocols import Networked
 
 
 class CertificateExpired(OverlayFault):
@@ -25,8 +26,12 @@ class CertificateExpired(OverlayFault):
     def subjects(self, cloud: Cloud) -> Iterator[tuple[str, Sequence[Specified]]]:
         """The main daemon of each service that serves a certificate."""
         for name, placement in cloud.services.items():
-            service = catalogue()[name]
-            hosts = [host for host in placement.hosts if any(one.port for one in service.certificates(cloud, host))]
+            service = services_in(cloud)[name]
+            hosts = [
+                host
+                for host in placement.hosts
+                if any(one.port for one in Networked.of(service).certificates(cloud, host))
+            ]
             if hosts and placement.strategy.supervisor != "elsewhere":
                 yield name, hosts
 
@@ -34,12 +39,12 @@ class CertificateExpired(OverlayFault):
         read = {path for unit in units for path in unit.reads}
         reloaded = {path for unit in units for path in unit.reload_reads}
         every = {path for each in resources if isinstance(each, Unit) for path in (*each.reads, *each.reload_reads)}
-        service = catalogue()[self.service]
+        service = services_in(means.cloud)[self.service]
         # A certificate that no unit lists is reread by the main daemon at each handshake, as etcd and RabbitMQ do.
         main = service.log_units[0] in {unit.name for unit in units}
         served = [
             one
-            for one in service.certificates(means.cloud, host)
+            for one in Networked.of(service).certificates(means.cloud, host)
             if one.port and (one.path in read | reloaded or (main and one.path not in every))
         ]
         if not served:

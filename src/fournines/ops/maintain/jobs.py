@@ -10,9 +10,10 @@ from fournines.model.cloud import Cloud
 from fournines.model.steps import Disruption, Stage, Step
 from fournines.ops.maintain import REASON, Duty
 from fournines.ops.maintain.site import Site
-from fournines.services import catalogue
+from fournines.services import service_as, services_in
 from fournines.services.openstack.common.base import OpenStack
 from fournines.services.pacemaker.service import moved_units
+from fournines.services.protocols import PacemakerManaged
 
 
 class Jobs(Duty):
@@ -52,7 +53,7 @@ class PacemakerJobs(Duty):
         return [
             (name, each.before[-1])
             for name, each in _declared(cloud, host)
-            if catalogue()[name].supervised(cloud) or each.units[0] in moved_units(cloud, name)
+            if service_as(cloud, name, PacemakerManaged).supervised(cloud) or each.units[0] in moved_units(cloud, name)
         ]
 
 
@@ -62,7 +63,7 @@ def _declared(cloud: Cloud, host: str) -> list[tuple[str, Disruption]]:
     return [
         (name, each)
         for name, placement in cloud.services.items()
-        if isinstance(service := catalogue().get(name), OpenStack) and "control" in service.roles
+        if isinstance(service := services_in(cloud).get(name), OpenStack) and "control" in service.roles
         if own in placement.hosts
         for each in service.long_jobs(cloud, own, REASON)
     ]

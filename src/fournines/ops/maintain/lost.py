@@ -19,7 +19,8 @@ from fournines.model.steps import Command
 from fournines.ops.facts import health_problems, summarize_problems
 from fournines.ops.maintain.site import ANSWER_S, Site
 from fournines.parallel import parallel
-from fournines.services import catalogue
+from fournines.services import service_as
+from fournines.services.protocols import QuorumBased, Replicated
 
 _PING = Command(awaits="a response", argv=("true",), timeout=30)
 """Not a full inspection: that can time out on a booting host, and all hosts boot after a power outage."""
@@ -36,7 +37,9 @@ def force_quorum(site: Site, lost: Sequence[str]) -> tuple[str, ...]:
     # The quorums of other cells are not concerned, and may be down themselves.
     concerned = {host.cell for host in site.cloud.hosts if host.name in lost} or {None}
     quorums = [name for name in _forcible(site.cloud) if cells.cell_of(name) in concerned]
-    commands = {name: command for name in quorums if (command := catalogue()[name].force_quorum(lost))}
+    commands = {
+        name: command for name in quorums if (command := service_as(site.cloud, name, QuorumBased).force_quorum(lost))
+    }
     left = _survivors(site, [services[name] for name in commands], lost)
     site.observer(Event("done", "look", f"remaining: {', '.join(left)}", seconds=time.monotonic() - began))
     for name, command in commands.items():
@@ -64,7 +67,7 @@ def voters(cloud: Cloud) -> tuple[str, ...]:
 
 def _forcible(cloud: Cloud) -> list[str]:
     quorums = (name for name, each in cloud.services.items() if each.strategy.alive == "majority")
-    return [name for name in quorums if catalogue()[name].force_quorum(())]
+    return [name for name in quorums if service_as(cloud, name, QuorumBased).force_quorum(())]
 
 
 def _survivors(site: Site, members: Collection[Placement], lost: Sequence[str]) -> tuple[str, ...]:
@@ -88,7 +91,7 @@ def _survivors(site: Site, members: Collection[Placement], lost: Sequence[str]) 
         )
     for placement in members:
         own = [host.name for host in placement.hosts]
-        if len({*own} & {*lost}) > catalogue()[placement.name].spread(site.cloud).spare:
+        if len({*own} & {*lost}) > service_as(site.cloud, placement.name, Replicated).spread(site.cloud).spare:
             raise NinesError(
                 f"without {', '.join(lost)}, {placement.name} has no majority of {', '.join(own)}",
                 "repair one of them, or remove the dead hosts from the cloud file",

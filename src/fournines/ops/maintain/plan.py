@@ -7,10 +7,11 @@ from collections.abc import Collection, Mapping
 from fournines.deploy.skip_hosts import skippable
 from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Placement
+from fournines.model.protocols import Scheduled
 from fournines.ops.facts import members, unhealthy
 from fournines.ops.maintain import Views
 from fournines.ops.quorum import quorum
-from fournines.services import catalogue
+from fournines.services import service_as
 
 
 def related(cloud: Cloud, host: str) -> set[str]:
@@ -24,7 +25,11 @@ def related(cloud: Cloud, host: str) -> set[str]:
 
 def sole_services(cloud: Cloud, host: str) -> list[str]:
     """The services that are down while this host is."""
-    return [it.name for it in _shared(cloud, host) if len(it.hosts) == 1 and not catalogue()[it.name].arbitrates]
+    return [
+        it.name
+        for it in _shared(cloud, host)
+        if len(it.hosts) == 1 and not service_as(cloud, it.name, Scheduled).arbitrates
+    ]
 
 
 def _shared(cloud: Cloud, host: str) -> list[Placement]:

@@ -33,7 +33,7 @@ from fournines.ops.restore.archive import Archive
 from fournines.ops.restore.differences import Difference
 from fournines.parallel import parallel
 from fournines.programs import on_host
-from fournines.services import catalogue
+from fournines.services import services_in
 from fournines.services.backup import options as backup_options
 from fournines.services.backup import service as backup
 from fournines.services.backup.onhost.database_backup import DUMP, cell_dump
@@ -42,6 +42,7 @@ from fournines.services.openstack.common import cell_access, database
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.service import moved_units
+from fournines.services.protocols import PacemakerManaged, Supervised
 
 _STAGE = "restore"
 REPLACED = f"{backup_options.FOLDER}/replaced"
@@ -209,12 +210,14 @@ def _stop_daemons(site: Site, services: Iterable[str]) -> None:
     supervised: dict[str, list[str]] = {}
     units: dict[str, list[str]] = {}
     for name in services:
-        service, placement = catalogue()[name], site.cloud.services[name]
+        service, placement = services_in(site.cloud)[name], site.cloud.services[name]
         for host in placement.hosts:
-            if service.supervised(site.cloud):
+            if PacemakerManaged.of(service).supervised(site.cloud):
                 supervised.setdefault(host.name, []).append(name)
             else:
-                units.setdefault(host.name, []).extend({*service.units(site.cloud)} - {*moved_units(site.cloud, name)})
+                units.setdefault(host.name, []).extend(
+                    {*Supervised.of(service).units(site.cloud)} - {*moved_units(site.cloud, name)}
+                )
     site.observer(Event("start", _STAGE, "stopping the daemons that use the databases"))
     parallel(lambda host: site.run(host, managed.withdraw(host, supervised[host])), supervised)
     # Exit 5: a newly installed host does not have the units.

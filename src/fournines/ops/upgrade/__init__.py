@@ -1,4 +1,4 @@
-"""The upgrade of OpenStack's services to a later release. Each declares its part as `Service.upgrade`.
+"""The upgrade of OpenStack's services to a later release. Each declares its part as `Upgradable.upgrade`.
 
 projects.py   what is upgraded where
 releases.py   the supported upgrade paths

@@ -7,15 +7,13 @@ from dataclasses import dataclass
 
 from fournines.deploy.package_source import upgraded
 from fournines.model.cloud import Cloud
+from fournines.model.protocols import Upgradable
 from fournines.model.resources import Package
 from fournines.model.steps import HostPart, Stage
-from fournines.services import Upgrade, catalogue
+from fournines.services import Upgrade, service_as
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.database import Database
 from fournines.services.pacemaker import managed
-
-_FIRST = ("keystone", "placement", "glance", "barbican", "cinder", "neutron", "nova")
-"""Each before the projects that call it. Deployment order is not enough: it ignores soft dependencies."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,13 +43,13 @@ def projects(cloud: Cloud, stages: Sequence[Stage]) -> list[Project]:
     hosts = [host.name for host in sorted(cloud.hosts, key=lambda it: ("control" not in it.roles, it.compute_only))]
     found: list[Project] = []
     for each in database.declared(cloud):
-        if upgrade := catalogue()[each.service].upgrade:
+        if upgrade := service_as(cloud, each.service, Upgradable).upgrade:
             members: dict[str, list[Member]] = {host: [] for host in hosts}
             for stage in stages:
                 for part in (part for part in stage.parts if _own(part, upgrade)):
                     members[part.host].append(Member(stage, part))
             found.append(Project(each.service, upgrade, each, {host: own for host, own in members.items() if own}))
-    return sorted(found, key=lambda project: (*_FIRST, project.name).index(project.name))
+    return sorted(found, key=lambda project: project.upgrade.order)
 
 
 def chosen(cloud: Cloud, every: Iterable[Project]) -> list[Project]:

@@ -3,20 +3,10 @@
 from __future__ import annotations
 
 from fournines.deploy.preflight import upstream_release
+from fournines.model.protocols import Upgradable
+from fournines.services import catalogue
 
-MAJORS_2025_1 = {
-    "barbican": 20,
-    "cinder": 26,
-    "designate": 20,
-    "glance": 30,
-    "heat": 24,
-    "keystone": 27,
-    "masakari": 19,
-    "neutron": 26,
-    "nova": 31,
-    "octavia": 16,
-    "placement": 13,
-}
+MAJORS_2025_1 = {name: up.major for name, it in catalogue().items() if (up := Upgradable.of(it).upgrade) and up.major}
 """Each release adds one. Horizon's versions do not follow the releases, and it has neither RPC nor data migrations."""
 
 

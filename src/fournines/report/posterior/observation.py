@@ -21,6 +21,7 @@ from fournines.drills.evidence.files import CampaignFile, ForecastFile, ProbeFil
 from fournines.drills.outages import Bounds
 from fournines.model.columns import Column
 from fournines.services import daemons
+from fournines.services.protocols import Supervised
 
 STEADY_S = 10.0
 """A drill heals after this long without a failed request, or when it times out."""
@@ -135,7 +136,9 @@ def _common(drill: Drill, report: ReportFile | None, campaign: CampaignFile | No
             source.connections if source else "fresh",
         ),
         letter=drill.letter or "?",
-        target=daemons()[subject][0].primary if member == "primary" and subject in daemons() else drill.target,
+        target=Supervised.of(daemons()[subject][0]).primary
+        if member == "primary" and subject in daemons()
+        else drill.target,
         hosts=drill.hosts,
         silences=known is not None and known.silences,
         stops=known.stops if known else "",

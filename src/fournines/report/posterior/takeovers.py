@@ -25,6 +25,7 @@ from fournines.report.posterior.model import Takeover
 from fournines.report.posterior.observation import Class
 from fournines.report.posterior.trial import Tally, Trial, by_class
 from fournines.services import catalogue
+from fournines.services.protocols import Supervised
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +81,7 @@ def exercises(trial: Trial, takeover: Takeover) -> bool:
     if fault.blocks or not affected or affected == takeover.members:
         return False
     stopped = not fault.silences and fault.stops == takeover.service
-    active = catalogue()[takeover.service].primary
+    active = Supervised.of(catalogue()[takeover.service]).primary
     return (fault.silences if takeover.what == "hosts" else stopped) and (
         takeover.each or (active != "" and fault.target == active)
     )

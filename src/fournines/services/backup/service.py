@@ -12,16 +12,17 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError, Scheduled, Validated
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Service, StatusLine
+from fournines.services import FactsByHost, StatusLine
 from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.backup.options import NAME, BackupOptions, options, recipients
 from fournines.services.external import read_authority, read_password
 from fournines.services.openstack.common import cell_access, database
+from fournines.services.protocols import Monitored, Provisioned, Supervised
 from fournines.services.rabbitmq.service import disk_reserve
 from fournines.services.render import timer, unit
 from fournines.state import Vault
@@ -41,7 +42,7 @@ _MARGIN = 256 << 20
 _RESTORING = "a restore is running or was interrupted"
 
 
-class Backup(Service):
+class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
     """Facts: age (seconds since the start of the newest archive that this host sees; null if none); restoring."""
 
     name = NAME

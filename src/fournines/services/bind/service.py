@@ -13,16 +13,16 @@ from typing import Literal
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.offers import ConfigError
 from fournines.model.ports import Port
+from fournines.model.protocols import ConfigError, Scheduled, Validated
 from fournines.model.resources import Absent, File, Resource, Unit
 from fournines.model.steps import Command, OkToStop
 from fournines.model.strategies import SPREAD
 from fournines.model.visible import Visible
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Options, Service, StatusLine
+from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.bind.onhost.dns_query import PORT
-from fournines.services.protocols import Predicted
+from fournines.services.protocols import Drainable, Monitored, Networked, Predicted, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, template, unit
 from fournines.state import Vault
 
@@ -45,7 +45,7 @@ class BindOptions(Options):
     """Limit on identical UDP responses to one /24 network. 0: no limit."""
 
 
-class Bind(Service, Predicted):
+class Bind(Scheduled, Validated, Networked, Supervised, Monitored, Drainable, Predicted):
     """Facts: zones (number compared with the database), behind (zone -> age in seconds of a change that it lacks)."""
 
     name = "bind"

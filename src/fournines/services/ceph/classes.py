@@ -12,7 +12,7 @@ from dataclasses import asdict, replace
 from fournines.model.cloud import Cloud, Host
 from fournines.model.derived import per_cloud
 from fournines.model.names import ENCRYPTED_TYPE
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.ceph.onhost.ceph_rules import class_pool, rule_name
 from fournines.services.ceph.options import options

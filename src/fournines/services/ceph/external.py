@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from fournines.errors import SpecError
 from fournines.model.cloud import Cloud, Host
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.programs import on_host
 from fournines.services.ceph.onhost.ceph_same_cluster import EXTERNAL

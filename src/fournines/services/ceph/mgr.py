@@ -6,15 +6,17 @@ from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
+from fournines.model.protocols import FailsOver, Scheduled
 from fournines.model.resources import Directory, File, Link, Resource, Unit
 from fournines.model.steps import Check, Command, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Service, StatusLine
+from fournines.services import FactsByHost, StatusLine
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import osd, pools
 from fournines.services.ceph.cluster import CONF, LIBRARY
 from fournines.services.openstack.patches import digests
+from fournines.services.protocols import Monitored, Networked, Provisioned
 from fournines.state import Vault
 
 _UNIT = "/etc/systemd/system/ceph-mgr@.service"
@@ -29,7 +31,7 @@ _MODULE_FILES = (
 )
 
 
-class CephMgr(Service):
+class CephMgr(Scheduled, FailsOver, Provisioned, Networked, Monitored):
     """Facts: see `digests.facts`."""
 
     name = "ceph-mgr"

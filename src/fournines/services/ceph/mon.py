@@ -10,17 +10,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.offers import ConfigError
 from fournines.model.ports import Port
+from fournines.model.protocols import ConfigError, FailsOver, Scheduled, Validated
 from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Command, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, QUORUM
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Service, StatusLine
+from fournines.services import FactsByHost, StatusLine
 from fournines.services.ceph import classes, external
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CONF, LIBRARY
 from fournines.services.ceph.options import CephOptions, is_external
+from fournines.services.protocols import Monitored, Networked, Overridable, Provisioned, QuorumBased, Supervised
 from fournines.services.render import ini
 from fournines.state import Vault
 
@@ -31,7 +32,7 @@ _UNIT = "/etc/systemd/system/ceph-mon@.service"
 _ALL = {"mon": "allow *", "osd": "allow *", "mds": "allow *", "mgr": "allow *"}
 
 
-class Ceph(Service):
+class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked, Supervised, Monitored, QuorumBased):
     """Facts: state (of this monitor), leader (host), quorum (hosts), health, warnings (list), pgs (state -> count),
     bytes and used (raw capacity), fits (whether all replicas fit after losing the largest failure domain; null: there
     is no spare domain to recover into), clients (session name -> entity), noout (hosts with that flag; null: unknown).

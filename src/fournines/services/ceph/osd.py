@@ -15,16 +15,17 @@ from fournines.model.columns import Letter
 from fournines.model.derived import per_cloud
 from fournines.model.disks import shared_db_devices
 from fournines.model.ports import Port
+from fournines.model.protocols import FailsOver, Scheduled, Validated
 from fournines.model.resources import Directory, Disk, File, Resource, Sysctl, Unit
 from fournines.model.spec.model import MIN_DISK_GIGABYTES
 from fournines.model.steps import Check, Command, Disruption, OkToStop, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, REPLICATED
 from fournines.programs import on_host
-from fournines.services import Service
 from fournines.services.ceph import classes, db_devices, pools
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CONF, LIBRARY, Osd
 from fournines.services.ceph.onhost.ceph_retire import DRAIN_S
+from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, Replicated, Supervised
 from fournines.state import Vault
 
 _STORE = f"{LIBRARY}/ceph_osd_store.py"
@@ -32,7 +33,7 @@ _WANTED = "/etc/ceph/fournines-osds.json"
 _UNIT = "/etc/systemd/system/ceph-osd@.service"
 
 
-class CephOsd(Service):
+class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervised, Monitored, Replicated, Drainable):
     """Facts: up and down (ids of the host's OSDs), dead (missing or unreadable disks of down OSDs: id -> path), slow
     (slow client requests: [{client, address, seconds, what}]).
 

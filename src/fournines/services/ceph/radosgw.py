@@ -13,16 +13,18 @@ from collections.abc import Iterable
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.protocols import FailsOver, LoadBalanced
 from fournines.model.resources import Absent, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.programs import on_host
-from fournines.services import Options, Service
+from fournines.services import Options
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common.oslo import account, regional
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
+from fournines.services.protocols import Drainable, Monitored, Overridable, Provisioned
 from fournines.services.render import ini, unit
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
@@ -47,7 +49,7 @@ class RadosgwOptions(Options):
     `radosgw-admin quota`."""
 
 
-class Radosgw(Service):
+class Radosgw(FailsOver, LoadBalanced, Overridable, Provisioned, Monitored, Drainable):
     """Facts: requests (since the daemon started), failed (of those), active (in progress)."""
 
     name = "radosgw"
@@ -74,6 +76,7 @@ class Radosgw(Service):
     )
     packages = ("radosgw", *ceph.CLIENT_PACKAGES)
     options = RadosgwOptions
+    settings: RadosgwOptions
     config_format = "ceph"
     config_files = (_CONF,)
     # Generated from a SysV init script on every host that has the package.
@@ -82,7 +85,7 @@ class Radosgw(Service):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.client_files(cloud, host, vault, _user(host), "ceph")
-        yield File(path=_CONF, content=_conf(cloud, host, vault, self._options(cloud)))
+        yield File(path=_CONF, content=_conf(cloud, host, vault, self.settings))
         # A file for each generation, since a running gateway reads its own again for every token.
         logins = vault.generations("keystone")
         for path, user in zip(logins.valid(_PASSWORD), logins.valid(regional(cloud, self.name)), strict=True):
@@ -94,7 +97,7 @@ class Radosgw(Service):
         yield Unit(name=UNIT, reads=(_CONF, *secrets, api_authority_file(cloud), _UNIT))
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
-        return self._options(cloud).requests
+        return self.settings.requests
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         # Lists the buckets of an unknown key: to answer InvalidAccessKeyId, RGW must query Keystone and then Ceph. If
@@ -127,9 +130,6 @@ class Radosgw(Service):
         yield ceph.provide(cloud, vault, self.name, pools=pools.RADOSGW, users=users)
         yield _zone(hosts[0], ceph.login(cloud, vault, _user(hosts[0])))
         yield admin_steps.role(cloud, vault, _RESELLER)
-
-    def _options(self, cloud: Cloud) -> RadosgwOptions:
-        return RadosgwOptions.model_validate(cloud.services[self.name].options)
 
 
 def _user(host: Host) -> str:

@@ -20,11 +20,13 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port, Proxy
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Absent, Directory, File, Resource, Unit, User
 from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import QUORUM_PROXIED
 from fournines.programs import on_host
-from fournines.services import Certificate, FactsByHost, Options, Service, SplitBrainCheck
+from fournines.services import Certificate, FactsByHost, Options, SplitBrainCheck
+from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, QuorumBased
 from fournines.services.render import QUORUM_PRIORITY, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -54,7 +56,7 @@ class EtcdOptions(Options):
     """How long old revisions are retained before compaction."""
 
 
-class Etcd(Service):
+class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable):
     """Facts: members (list of hosts), leader (host or null), term, megabytes (database size), errors (list)."""
 
     name = "etcd"
@@ -64,10 +66,11 @@ class Etcd(Service):
     ports = (Port(PEER_PORT),)
     packages = ("etcd-server", "etcd-client")
     options = EtcdOptions
+    settings: EtcdOptions
     log_units = ("etcd.service",)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        options = EtcdOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         yield User(name="etcd", groups=(GROUP,))
         yield Directory(path="/etc/etcd")
         member, client = self.certificates(cloud, host)

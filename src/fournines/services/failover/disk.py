@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fournines.model.cloud import Cloud, Host
+from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.disks import lab_lun
 
 _NUMBERS = {"galera": 1, "rabbitmq": 2}
@@ -18,6 +18,12 @@ class FailoverDisk:
     backing: str
     """The LUN, or the disk under DRBD."""
     replicated: bool
+
+    @classmethod
+    def of(cls, placement: Placement) -> FailoverDisk:
+        options = placement.options
+        backing = str(options["device"] or lab_lun(placement.name))
+        return cls(placement.name, placement.hosts, str(options["address"]), backing, options["disk"] == "drbd")
 
     @property
     def number(self) -> int:
@@ -51,11 +57,7 @@ class FailoverDisk:
 def disk_of(cloud: Cloud, service: str) -> FailoverDisk | None:
     """None unless the service is deployed with one."""
     placement = cloud.services.get(service)
-    if placement is None or not placement.strategy.disk or not placement.built:
-        return None
-    options = placement.options
-    backing = str(options["device"] or lab_lun(service))
-    return FailoverDisk(service, placement.hosts, str(options["address"]), backing, options["disk"] == "drbd")
+    return FailoverDisk.of(placement) if placement and placement.strategy.disk and placement.built else None
 
 
 def disks_of(cloud: Cloud) -> tuple[FailoverDisk, ...]:

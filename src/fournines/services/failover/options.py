@@ -10,7 +10,7 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator
 
 from fournines.model.cloud import Cloud
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.services import Options
 
 

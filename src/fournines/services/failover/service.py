@@ -1,4 +1,4 @@
-"""The base class of the services that can fail over with a disk."""
+"""What the database and the broker share: each is a cluster, one server that fails over with a disk, or external."""
 
 from __future__ import annotations
 
@@ -9,19 +9,14 @@ from fournines.model.cloud import Cloud, Needs, Strategy
 from fournines.model.managed import Managed
 from fournines.model.ports import Port, Serving
 from fournines.model.profile import Profile
-from fournines.services import Service
+from fournines.model.protocols import FailsOver, PerCell, Validated
 from fournines.services.failover import drbd, group
-from fournines.services.failover.disk import disk_of
+from fournines.services.failover.disk import FailoverDisk
+from fournines.services.protocols import Drainable, Monitored, Networked, PacemakerManaged, Provisioned, Supervised
 
 
-class DiskService(Service):
-    """Adds what the strategy active-backup requires. Under another strategy every method has its default."""
-
-    daemon: ClassVar[str]
-    """The unit that Pacemaker runs, without `.service`."""
-    scheme: ClassVar[str]
-    """The clients' protocol, for the deep monitor."""
-    client_port: ClassVar[Port]
+class Stateful(PerCell, FailsOver, Validated, Provisioned, Networked, Supervised, Monitored, Drainable):
+    per_cell = True
 
     def lacks(self, strategy: Strategy, options: Mapping[str, object], profile: Profile) -> Iterable[str]:
         yield from super().lacks(strategy, options, profile)
@@ -31,19 +26,26 @@ class DiskService(Service):
     def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
         return (Needs("pacemaker", "majority"),) if strategy.disk else self.needs
 
+
+class DiskFailover(Stateful, PacemakerManaged):
+    daemon: ClassVar[str]
+    """The unit that Pacemaker runs, without `.service`."""
+    scheme: ClassVar[str]
+    """The clients' protocol, for the deep monitor."""
+    client_port: ClassVar[Port]
+
+    @property
+    def disk(self) -> FailoverDisk:
+        return FailoverDisk.of(self.placement)
+
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
-        disk = disk_of(cloud, self.name)
-        return ("e2fsprogs", *(drbd.PACKAGES if disk.replicated else ())) if disk else ()
+        return ("e2fsprogs", *(drbd.PACKAGES if self.disk.replicated else ()))
 
     def listens(self, cloud: Cloud) -> Iterable[Port]:
-        if disk := disk_of(cloud, self.name):
-            return (self.client_port, *([drbd.port(disk)] if disk.replicated else []))
-        return self.ports
+        return (self.client_port, *([drbd.port(self.disk)] if self.disk.replicated else []))
 
     def serving(self, cloud: Cloud) -> Iterable[Serving]:
-        if disk := disk_of(cloud, self.name):
-            return [Serving(self.daemon, server=f"{self.scheme}://{disk.address}:{self.client_port.number}")]
-        return []
+        return [Serving(self.daemon, server=f"{self.scheme}://{self.disk.address}:{self.client_port.number}")]
 
     def managed(self, cloud: Cloud) -> Iterable[Managed]:
-        return group.managed(cloud, disk, self.daemon) if (disk := disk_of(cloud, self.name)) else ()
+        return group.managed(cloud, self.disk, self.daemon)

@@ -7,12 +7,14 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Directory, File, Resource, Unit, User
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Certificate, Service
+from fournines.services import Certificate
 from fournines.services.galera import service as galera
+from fournines.services.protocols import Networked, Provisioned
 from fournines.services.render import QUORUM_PRIORITY, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -23,7 +25,7 @@ _PEM = "/etc/fournines/garbd.pem"
 _UNIT = "/etc/systemd/system/garbd.service"
 
 
-class Garbd(Service):
+class Garbd(Scheduled, Provisioned, Networked):
     name = "garbd"
     arbitrates = "galera"
     strategies = (LOCAL,)

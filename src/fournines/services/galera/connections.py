@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.model.cloud import Cloud
-from fournines.services import Service, catalogue
+from fournines.services import Service, services_in
 from fournines.services.openstack.common.database import OVERFLOW, POOL, Database
+from fournines.services.protocols import Sized
 
 _MINIMUM = 1500
 _STEP = 500
@@ -30,7 +31,10 @@ def connection_count(service: Service, cloud: Cloud) -> ConnectionCount:
     database = getattr(service, "database", None)
     if not isinstance(database, Database):
         return ConnectionCount(0, 0)
-    pools = [(count * len(database.schemas), threads or POOL + OVERFLOW) for count, threads in service.processes(cloud)]
+    pools = [
+        (count * len(database.schemas), threads or POOL + OVERFLOW)
+        for count, threads in Sized.of(service).processes(cloud)
+    ]
     return ConnectionCount(
         sum(count * min(POOL, threads) for count, threads in pools),
         sum(count * min(POOL + OVERFLOW, threads) for count, threads in pools),
@@ -46,7 +50,9 @@ def database_limit(cloud: Cloud) -> int:
 
 def total(cloud: Cloud) -> ConnectionCount:
     """The connections of the whole cloud, with some to spare."""
-    counts = [(len(each.hosts), connection_count(catalogue()[name], cloud)) for name, each in cloud.services.items()]
+    counts = [
+        (len(each.hosts), connection_count(services_in(cloud)[name], cloud)) for name, each in cloud.services.items()
+    ]
     return ConnectionCount(
         _SPARE + sum(hosts * count.kept for hosts, count in counts),
         _SPARE + sum(hosts * count.most for hosts, count in counts),
@@ -55,7 +61,7 @@ def total(cloud: Cloud) -> ConnectionCount:
 
 def proxy_limit(cloud: Cloud) -> int:
     """`maxconn` of a controller's local HAProxy, through which all its daemons reach the database and etcd."""
-    most = {name: connection_count(catalogue()[name], cloud).most for name in cloud.services}
+    most = {name: connection_count(services_in(cloud)[name], cloud).most for name in cloud.services}
     # Each of Nova's processes has three pools, and one more for each further cell.
     return max(4000, _round_up(sum(most.values()) + len(cloud.cells) * most.get("nova", 0) // 3 + _STEP))
 

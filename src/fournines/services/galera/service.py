@@ -14,36 +14,28 @@ from dataclasses import replace
 from typing import Any
 
 from fournines.model import cells
-from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
-from fournines.model.columns import Letter
-from fournines.model.offers import ConfigError
-from fournines.model.ports import Port, Proxy
+from fournines.model.cloud import Cloud, Host, Placement
+from fournines.model.ports import Port
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Disruption, Http, PreflightCheck, Step
-from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
+from fournines.model.steps import Check, Command, Disruption, Http, Step
+from fournines.model.strategies import EXTERNAL
 from fournines.model.timers import Timers
 from fournines.programs import on_host
-from fournines.services import Certificate, FactsByHost, SplitBrainCheck, StatusLine
-from fournines.services.external import is_external, stray_options, switch_obstacles
-from fournines.services.failover import drbd, group
-from fournines.services.failover import options as disk_options
-from fournines.services.failover.disk import disk_of
-from fournines.services.failover.service import DiskService
-from fournines.services.galera import connections, external, standalone
+from fournines.services import Certificate, FactsByHost, Service, SplitBrainCheck, StatusLine
+from fournines.services.galera import standalone
+from fournines.services.galera.base import CNF, HEALTH_PORT, RESTART_OUTAGE, MariaDB, settings
+from fournines.services.galera.external import ExternalDatabase
 from fournines.services.galera.onhost import galera_peers
 from fournines.services.galera.options import GaleraOptions
 from fournines.services.openstack.common import database
+from fournines.services.protocols import QuorumBased
 from fournines.services.render import FD_STORE, QUORUM_PRIORITY, template, unit
-from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
-PORT = 3306
-HEALTH_PORT = 9200
 _PROBE = "nines_probe"
 _PROBE_CONF = "/etc/fournines/galera-client.cnf"
 REPLICATION_PORT = 4567
-_CNF = standalone.CNF
 _MEMBER = "/usr/local/lib/fournines/galera_member.py"
 _MEMBER_CONF = "/etc/fournines/galera-member.json"
 _UNIT = "/etc/systemd/system/mariadb.service"
@@ -56,52 +48,26 @@ TRIAL_TABLE = (
 )
 
 
-class Galera(DiskService):
-    """Facts: status, uuid, conf_id, size, state, ready (the member's wsrep status); writer (the host reached through
-    the local proxy); refuses (enabled options that make the member reject writes or all queries). With active-backup
-    only writer, refuses, and drbd (see `drbd_facts.py`)."""
+class GaleraCluster(MariaDB, QuorumBased):
+    """Further facts: status, uuid, conf_id, size, state, ready (the member's wsrep status)."""
 
     name = "galera"
-    per_cell = True
-    strategies = (QUORUM_PROXIED, EXTERNAL, SHARED_DISK)
-    external_options = ("address", "user", "password_file")
-    needs = (Needs("corosync", soft=True),)
-    failover = Failover("database_failover")
-    proxy = Proxy(PORT, check_port=HEALTH_PORT, one_writer=True)
-    daemon, scheme, client_port = "mariadb", "mysql", Port(PORT)
-    # SST (see `onhost/galera_member.py`), group communication, IST.
-    ports = (Port(4444, last=4499), Port(4567), Port(4568))
-    packages = (
-        *("mariadb-server", "mariadb-client", "mariadb-backup", "galera-4", "libjemalloc2"),
-        *("rsync", "socat", "python3-pymysql"),
-    )
-    options = GaleraOptions
-    log_units = ("mariadb.service", "galera-member.service")
-    helpers = ("galera-member.service",)
-    # galera-member keeps running, because the peers query it.
-    leaves = ("mariadb.service",)
-    leaves_first = True
-    primary = "writer"
 
-    def fault_class(self, unit: str) -> Letter:
-        return "C" if unit == "mariadb.service" else "A"
+    def implementation(self, placement: Placement) -> type[Service]:
+        if placement.strategy == EXTERNAL:
+            return ExternalDatabase
+        return standalone.MariaDBFailover if placement.strategy.disk and placement.built else type(self)
 
     def listens(self, cloud: Cloud) -> Iterable[Port]:
         voters, ports = cloud.services[self.name].tie_breaker, super().listens(cloud)
         return (replace(it, reach="voters") if voters and it.number == REPLICATION_PORT else it for it in ports)
 
-    def units(self, cloud: Cloud) -> tuple[str, ...]:
-        return self.log_units[:1] if disk_of(cloud, self.name) else self.log_units
-
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        if disk := disk_of(cloud, self.name):
-            yield from standalone.resources(cloud, disk, settings(cloud), vault)
-            return
         placement = cloud.services[self.name]
         options = settings(cloud, self.cell)
         hosts, probe = placement.hosts, vault.generations("database").name(_PROBE)
         yield File(
-            path=_CNF,
+            path=CNF,
             content=template(
                 "galera.cnf.j2",
                 cloud=cloud,
@@ -134,60 +100,22 @@ class Galera(DiskService):
         yield File(path=_UNIT, content=_mariadb_unit(cloud))
         yield File(path=_MEMBER_UNIT, content=_member_unit())
         yield Unit(name="galera-member.service", reads=(_MEMBER, _MEMBER_CONF, _MEMBER_UNIT))
-        yield Unit(name="mariadb.service", reads=(_CNF, _UNIT), reload_reads=(_PEM, authority_file(cloud)))
-
-    def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
-        return database.hosts(cloud) if is_external(cloud, self.name) else ()
-
-    def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        return external.resources(cloud)
-
-    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
-        if self.cell:
-            return
-        own = ("address",) if cloud.services[self.name].strategy.disk else ()
-        yield from stray_options(
-            cloud, self.name, (key for key in (*self.external_options, "ca_file") if key not in own)
-        )
-        yield from disk_options.validate(cloud, self.name)
-
-    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
-        if self.cell:
-            return
-        yield from switch_obstacles(cloud, self.name, own=_CNF, external=external.ADMIN_CNF)
-        yield from group.preflight_checks(cloud, vault, self.name, _CNF, "^datadir")
-        if is_external(cloud, self.name):
-            yield from external.preflight_checks(cloud, vault)
+        yield Unit(name="mariadb.service", reads=(CNF, _UNIT), reload_reads=(_PEM, authority_file(cloud)))
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
-        if is_external(cloud, self.name):
-            return
-        if disk := disk_of(cloud, self.name):
-            yield standalone.certificate(disk)
-            return
         # 127.0.0.1: clients connect through their local proxy.
         yield Certificate(f"galera-{host.name}", (host.management, host.name, "127.0.0.1"), _PEM, REPLICATION_PORT)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        if is_external(cloud, self.name):
-            return external.HEALTH
-        if disk_of(cloud, self.name):
-            return standalone.HEALTH
         return Http(awaits="the Galera member to be synced", url=f"http://{host.management}:{HEALTH_PORT}/synced")
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        """The unit's `ExecStop` moves the clients to another member. One that fails over is restarted in place."""
-        alone = len(cloud.services[self.name].hosts) == 1 or disk_of(cloud, self.name)
-        impact = "outage: API requests fail until the database is back" if alone else ""
+        """The unit's `ExecStop` moves the clients to another member."""
+        impact = RESTART_OUTAGE if len(self.placement.hosts) == 1 else ""
         yield Disruption(units=("mariadb.service",), impact=impact, exclusive=True)
-        if not disk_of(cloud, self.name):
-            yield Disruption(units=self.helpers, impact="")
+        yield Disruption(units=self.helpers, impact="")
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        if is_external(cloud, self.name):
-            return None
-        if disk := disk_of(cloud, self.name):
-            return drbd.with_facts(disk, standalone.FACTS)
         return Command(awaits="Galera's status", argv=("python3", "-IS", "-"), stdin=on_host("galera_facts.py"))
 
     def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
@@ -209,13 +137,6 @@ class Galera(DiskService):
         return ready, f"{ready} of {len(said)} ready" + (f", writer {', '.join(writers)}" if writers else "")
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
-        if is_external(cloud, self.name):
-            yield from external.steps(cloud, vault)
-            return
-        if disk := disk_of(cloud, self.name):
-            yield from group.steps(disk, vault)
-            yield from standalone.steps(disk, vault)
-            return
         for user in vault.generations("database").valid(_PROBE):
             password = _probe_password(vault, user)
             yield Step(
@@ -246,15 +167,7 @@ class Galera(DiskService):
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         members = facts[self.name]
-        for host, member in members.items():
-            for option in member.get("refuses", ()):
-                name, default = option.partition("=")[0], "NONE" if "queries" in option else "OFF"
-                remedy = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {default}"'
-                text = f"the database on {host} rejects clients: {option}: {remedy}"
-                yield StatusLine(text, trouble=True, code="GALERA-REJECTS-CLIENTS", subject=name, hosts=(host,))
-        if disk := disk_of(cloud, self.name):
-            yield from drbd.status_lines(disk, members)
-            return
+        yield from super().status_lines(cloud, facts)
         down = [host for host, member in members.items() if not member]
         if 0 < 2 * len(down) < len(members) and not any(each.get("status") == "Primary" for each in members.values()):
             yield StatusLine(
@@ -265,22 +178,6 @@ class Galera(DiskService):
                 subject=self.name,
                 hosts=tuple(down),
             )
-
-    def rolling_order(self, placement: Placement) -> tuple[Host, ...]:
-        """The preferred writer goes last, so that clients fail over only once."""
-        return tuple(reversed(placement.hosts))
-
-
-def settings(cloud: Cloud, cell: str | None = None) -> GaleraOptions:
-    """The cloud file's options, with all defaults filled in."""
-    default = sizes(cloud, cell)
-    return GaleraOptions.model_validate(cloud.services[Galera.name].options).sized(
-        buffer_pool_megabytes=default.buffer_pool_megabytes,
-        log_megabytes=default.redo_log_megabytes,
-        max_connections=connections.database_limit(cloud),
-        applier_threads=default.applier_threads,
-        gcache_megabytes=default.gcache_megabytes,
-    )
 
 
 def tables(cells: int, only: Iterable[str] = ()) -> Command:
@@ -351,7 +248,7 @@ def _mariadb_unit(cloud: Cloud) -> str:
             ("RuntimeDirectoryPreserve", "yes"),
             # mariadbd skips an unreadable include file, and would open its data without Galera. This fails instead.
             # The group `nothing` does not exist, so no options are printed.
-            ("ExecStartPre", f"/usr/bin/my_print_defaults --defaults-file={_CNF} nothing"),
+            ("ExecStartPre", f"/usr/bin/my_print_defaults --defaults-file={CNF} nothing"),
             ("ExecStartPre", f"/usr/bin/python3 {_MEMBER} start"),
             *([("Environment", f"BASH_ENV={_SHELL}")] if cloud.profile.resource_patches else []),
             ("EnvironmentFile", "-/run/mysqld/galera-start.env"),

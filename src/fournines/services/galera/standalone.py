@@ -6,21 +6,21 @@ audits need not know which host is active.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
-from fournines.model.cloud import Cloud
+from fournines.model.cloud import Cloud, Host
+from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Command, Step
-from fournines.services import Certificate
-from fournines.services.failover import group
+from fournines.model.steps import Command, Disruption, Step
+from fournines.services import Certificate, FactsByHost, StatusLine
+from fournines.services.failover import drbd, group
 from fournines.services.failover.disk import FailoverDisk
-from fournines.services.galera.options import GaleraOptions
+from fournines.services.failover.service import DiskFailover
+from fournines.services.galera.base import CNF, PORT, RESTART_OUTAGE, MariaDB, settings
 from fournines.services.render import QUORUM_PRIORITY, template, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
-CNF = "/etc/mysql/mariadb.conf.d/90-fournines.cnf"
-"""The server's options, under either strategy."""
 _ADMIN = "nines_admin"
 _ADMIN_CNF = "/etc/mysql/conf.d/fournines-standalone.cnf"
 _INIT = "/etc/mysql/fournines-init.sql"
@@ -36,7 +36,6 @@ PROCESS = (
     ("UMask", "007"),
 )
 """The settings of mariadbd's process in its unit, under either strategy."""
-HEALTH = Command(awaits="the database to respond", argv=("mariadb", "-N", "-B", "-e", "SELECT @@hostname"))
 FACTS = Command(
     awaits="the database's status",
     argv=("mariadb", "-N", "-B", "-r"),
@@ -45,45 +44,65 @@ FACTS = Command(
 )
 
 
-def certificate(disk: FailoverDisk) -> Certificate:
-    """One for both hosts. It has no port to monitor: MariaDB negotiates TLS within its protocol."""
-    return Certificate("galera", (disk.address, "127.0.0.1"), _PEM, None)
+class MariaDBFailover(MariaDB, DiskFailover):
+    """Further facts: drbd (see `drbd_facts.py`)."""
 
+    daemon, scheme, client_port = "mariadb", "mysql", Port(PORT)
 
-def resources(cloud: Cloud, disk: FailoverDisk, options: GaleraOptions, vault: Vault) -> Iterable[Resource]:
-    authority, admin = authority_file(cloud), vault.generations("database").name(_ADMIN)
-    yield from group.resources(disk, vault)
-    values = {"cloud": cloud, "options": options, "authority": authority, "pem": _PEM, "init": _INIT}
-    yield File(path=CNF, content=template("standalone.cnf.j2", disk=disk, address=disk.address, **values))
-    yield Directory(path="/etc/mysql/tls", owner="mysql", group="mysql", mode=0o700)
-    yield pem_file(vault, certificate(disk), owner="mysql")
-    yield File(path=_INIT, content=_accounts(vault), group="mysql", mode=0o640, secret=True)
-    client = f"[client]\nprotocol = tcp\nhost = {disk.address}\nssl-ca = {authority}\nssl-verify-server-cert = 1\n"
-    client += f"user = {admin}\npassword = {_password(vault, admin)}\n\n[mysql]\nconnect-timeout = 5\n"
-    yield File(path=_ADMIN_CNF, content=client, mode=0o600, secret=True)
-    yield File(path=_UNIT, content=_unit(disk))
-    # `steps` applies a changed init file without a restart.
-    yield Unit(name="mariadb.service", reads=(CNF, _UNIT), reload_reads=(_PEM, authority))
+    def units(self, cloud: Cloud) -> tuple[str, ...]:
+        return self.log_units[:1]
 
+    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        """One for both hosts. It has no port to monitor: MariaDB negotiates TLS within its protocol."""
+        yield Certificate("galera", (self.disk.address, "127.0.0.1"), _PEM, None)
 
-def steps(disk: FailoverDisk, vault: Vault) -> Iterable[Step]:
-    """Runs the init file on the active host. Through the socket, since the client's account may not exist yet."""
-    generations = vault.generations("database")
-    if (valid := generations.valid(_ADMIN)) == [_ADMIN]:
-        return
-    known = ", ".join(f"'{user}'" for user in (*valid, *generations.invalid(_ADMIN)))
-    query = f"SELECT GROUP_CONCAT(user ORDER BY user) FROM mysql.global_priv WHERE host = '%' AND user IN ({known})"
-    # A server that is not running here reads the file when it starts.
-    client = "systemctl is-active --quiet mariadb.service || exit 0; mariadb --no-defaults --skip-ssl -N -B"
-    check = ("sh", "-c", f'{client} -e "$1" | grep -qxF "$2"', "sh", query, ",".join(valid))
-    for host in disk.hosts:
-        yield Step(
-            name=f"rotate the database user {_ADMIN}",
-            host=host.name,
-            when="before",
-            done=Command(awaits=f"the database users {', '.join(valid)}", argv=check),
-            run=Command(awaits="", argv=("sh", "-c", f"{client} < {_INIT}"), timeout=120, secret=True),
-        )
+    def health(self, cloud: Cloud, host: Host) -> Command:
+        return Command(awaits="the database to respond", argv=("mariadb", "-N", "-B", "-e", "SELECT @@hostname"))
+
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        return drbd.with_facts(self.disk, FACTS)
+
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        return (*super().status_lines(cloud, facts), *drbd.status_lines(self.disk, facts[self.name]))
+
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        yield Disruption(units=("mariadb.service",), impact=RESTART_OUTAGE, exclusive=True)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        disk, options = self.disk, settings(cloud)
+        authority, admin = authority_file(cloud), vault.generations("database").name(_ADMIN)
+        yield from group.resources(disk, vault)
+        values = {"cloud": cloud, "options": options, "authority": authority, "pem": _PEM, "init": _INIT}
+        yield File(path=CNF, content=template("standalone.cnf.j2", disk=disk, address=disk.address, **values))
+        yield Directory(path="/etc/mysql/tls", owner="mysql", group="mysql", mode=0o700)
+        yield from (pem_file(vault, each, owner="mysql") for each in self.certificates(cloud, host))
+        yield File(path=_INIT, content=_accounts(vault), group="mysql", mode=0o640, secret=True)
+        client = f"[client]\nprotocol = tcp\nhost = {disk.address}\nssl-ca = {authority}\nssl-verify-server-cert = 1\n"
+        client += f"user = {admin}\npassword = {_password(vault, admin)}\n\n[mysql]\nconnect-timeout = 5\n"
+        yield File(path=_ADMIN_CNF, content=client, mode=0o600, secret=True)
+        yield File(path=_UNIT, content=_unit(disk))
+        # `steps` applies a changed init file without a restart.
+        yield Unit(name="mariadb.service", reads=(CNF, _UNIT), reload_reads=(_PEM, authority))
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        """Runs the init file on the active host. Through the socket, since the client's account may not exist yet."""
+        yield from group.steps(self.disk, vault)
+        generations = vault.generations("database")
+        if (valid := generations.valid(_ADMIN)) == [_ADMIN]:
+            return
+        known = ", ".join(f"'{user}'" for user in (*valid, *generations.invalid(_ADMIN)))
+        query = f"SELECT GROUP_CONCAT(user ORDER BY user) FROM mysql.global_priv WHERE host = '%' AND user IN ({known})"
+        # A server that is not running here reads the file when it starts.
+        client = "systemctl is-active --quiet mariadb.service || exit 0; mariadb --no-defaults --skip-ssl -N -B"
+        check = ("sh", "-c", f'{client} -e "$1" | grep -qxF "$2"', "sh", query, ",".join(valid))
+        for host in self.disk.hosts:
+            yield Step(
+                name=f"rotate the database user {_ADMIN}",
+                host=host.name,
+                when="before",
+                done=Command(awaits=f"the database users {', '.join(valid)}", argv=check),
+                run=Command(awaits="", argv=("sh", "-c", f"{client} < {_INIT}"), timeout=120, secret=True),
+            )
 
 
 def _password(vault: Vault, user: str) -> str:

@@ -1,7 +1,7 @@
 """The local HAProxy on each controller, run by systemd: forwards 127.0.0.1 to services whose reach is `proxy`.
 
-Each such service describes its backend in `Service.proxy`. This proxy also provides TLS tunnels between the members of
-a service that has no TLS (`Service.mesh`).
+Each service describes its backend in `Networked.proxy`. This proxy also provides TLS tunnels between the members of
+a service that has no TLS (`Networked.mesh`).
 
 It is deliberately separate from the API load balancer: Pacemaker may stop that one (standby) while the host's daemons
 still need their database.
@@ -17,12 +17,14 @@ from collections.abc import Iterable
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.ports import LivenessProbe, Mesh, Port, Proxy
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
-from fournines.services import Certificate, Service, catalogue
+from fournines.services import Certificate, implementing, service_as
 from fournines.services.galera.connections import proxy_limit
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
+from fournines.services.protocols import Monitored, Networked, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, template, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -35,7 +37,7 @@ _GATE = "/usr/local/lib/fournines/haproxy-local-gate"
 _FACTS = f"import urllib.request; print(urllib.request.urlopen('{_HEALTH}', timeout=2).read().decode())"
 
 
-class HaproxyLocal(Service):
+class HaproxyLocal(Scheduled, Networked, Supervised, Monitored):
     """Facts: service -> the number of its members that would get a connection now (at most 1 with a single writer).
 
     The proxy is healthy without its backends and does not depend on them. Their clients declare those needs.
@@ -100,7 +102,8 @@ def proxied(cloud: Cloud) -> tuple[tuple[Placement, Proxy], ...]:
     return tuple(
         (placement, proxy)
         for name, placement in sorted(cloud.services.items())
-        if (placement.strategy.reach == "proxy" or placement.strategy.disk) and (proxy := catalogue()[name].proxy)
+        if (placement.strategy.reach == "proxy" or placement.strategy.disk)
+        and (proxy := service_as(cloud, name, Networked).proxy)
     )
 
 
@@ -118,8 +121,8 @@ def _meshes(cloud: Cloud, host: Host) -> tuple[tuple[Placement, Mesh], ...]:
     """The services on that host that need TLS tunnels to their other members."""
     return tuple(
         (placement, service.mesh)
-        for name, service in catalogue().items()
-        if service.mesh and (placement := cloud.services.get(name)) and host in placement.hosts
+        for service in sorted(implementing(cloud, Networked), key=lambda each: each.name)
+        if service.mesh and host in (placement := service.placement).hosts
         if service.mesh.ways(placement.hosts, host)
     )
 

@@ -15,14 +15,23 @@ from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Public
 from fournines.model.columns import Letter
-from fournines.model.offers import ConfigError
 from fournines.model.ports import LivenessProbe, Port
+from fournines.model.protocols import ConfigError, LoadBalanced, Validated
 from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
 from fournines.model.steps import Check, Disruption, Http
 from fournines.model.strategies import ADDRESS
-from fournines.services import Certificate, FactsByHost, Options, Service, StatusLine, catalogue, public_name
+from fournines.services import (
+    Certificate,
+    FactsByHost,
+    Options,
+    StatusLine,
+    public_name,
+    service_as,
+    services_in,
+)
 from fournines.services.haproxy import public_vip
 from fournines.services.pacemaker import restart
+from fournines.services.protocols import Drainable, Monitored, Networked, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, template
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file, pem_file
@@ -44,13 +53,14 @@ class HaproxyOptions(Options):
     the machine that runs `nines`. By default all may, except the public, external and provider networks."""
 
 
-class Haproxy(Service):
+class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
     name = "haproxy"
     strategies = (ADDRESS,)
     needs = (Needs("pacemaker", "majority"),)
     packages = ("haproxy",)
     ports = (Port(HEALTH_PORT, reach="host"),)
     options = HaproxyOptions
+    settings: HaproxyOptions
     log_units = ("haproxy.service",)
     # Not the TCP port, which is also unresponsive while clients hold all connections.
     liveness_probe = LivenessProbe("/run/haproxy.sock", "show version\n")
@@ -61,7 +71,7 @@ class Haproxy(Service):
         return "B"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        options = HaproxyOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         by_name = (_PUBLIC,) if _public_with_certificate(cloud) else ()
         placements = [_balanced(cloud, placement) for placement in cloud.services.values() if placement.endpoints]
         # Keep the loopback's VIP out of ARP: neither answer for it nor use it as a source address.
@@ -151,8 +161,10 @@ def server_maxconn(capacity: int) -> int:
 
 
 def _balanced(cloud: Cloud, placement: Placement) -> Placement:
-    service = catalogue()[placement.name]
-    return replace(placement, endpoints=tuple(service.balanced(cloud, each) for each in placement.endpoints))
+    service = services_in(cloud)[placement.name]
+    return replace(
+        placement, endpoints=tuple(LoadBalanced.of(service).balanced(cloud, each) for each in placement.endpoints)
+    )
 
 
 def _tls_port(cloud: Cloud) -> int | None:
@@ -165,7 +177,7 @@ def _maxconn(cloud: Cloud) -> dict[str, tuple[str, str]]:
     limits: dict[str, tuple[str, str]] = {}
     for name, placement in cloud.services.items():
         for endpoint in placement.endpoints:
-            capacity = catalogue()[name].capacity(cloud, endpoint.name)
+            capacity = service_as(cloud, name, LoadBalanced).capacity(cloud, endpoint.name)
             total = server_maxconn(capacity) if capacity else 0
             lasting = max(1, total * 2 // 3) if endpoint.lasting else 0
             limits[endpoint.name] = f" maxconn {max(1, total - lasting)}" if total else "", f" maxconn {lasting}"

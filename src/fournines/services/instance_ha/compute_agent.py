@@ -9,11 +9,12 @@ from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Spread
 from fournines.model.ports import LivenessProbe, Port
+from fournines.model.protocols import FailsOver
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Service
+from fournines.services.protocols import Monitored, Networked, Replicated, Supervised
 from fournines.services.render import unit
 from fournines.state import Vault
 
@@ -26,7 +27,7 @@ _PROGRAM = "/usr/local/lib/fournines/compute_agent.py"
 _CONF = "/etc/fournines/compute-agent.json"
 
 
-class ComputeAgent(Service):
+class ComputeAgent(FailsOver, Networked, Supervised, Monitored, Replicated):
     """Facts: boot, admitted, running (guest ids, once for each QEMU process), crashed and off (guest ids), nova
     (uptime of nova-compute in seconds)."""
 

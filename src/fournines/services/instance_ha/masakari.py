@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError, Scheduled, Upgradable, Validated
 from fournines.model.steps import Check, Step
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import admin_steps
@@ -46,7 +46,7 @@ class MasakariOptions(Options):
     """Timeout of one evacuation. It must be well above Nova's own timeouts (120 s for port plugging alone)."""
 
 
-class Masakari(OpenStack):
+class Masakari(OpenStack, Scheduled, Validated, Upgradable):
     name = user = "masakari"
     by_default = False
     needs = (
@@ -61,6 +61,7 @@ class Masakari(OpenStack):
     oslo = ("masakari.conf", "customized_recovery_flow_opts", *_oslo.DAEMONS)
     packages = ("masakari-api", "masakari-engine")
     options = MasakariOptions
+    settings: MasakariOptions
     database = Database(
         service="masakari",
         schemas=("masakari",),
@@ -71,7 +72,7 @@ class Masakari(OpenStack):
         + delete_orphans(_CONF, "vmoves", "notification_uuid", "notifications", "notification_uuid"),
     )
     upgrade = Upgrade(
-        packages=("masakari-",), check="masakari-status upgrade check", together=("masakari-engine.service",)
+        packages=("masakari-",), major=19, check="masakari-status upgrade check", together=("masakari-engine.service",)
     )
     log_units = ("masakari-engine.service", "masakari-api.service", "masakari-purge.service")
     jobs = ("masakari-purge.service",)
@@ -89,7 +90,7 @@ class Masakari(OpenStack):
             unit="masakari-api",
             endpoint=self.name,
             application="/usr/bin/masakari-wsgi",
-            processes=self._options(cloud).api_processes or sizes(cloud).masakari_processes,
+            processes=self.settings.api_processes or sizes(cloud).masakari_processes,
             threads=1,
         )
 
@@ -145,7 +146,7 @@ class Masakari(OpenStack):
 
     def _timing(self, cloud: Cloud) -> _oslo.Options:
         """No fixed delay precedes an evacuation, and timeouts are far above normal durations."""
-        options = self._options(cloud)
+        options = self.settings
         return {
             # By default 3: the fourth guest would wait for the first one's boot.
             "host_failure_recovery_threads": options.guests_at_a_time,
@@ -164,9 +165,6 @@ class Masakari(OpenStack):
             # By default periodic tasks start up to a minute late.
             "periodic_fuzzy_delay": 5,
         }
-
-    def _options(self, cloud: Cloud) -> MasakariOptions:
-        return MasakariOptions.model_validate(cloud.services[self.name].options)
 
 
 def _segment(cloud: Cloud, vault: Vault) -> Step:

@@ -15,18 +15,20 @@ from pydantic import Field, field_validator
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Step
 from fournines.model.strategies import ACTIVE_BACKUP
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Options, Service, StatusLine
+from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import external as external_ceph
 from fournines.services.ceph.options import is_external
-from fournines.services.galera import service as galera
+from fournines.services.galera import base as galera
 from fournines.services.instance_ha.compute_agent import SECRET
 from fournines.services.openstack.common import database, oslo
 from fournines.services.pacemaker import service as pacemaker
+from fournines.services.protocols import Monitored, PacemakerManaged, Provisioned
 from fournines.services.render import unit
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
@@ -57,7 +59,7 @@ class InstanceHaOptions(Options):
         return value
 
 
-class InstanceHa(Service):
+class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
     """Facts: runs (whether it is active on this controller). The active copy adds hosts (a list of `Compute`), problem,
     waits (host -> why recovery is deferred), outages (unresponsive host -> outage id), fence_errors (unresponsive
     host -> why fencing failed) and stranded (failed host -> id, name and reason of guests that are not evacuated)."""
@@ -76,6 +78,7 @@ class InstanceHa(Service):
         Needs("masakari", "any", soft=True, optional=True),
     )
     options = InstanceHaOptions
+    settings: InstanceHaOptions
     packages = ()
     moved = (_UNIT,)
     log_units = (_UNIT,)
@@ -152,7 +155,7 @@ class InstanceHa(Service):
         yield pacemaker.start_step(cloud, _UNIT)
 
     def _config(self, cloud: Cloud, vault: Vault) -> str:
-        options = InstanceHaOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         login, timers = oslo.login(cloud, vault, _NOVA), cloud.timers
         hosts = cloud.having("compute")
         # The route to an external Ceph may leave by either network.

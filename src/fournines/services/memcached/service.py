@@ -16,7 +16,8 @@ from fournines.model.ports import LivenessProbe, Mesh, Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Tcp
 from fournines.model.strategies import LOCAL
-from fournines.services import Options, Service
+from fournines.services import Options
+from fournines.services.protocols import Networked, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, template
 from fournines.services.sizing import sizes
 from fournines.state import Vault
@@ -39,7 +40,7 @@ def megabytes(cloud: Cloud) -> int:
     return options.megabytes or sizes(cloud).memcached_megabytes
 
 
-class Memcached(Service):
+class Memcached(Networked, Supervised):
     name = "memcached"
     strategies = (LOCAL,)
     packages = ("memcached",)

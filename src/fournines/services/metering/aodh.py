@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from pydantic import IPvAnyNetwork, PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import File, Resource
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.model.visible import Visible
@@ -21,7 +22,7 @@ from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import Sections
-from fournines.services.protocols import DatabaseClient, Predicted
+from fournines.services.protocols import Predicted
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -44,7 +45,7 @@ class AodhOptions(Options):
     addresses, the external networks and Heat."""
 
 
-class Aodh(OpenStack, Predicted, DatabaseClient):
+class Aodh(OpenStack, Scheduled, Predicted):
     name = user = "aodh"
     by_default = False
     administers = False

@@ -15,6 +15,7 @@ from pydantic import field_validator
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
 from fournines.model.ports import Port, Serving
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import LOCAL, SPREAD
@@ -25,7 +26,7 @@ from fournines.services.metering import credentials
 from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import OpenStack, Worker
 from fournines.services.openstack.common.oslo import Sections
-from fournines.services.protocols import Predicted
+from fournines.services.protocols import Monitored, Networked, Predicted
 from fournines.state import Vault
 
 INTERVALS = (30, 60, 120, 300, 600, 900)
@@ -64,7 +65,7 @@ def central_kinds(cloud: Cloud) -> tuple[str, ...]:
     return tuple(kind for api, kinds in _CENTRAL_KINDS.items() if api in cloud.endpoints for kind in kinds)
 
 
-class _Agent(OpenStack):
+class _Agent(OpenStack, Scheduled, Monitored):
     """Facts: failing (kind of resource -> why its polls fail)."""
 
     user = "ceilometer"
@@ -121,7 +122,7 @@ class _Agent(OpenStack):
                 yield StatusLine(text, trouble=True, code="METERING-POLL-FAILED")
 
 
-class Ceilometer(_Agent, Predicted):
+class Ceilometer(_Agent, Networked, Predicted):
     name = "ceilometer"
     strategies = (SPREAD,)
     needs = (Needs("prometheus", "local"), *(Needs(api, optional=api != "keystone") for api in _CENTRAL_KINDS))
@@ -162,7 +163,7 @@ class Ceilometer(_Agent, Predicted):
             yield replace(step, when="before")
 
 
-class CeilometerCompute(_Agent):
+class CeilometerCompute(_Agent, Networked):
     name = "ceilometer-compute"
     part_of = "ceilometer"
     roles = ("compute",)

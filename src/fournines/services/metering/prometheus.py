@@ -12,12 +12,14 @@ from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.ports import Port
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Options, Service, StatusLine
+from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.metering import ceilometer
+from fournines.services.protocols import Monitored, Networked, Supervised
 from fournines.services.render import unit
 from fournines.state import Vault
 
@@ -36,7 +38,7 @@ class PrometheusOptions(Options):
     """Size on each controller's system disk above which the oldest samples are deleted early."""
 
 
-class Prometheus(Service):
+class Prometheus(Scheduled, Networked, Supervised, Monitored):
     """Facts: unscraped (the compute hosts whose last scrape failed)."""
 
     name = "prometheus"

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.protocols import Upgradable
 from fournines.model.resources import File, Resource
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
@@ -46,7 +47,7 @@ class BarbicanOptions(Options):
     """Default quota of a project for secrets, and again for containers."""
 
 
-class Barbican(OpenStack):
+class Barbican(OpenStack, Upgradable):
     name = user = "barbican"
     administers = False
     needs = NEEDS
@@ -54,6 +55,7 @@ class Barbican(OpenStack):
     oslo = ("barbican.common.config", "barbican.plugin.crypto.simple", "oslo.db", *LIBRARIES)
     packages = ("barbican-api",)
     options = BarbicanOptions
+    settings: BarbicanOptions
     database = Database(
         service="barbican",
         schemas=("barbican",),
@@ -62,12 +64,12 @@ class Barbican(OpenStack):
         migrate="barbican-manage db upgrade",
         purge=f"barbican-manage db clean --min-days {RETENTION_DAYS}",
     )
-    upgrade = Upgrade(packages=("barbican-",), check="barbican-status upgrade check")
+    upgrade = Upgrade(packages=("barbican-",), major=20, order=40, check="barbican-status upgrade check")
     log_units = ("barbican-api.service", "barbican-purge.service")
     jobs = ("barbican-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        options = self._options(cloud)
+        options = self.settings
         yield Api(
             unit="barbican-api",
             endpoint=self.name,
@@ -82,7 +84,7 @@ class Barbican(OpenStack):
         yield from super().resources(cloud, host, vault)
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
-        quota = self._options(cloud).project_secrets
+        quota = self.settings.project_secrets
         return {
             _CONF: {
                 # Without `host_href`, links use the address that the client called.
@@ -96,9 +98,6 @@ class Barbican(OpenStack):
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
             }
         }
-
-    def _options(self, cloud: Cloud) -> BarbicanOptions:
-        return BarbicanOptions.model_validate(cloud.services[self.name].options)
 
 
 def client_sections(cloud: Cloud, vault: Vault, user: str) -> Sections:

@@ -19,7 +19,7 @@ from pydantic import Field, PositiveInt, field_validator
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Strategy
 from fournines.model.names import ENCRYPTED_TYPE
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError, FailsOver, Upgradable, Validated
 from fournines.model.resources import Resource, User
 from fournines.model.steps import Command, Disruption, PreflightCheck, Step
 from fournines.programs import on_host
@@ -43,6 +43,7 @@ from fournines.services.openstack.common.database import RETENTION_DAYS, Databas
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.nova import guest_keys
 from fournines.services.pacemaker import managed
+from fournines.services.protocols import Monitored
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
@@ -74,7 +75,7 @@ class CinderOptions(Options):
         return value
 
 
-class Cinder(OpenStack):
+class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
     """Facts: `silent` (see `stale_heartbeats.query`)."""
 
     name = user = "cinder"
@@ -89,6 +90,7 @@ class Cinder(OpenStack):
     heartbeat = ("cinder.services", "updated_at")
     masked = ("tgt.service",)
     options = CinderOptions
+    settings: CinderOptions
     database = Database(
         service="cinder",
         schemas=("cinder",),
@@ -99,7 +101,11 @@ class Cinder(OpenStack):
         after_restore=cinder_jobs.ENABLE_BACKUPS,
     )
     upgrade = Upgrade(
-        packages=("cinder-",), check="cinder-status upgrade check", online="cinder-manage db online_data_migrations"
+        packages=("cinder-",),
+        major=26,
+        order=50,
+        check="cinder-status upgrade check",
+        online="cinder-manage db online_data_migrations",
     )
     log_units = tuple(f"cinder-{each}.service" for each in ("api", "scheduler", "volume", "backup", "purge"))
     jobs = ("cinder-purge.service",)
@@ -113,11 +119,11 @@ class Cinder(OpenStack):
         return (need for need in self.needs if not together or need.target != "etcd")
 
     def supervised(self, cloud: Cloud) -> bool:
-        only_volume = cloud.services[self.name].strategy.moves and self._options(cloud).moves == "volume"
+        only_volume = cloud.services[self.name].strategy.moves and self.settings.moves == "volume"
         return not only_volume and cloud.services[self.name].strategy.supervisor == "pacemaker"
 
     def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
-        if self._options(cloud).moves == "all" and not cloud.services[self.name].strategy.moves:
+        if self.settings.moves == "all" and not cloud.services[self.name].strategy.moves:
             yield ConfigError(
                 ("services", self.name, "moves"), "services.cinder.moves: requires `strategy: active-backup`"
             )
@@ -132,7 +138,7 @@ class Cinder(OpenStack):
         yield from stale_heartbeats.status_lines(self.name, facts, cloud.name)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        options = self._options(cloud)
+        options = self.settings
         yield Api(
             unit="cinder-api",
             endpoint="cinder",
@@ -262,7 +268,7 @@ class Cinder(OpenStack):
 
     def _backends(self, cloud: Cloud) -> Sections:
         """The options of each backend: the cloud's own Ceph, and those in the cloud file."""
-        configured = self._options(cloud).backends
+        configured = self.settings.backends
         found: dict[str, oslo.Options] = {
             name: {
                 **_RBD,
@@ -290,9 +296,6 @@ class Cinder(OpenStack):
             ),
             ceph.Client("cinder-backup", ceph.rbd_caps("backups"), (ceph_pools.BACKUPS,)),
         )
-
-    def _options(self, cloud: Cloud) -> CinderOptions:
-        return CinderOptions.model_validate(cloud.services[self.name].options)
 
 
 def _encrypted_type(cloud: Cloud, vault: Vault) -> Step:

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple, cast
 
 from fournines.model.cloud import Cloud
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.services.ceph.onhost.ceph_rules import class_pool
 from fournines.services.ceph.options import is_external, options, used

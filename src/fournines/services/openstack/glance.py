@@ -14,6 +14,7 @@ from uuid import UUID
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
+from fournines.model.protocols import Upgradable
 from fournines.model.resources import Directory, File, Resource
 from fournines.model.steps import Command, Disruption, Step
 from fournines.services import Options, Upgrade
@@ -68,7 +69,7 @@ class GlanceOptions(Options):
     the management network (SSRF). With Ceph, imported images are converted to raw."""
 
 
-class Glance(OpenStack):
+class Glance(OpenStack, Upgradable):
     name = user = "glance"
     administers = False
     needs = (*NEEDS, *ceph.NEEDS)
@@ -77,6 +78,7 @@ class Glance(OpenStack):
     packages = ("glance-api", *ceph.CLIENT_PACKAGES)
     ceph_clients = (ceph.Client("glance", ceph.rbd_caps("images"), (pools.IMAGES,)),)
     options = GlanceOptions
+    settings: GlanceOptions
     database = Database(
         service="glance",
         schemas=("glance",),
@@ -88,6 +90,8 @@ class Glance(OpenStack):
     )
     upgrade = Upgrade(
         packages=("glance-",),
+        major=30,
+        order=30,
         check="glance-status upgrade check",
         expand="glance-manage db expand && glance-manage db migrate",
     )
@@ -95,7 +99,7 @@ class Glance(OpenStack):
     jobs = ("glance-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        options = GlanceOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         yield Api(
             unit="glance-api",
             endpoint="glance",
@@ -111,7 +115,7 @@ class Glance(OpenStack):
     def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
         """Balances by URI hash only if controllers store or stage images. Hashing sends all listings to one server, and
         drops healthy servers when the load balancer's host loses packets."""
-        options = GlanceOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         if ceph.used(cloud) and not options.import_methods:
             return endpoint
         # Hashes /v2/images/ID, so that one controller handles all requests for an image.
@@ -152,7 +156,7 @@ class Glance(OpenStack):
             yield "ceph", "glance.store.rbd.store"
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
-        options, shared = GlanceOptions.model_validate(cloud.services[self.name].options), ceph.used(cloud)
+        options, shared = self.settings, ceph.used(cloud)
         stores: Sections = {"ceph": _rbd(cloud, vault)} if shared else {"local": {"filesystem_store_datadir": _IMAGES}}
         return {
             _CONF: {

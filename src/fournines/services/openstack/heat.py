@@ -8,6 +8,7 @@ from dataclasses import replace
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
+from fournines.model.protocols import Scheduled, Upgradable
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Disruption, Step
 from fournines.programs import on_host
@@ -37,7 +38,7 @@ class HeatOptions(Options):
     """heat-engine processes. Default: as for `processes`."""
 
 
-class Heat(OpenStack):
+class Heat(OpenStack, Scheduled, Upgradable):
     name = user = "heat"
     by_default = False
     endpoints = (
@@ -52,6 +53,7 @@ class Heat(OpenStack):
     )
     packages = ("heat-api", "heat-api-cfn", "heat-engine")
     options = HeatOptions
+    settings: HeatOptions
     database = Database(
         service="heat",
         schemas=("heat",),
@@ -60,12 +62,14 @@ class Heat(OpenStack):
         migrate="heat-manage db_sync",
         purge=f"heat-manage purge_deleted {RETENTION_DAYS}",
     )
-    upgrade = Upgrade(packages=("heat-",), check="heat-status upgrade check", together=("heat-engine.service",))
+    upgrade = Upgrade(
+        packages=("heat-",), major=24, check="heat-status upgrade check", together=("heat-engine.service",)
+    )
     log_units = ("heat-api.service", "heat-api-cfn.service", "heat-engine.service", "heat-purge.service")
     jobs = ("heat-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        options = self._options(cloud)
+        options = self.settings
         for unit, endpoint, script in (
             ("heat-api", "heat", "/usr/bin/heat-wsgi-api"),
             ("heat-api-cfn", "heat-cfn", _CFN_APPLICATION),
@@ -150,10 +154,7 @@ class Heat(OpenStack):
         }
 
     def _engines(self, cloud: Cloud) -> int:
-        return self._options(cloud).engine_workers or sizes(cloud).workers
-
-    def _options(self, cloud: Cloud) -> HeatOptions:
-        return HeatOptions.model_validate(cloud.services[self.name].options)
+        return self.settings.engine_workers or sizes(cloud).workers
 
 
 def _trustee_twin(cloud: Cloud, vault: Vault) -> str:

@@ -14,11 +14,12 @@ from pydantic import Field, PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.ports import Serving
+from fournines.model.protocols import LoadBalanced, Scheduled, Upgradable, Validated
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
-from fournines.services import Options, Service, Upgrade
+from fournines.services import Options, Upgrade
 from fournines.services.openstack import keystone_catalog
 from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import database, serving
@@ -27,6 +28,7 @@ from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches.startup import startup_hook
+from fournines.services.protocols import External, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, ini, timer, unit
 from fournines.services.sizing import sizes
 from fournines.state import Vault
@@ -82,7 +84,18 @@ class KeystoneOptions(Options):
     """Locks out users of SQL domains after wrong passwords. The admin and service users are exempt."""
 
 
-class Keystone(Service):
+class Keystone(
+    Scheduled,
+    LoadBalanced,
+    Validated,
+    Upgradable,
+    Overridable,
+    Provisioned,
+    Supervised,
+    PacemakerManaged,
+    External,
+    Sized,
+):
     name = "keystone"
     strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     needs = (
@@ -96,6 +109,7 @@ class Keystone(Service):
     endpoints = (Endpoint("keystone", PORT, "/v3", "identity", whole=True, http2=False),)
     packages = ("keystone", "uwsgi-core", "uwsgi-plugin-python3", "python3-memcache")
     options = KeystoneOptions
+    settings: KeystoneOptions
     shared = True
     config_format = "oslo"
     config_files = (_CONF,)
@@ -108,13 +122,17 @@ class Keystone(Service):
         migrate="keystone-manage db_sync",
     )
     upgrade = Upgrade(
-        packages=("keystone",), check="keystone-status upgrade check", expand="keystone-manage db_sync --expand"
+        packages=("keystone",),
+        major=27,
+        order=10,
+        check="keystone-status upgrade check",
+        expand="keystone-manage db_sync --expand",
     )
     log_units = ("keystone.service", "keystone-fernet.service", "keystone-purge.service")
     jobs = ("keystone-fernet.service", "keystone-purge.service")
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        options = KeystoneOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         keep = fernet_key_count(options)
         yield File(
             path=_CONF,
@@ -190,7 +208,7 @@ class Keystone(Service):
         return sum(count * threads for count, threads in self.processes(cloud))
 
     def processes(self, cloud: Cloud) -> Iterable[tuple[int, int]]:
-        options = KeystoneOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         yield options.processes or sizes(cloud).workers, _threads(cloud, options)
 
     def serving(self, cloud: Cloud) -> Iterable[Serving]:
@@ -219,7 +237,7 @@ class Keystone(Service):
         if cloud.identity is None:
             yield from database.steps(cloud, vault, self.database)
             yield _bootstrap(cloud, vault)
-            options = KeystoneOptions.model_validate(cloud.services[self.name].options)
+            options = self.settings
             yield from identity.steps(cloud, options.domains, options.lockout)
         yield keystone_catalog.step(cloud, vault)
         yield from identity.delete_retired(cloud, vault)

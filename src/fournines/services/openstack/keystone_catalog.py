@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from fournines.model.cloud import Cloud
+from fournines.model.protocols import LoadBalanced
 from fournines.model.steps import Step
-from fournines.services import catalogue
+from fournines.services import service_as
 from fournines.services.openstack.common import admin_steps, database
 from fournines.services.openstack.common.oslo import account, regional
 from fournines.state import Vault
@@ -22,7 +23,9 @@ def step(cloud: Cloud, vault: Vault) -> Step:
                 "users": {
                     user: vault.password(account(user)) for user in generations.valid(regional(cloud, placement.name))
                 },
-                "roles": ["admin", "service"] if catalogue()[placement.name].administers else ["service"],
+                "roles": ["admin", "service"]
+                if service_as(cloud, placement.name, LoadBalanced).administers
+                else ["service"],
                 "name": name,
                 "type": kind,
                 "url": f"{cloud.url(endpoint.name).removesuffix(endpoint.path)}{path}",

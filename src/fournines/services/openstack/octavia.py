@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from ipaddress import IPv4Network
 
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError, Scheduled, Upgradable, Validated
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Step
 from fournines.model.strategies import ACTIVE_ACTIVE
@@ -26,7 +27,7 @@ from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.ovn import common as ovn
 from fournines.services.ovn import sync
-from fournines.services.protocols import DatabaseClient, Predicted
+from fournines.services.protocols import Predicted, TempestPlugin, TempestSections
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -55,7 +56,7 @@ class OctaviaOptions(Options):
     """Default quota of a project."""
 
 
-class Octavia(OpenStack, Predicted, DatabaseClient):
+class Octavia(OpenStack, Scheduled, Validated, Upgradable, Predicted, TempestPlugin):
     name = user = "octavia"
     by_default = False
     strategies = (ACTIVE_ACTIVE,)
@@ -75,6 +76,7 @@ class Octavia(OpenStack, Predicted, DatabaseClient):
     database_connections = 10
     packages = ("octavia-api", _AGENT, "python3-ovn-octavia-provider")
     options = OctaviaOptions
+    settings: OctaviaOptions
     database = Database(
         service="octavia",
         schemas=("octavia",),
@@ -84,7 +86,17 @@ class Octavia(OpenStack, Predicted, DatabaseClient):
         purge=f'python3 -c "{_PURGE}"',
         after_restore=sync.after_restore("octavia"),
     )
-    upgrade = Upgrade(packages=("octavia-", "python3-ovn-octavia-provider"), check="octavia-status upgrade check")
+    tempest_package, tempest_area = "octavia_tempest_plugin", "load balancer"
+    # Its only smoke test needs an HTTP listener and ROUND_ROBIN. These are for layer 4 and SOURCE_IP_PORT.
+    tempest_smoke = (
+        "test_source_ip_port_tcp_traffic",
+        "test_load_balancer_ipv4_CRUD",
+        "test_TCP_SIP_pool_with_listener_CRUD",
+        "test_UDP_SIP_pool_with_listener_CRUD",
+    )
+    upgrade = Upgrade(
+        packages=("octavia-", "python3-ovn-octavia-provider"), major=16, check="octavia-status upgrade check"
+    )
     log_units = ("octavia-api.service", f"{_AGENT}.service", "octavia-purge.service")
     jobs = ("octavia-purge.service",)
 
@@ -99,8 +111,33 @@ class Octavia(OpenStack, Predicted, DatabaseClient):
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
         return (("neutron", "service_auth"),)
 
+    def tempest_settings(self, cloud: Cloud, prefix: str, endpoint: str, free: IPv4Network) -> TempestSections:
+        found: TempestSections = {}
+        *_, vip, first, second = map(str, free.subnets(new_prefix=24))
+        found["load_balancer"] = {
+            "endpoint_type": endpoint,
+            "provider": "ovn",
+            "enabled_provider_drivers": "ovn:OVN",
+            "enable_security_groups": True,
+            "test_with_ipv6": False,
+            "test_reuse_connection": False,
+            "log_user_roles": False,
+            "vip_subnet_cidr": vip,
+            "member_1_ipv4_subnet_cidr": first,
+            "member_2_ipv4_subnet_cidr": second,
+            # The defaults wait for amphorae to boot.
+            "lb_build_timeout": 300,
+            **dict.fromkeys(("build_interval", "check_interval", "lb_build_interval"), 2),
+        }
+        absent = ("l7_protocol", "terminated_tls", "pool_algorithms", "session_persistence", "prometheus_listener")
+        found["loadbalancer-feature-enabled"] = {
+            "not_implemented_is_error": False,
+            **{f"{name}_enabled": False for name in absent},
+        }
+        return found
+
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        options = self._options(cloud)
+        options = self.settings
         yield Api(
             unit="octavia-api",
             endpoint=self.name,
@@ -132,7 +169,7 @@ class Octavia(OpenStack, Predicted, DatabaseClient):
                 "driver_agent": {"enabled_provider_agents": "ovn", "provider_agent_shutdown_timeout": 5},
                 "controller_worker": {"event_notifications": False},
                 "house_keeping": {"load_balancer_expiry_age": RETENTION_DAYS * 86_400},
-                "quotas": {"default_load_balancer_quota": self._options(cloud).project_load_balancers},
+                "quotas": {"default_load_balancer_quota": self.settings.project_load_balancers},
                 "ovn": ovn.api_options(cloud),
                 "database": database.oslo_options(cloud, vault, self.name),
                 "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),
@@ -142,6 +179,3 @@ class Octavia(OpenStack, Predicted, DatabaseClient):
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},
             }
         }
-
-    def _options(self, cloud: Cloud) -> OctaviaOptions:
-        return OctaviaOptions.model_validate(cloud.services[self.name].options)

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
+from fournines.model.protocols import Upgradable
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
 from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, wsgi_module
@@ -25,7 +26,7 @@ class PlacementOptions(Options):
     """Threads of each API process."""
 
 
-class Placement(OpenStack):
+class Placement(OpenStack, Upgradable):
     name = user = "placement"
     administers = False
     needs = NEEDS
@@ -33,6 +34,7 @@ class Placement(OpenStack):
     oslo = ("placement.conf", *LIBRARIES)
     packages = ("placement-api",)
     options = PlacementOptions
+    settings: PlacementOptions
     database = Database(
         service="placement",
         schemas=("placement",),
@@ -42,13 +44,15 @@ class Placement(OpenStack):
     )
     upgrade = Upgrade(
         packages=("placement-",),
+        major=13,
+        order=20,
         check="placement-status upgrade check",
         online="placement-manage db online_data_migrations",
     )
     log_units = ("placement-api.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        options = PlacementOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         yield Api(
             unit="placement-api",
             endpoint="placement",

@@ -13,17 +13,18 @@ from functools import cache
 from fournines.model.cloud import Cloud, Host
 from fournines.model.overrides import Objection, Overrides
 from fournines.model.resources import File, Resource, Unit
-from fournines.services import Service, catalogue
+from fournines.services import Service, catalogue, services_in
 from fournines.services.overrides import policy
 from fournines.services.overrides.ceph import Ceph
 from fournines.services.overrides.django import Django
 from fournines.services.overrides.format import Format, Setting, layers
 from fournines.services.overrides.oslo import Oslo
+from fournines.services.protocols import Overridable
 
 FORMATS: Mapping[str | None, Format] = {"oslo": Oslo(), "ceph": Ceph(), "django": Django()}
 
 
-def objections(cloud: Cloud, service: Service) -> Iterator[Objection]:
+def objections(cloud: Cloud, service: Overridable) -> Iterator[Objection]:
     """Every error in the service's `config` and `policy`. Reads none of the operator's files."""
     form = FORMATS[service.config_format]
     reached = {host.name for host in form.hosts(cloud, service)}
@@ -41,18 +42,18 @@ def objections(cloud: Cloud, service: Service) -> Iterator[Objection]:
 
 def settings(entry: Overrides) -> Iterable[Setting]:
     """The options that an entry sets."""
-    return FORMATS[catalogue()[entry.service].config_format].settings(entry)
+    return FORMATS[Overridable.of(catalogue()[entry.service]).config_format].settings(entry)
 
 
 def applied(cloud: Cloud, service: Service, host: Host, declared: Iterable[Resource]) -> list[Resource]:
     """A member's resources with the operator's overrides. Raises NinesError if the file of a value is unusable."""
-    resources = list(declared)
+    resources, service = list(declared), Overridable.of(service)
     groups: dict[str, list[File]] = {}
     for file in (each for each in resources if isinstance(each, File)):
         if owner := _owner(service, file):
             groups.setdefault(owner.name, []).append(file)
     for name, files in groups.items():
-        owner = catalogue()[name]
+        owner = Overridable.of(services_in(cloud).get(name) or catalogue()[name])
         form = FORMATS[owner.config_format]
         entries = layers(cloud, form.sources(owner), host.name)
         if not entries:
@@ -65,7 +66,7 @@ def applied(cloud: Cloud, service: Service, host: Host, declared: Iterable[Resou
     return resources
 
 
-def _owner(service: Service, file: File) -> Service | None:
+def _owner(service: Overridable, file: File) -> Overridable | None:
     """The service whose `config` changes a file that this service declares."""
     if service.config_format and not service.config_files and file.oslo and file.oslo == service.oslo:
         return service
@@ -73,8 +74,8 @@ def _owner(service: Service, file: File) -> Service | None:
 
 
 @cache
-def _owners() -> Mapping[str, Service]:
-    return {path: service for service in catalogue().values() for path in service.config_files}
+def _owners() -> Mapping[str, Overridable]:
+    return {path: service for service in map(Overridable.of, catalogue().values()) for path in service.config_files}
 
 
 def _also_reads(resource: Resource, conf: str, path: str) -> Resource:

@@ -9,11 +9,11 @@ from dataclasses import replace
 from fournines.model.cloud import Cloud, Host
 from fournines.model.overrides import Objection, Overrides, file_of
 from fournines.model.resources import File
-from fournines.services import Service
 from fournines.services.overrides import ini, schema
 from fournines.services.overrides.format import BadValueError, Format, Setting, layers, read, unchecked, unusable
 from fournines.services.overrides.ini import Ini
 from fournines.services.overrides.schema import Type
+from fournines.services.protocols import Overridable
 
 _CEPH = "ceph"
 _GATEWAYS = "client.rgw"
@@ -25,10 +25,10 @@ _OTHER_VARIABLE = re.compile(rf"\$(?!{_METAVARIABLES}(?![a-z_])|\{{{_METAVARIABL
 
 
 class Ceph(Format):
-    def sources(self, service: Service) -> tuple[str, ...]:
+    def sources(self, service: Overridable) -> tuple[str, ...]:
         return tuple(dict.fromkeys((_CEPH, service.name)))
 
-    def hosts(self, cloud: Cloud, service: Service) -> Iterable[Host]:
+    def hosts(self, cloud: Cloud, service: Overridable) -> Iterable[Host]:
         if service.name != _CEPH:
             return super().hosts(cloud, service)
         return [host for host in cloud.hosts if host.roles & {"control", "compute", "storage"}]
@@ -36,7 +36,7 @@ class Ceph(Format):
     def settings(self, entry: Overrides) -> Iterable[Setting]:
         return ini.settings(entry, str, lambda name: re.sub(r"[ -]+", "_", name))
 
-    def objections(self, cloud: Cloud, service: Service, entry: Overrides) -> Iterator[Objection]:
+    def objections(self, cloud: Cloud, service: Overridable, entry: Overrides) -> Iterator[Objection]:
         found = list(self.settings(entry))
         yield from ini.shape_objections(entry, found)
         skipped = unchecked(layers(cloud, self.sources(service), entry.host))
@@ -59,7 +59,7 @@ class Ceph(Format):
                 yield Objection(setting.loc, text, "FILE-MISPLACED-KEY")
 
     def applied(
-        self, cloud: Cloud, service: Service, host: Host, files: Sequence[File], entries: Sequence[Overrides]
+        self, cloud: Cloud, service: Overridable, host: Host, files: Sequence[File], entries: Sequence[Overrides]
     ) -> Iterator[File]:
         gateway, own, skipped = service.name != _CEPH, f"{_GATEWAYS}.{host.name}", unchecked(entries)
         chosen: dict[tuple[str, str], Setting] = {}

@@ -12,7 +12,6 @@ from fournines.model.cloud import Cloud, Host
 from fournines.model.overrides import Objection, Overrides, file_of
 from fournines.model.resources import File
 from fournines.model.spec.quoted import Quoted
-from fournines.services import Service
 from fournines.services.overrides import schema
 from fournines.services.overrides.format import (
     BadValueError,
@@ -24,6 +23,7 @@ from fournines.services.overrides.format import (
     read,
     unchecked,
 )
+from fournines.services.protocols import Overridable
 
 _MERGE = """
 
@@ -48,7 +48,7 @@ class Django(Format):
     def settings(self, entry: Overrides) -> Iterable[Setting]:
         return [Setting("", name, value, (*entry.loc, "config", name)) for name, value in entry.config.items()]
 
-    def objections(self, cloud: Cloud, service: Service, entry: Overrides) -> Iterator[Objection]:
+    def objections(self, cloud: Cloud, service: Overridable, entry: Overrides) -> Iterator[Objection]:
         known, skipped = schema.load("horizon"), unchecked(layers(cloud, self.sources(service), entry.host))
         for setting in self.settings(entry):
             yield from path_objections(setting)
@@ -63,7 +63,7 @@ class Django(Format):
                     yield Objection(setting.loc, str(error))
 
     def applied(
-        self, cloud: Cloud, service: Service, host: Host, files: Sequence[File], entries: Sequence[Overrides]
+        self, cloud: Cloud, service: Overridable, host: Host, files: Sequence[File], entries: Sequence[Overrides]
     ) -> Iterator[File]:
         lines = ""
         for setting in (each for entry in entries for each in self.settings(entry)):

@@ -12,7 +12,7 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Cloud, Host
 from fournines.model.overrides import Objection, Overrides, file_of, files_in
 from fournines.model.resources import File
-from fournines.services import Service
+from fournines.services.protocols import Overridable
 
 _MAX_FILE_BYTES = 1 << 16
 
@@ -36,11 +36,11 @@ class Setting:
 class Format(ABC):
     """A format of configuration files. Instances are stateless."""
 
-    def sources(self, service: Service) -> tuple[str, ...]:
+    def sources(self, service: Overridable) -> tuple[str, ...]:
         """The services whose `config` reaches this one's files, the most specific last."""
         return (service.name,)
 
-    def hosts(self, cloud: Cloud, service: Service) -> Iterable[Host]:
+    def hosts(self, cloud: Cloud, service: Overridable) -> Iterable[Host]:
         """The hosts that the service's `config` reaches."""
         return cloud.services[service.name].hosts
 
@@ -49,12 +49,12 @@ class Format(ABC):
         """The options of an entry's `config`."""
 
     @abstractmethod
-    def objections(self, cloud: Cloud, service: Service, entry: Overrides) -> Iterable[Objection]:
+    def objections(self, cloud: Cloud, service: Overridable, entry: Overrides) -> Iterable[Objection]:
         """The errors in an entry's `config`."""
 
     @abstractmethod
     def applied(
-        self, cloud: Cloud, service: Service, host: Host, files: Sequence[File], entries: Sequence[Overrides]
+        self, cloud: Cloud, service: Overridable, host: Host, files: Sequence[File], entries: Sequence[Overrides]
     ) -> Iterable[File]:
         """The service's files with these entries, of which the last wins."""
 

@@ -14,11 +14,12 @@ from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.model.overrides import Objection, Overrides, file_of
 from fournines.model.resources import File
-from fournines.services import Service, catalogue
+from fournines.services import service_as
 from fournines.services.overrides import ini, policy, schema
 from fournines.services.overrides.format import BadValueError, Format, Setting, layers, read, unchecked, unusable
 from fournines.services.overrides.ini import Ini
 from fournines.services.overrides.schema import Type
+from fournines.services.protocols import Overridable
 
 Types = Mapping[str, Type]
 """The options of one section."""
@@ -58,16 +59,16 @@ _BRACKETS = {"bounded-list": "[]", "bounded-dict": "{}"}
 
 
 class Oslo(Format):
-    def sources(self, service: Service) -> tuple[str, ...]:
+    def sources(self, service: Overridable) -> tuple[str, ...]:
         return (service.part_of, service.name) if service.part_of else (service.name,)
 
-    def hosts(self, cloud: Cloud, service: Service) -> Iterable[Host]:
+    def hosts(self, cloud: Cloud, service: Overridable) -> Iterable[Host]:
         return [host for each in self._reached(cloud, service) for host in cloud.services[each.name].hosts]
 
     def settings(self, entry: Overrides) -> Iterable[Setting]:
         return ini.settings(entry, _section_name, str)
 
-    def objections(self, cloud: Cloud, service: Service, entry: Overrides) -> Iterator[Objection]:
+    def objections(self, cloud: Cloud, service: Overridable, entry: Overrides) -> Iterator[Objection]:
         found = list(self.settings(entry))
         yield from ini.shape_objections(entry, found)
         entries = layers(cloud, self.sources(service), entry.host)
@@ -93,7 +94,7 @@ class Oslo(Format):
                     yield Objection(setting.loc, str(error))
 
     def applied(
-        self, cloud: Cloud, service: Service, host: Host, files: Sequence[File], entries: Sequence[Overrides]
+        self, cloud: Cloud, service: Overridable, host: Host, files: Sequence[File], entries: Sequence[Overrides]
     ) -> Iterator[File]:
         texts = [Ini(file.content, _section_name) for file in files]
         sections, skipped = _sections(_namespaces(service), tuple(service.oslo_groups(cloud))), unchecked(entries)
@@ -128,7 +129,7 @@ class Oslo(Format):
                 file, content=text.text(), oslo=(*file.oslo, *more), oslo_unchecked=(*file.oslo_unchecked, *exempt)
             )
 
-    def _merged(self, service: Service, entries: Sequence[Overrides]) -> dict[tuple[str, str], Setting]:
+    def _merged(self, service: Overridable, entries: Sequence[Overrides]) -> dict[tuple[str, str], Setting]:
         private = _NOT_INHERITED.get(service.part_of or "", _CREDENTIALS)
         return {
             (setting.section, setting.name): setting
@@ -137,11 +138,11 @@ class Oslo(Format):
             if entry.service == cells.service_of(service.name) or setting.section not in private
         }
 
-    def _reached(self, cloud: Cloud, service: Service) -> list[Service]:
+    def _reached(self, cloud: Cloud, service: Overridable) -> list[Overridable]:
         """The service, and those that inherit from it."""
         return [
             each
-            for each in (catalogue()[name] for name in sorted(cloud.services))
+            for each in (service_as(cloud, name, Overridable) for name in sorted(cloud.services))
             if each.config_format == "oslo" and service.name in self.sources(each)
         ]
 
@@ -195,7 +196,7 @@ def _section_name(name: str) -> str:
     return "DEFAULT" if name.upper() == "DEFAULT" else name.lower()
 
 
-def _namespaces(service: Service) -> tuple[str, ...]:
+def _namespaces(service: Overridable) -> tuple[str, ...]:
     return (*service.oslo, *_MORE_NAMESPACES.get(service.name, ()))
 
 
@@ -235,7 +236,7 @@ def _type(setting: Setting, types: Types, skipped: set[str]) -> Type | None:
     return _UNCHECKED if section in skipped else None
 
 
-def _unknown(service: Service, setting: Setting, types: Types, sections: Mapping[str, Types]) -> Objection:
+def _unknown(service: Overridable, setting: Setting, types: Types, sections: Mapping[str, Types]) -> Objection:
     code, name = "FILE-UNKNOWN-KEY", setting.name
     if name in types:
         section, new = types[name].details

@@ -15,9 +15,9 @@ from fournines.model.cloud import Cloud
 from fournines.model.overrides import Objection, Overrides
 from fournines.model.resources import Directory, File, Resource
 from fournines.model.spec.problems import show
-from fournines.services import Service
 from fournines.services.overrides import schema
 from fournines.services.overrides.format import BadValueError, layers, unchecked
+from fournines.services.protocols import Overridable
 
 _ENFORCING_PARTS = ("nova-compute",)
 """Services without an API that enforce rules: nova-compute decides who may attach to an external network."""
@@ -27,19 +27,19 @@ def rules(entries: Iterable[Overrides]) -> dict[str, str]:
     return {name: rule for entry in entries for name, rule in entry.policy.items()}
 
 
-def folder(service: Service) -> str:
+def folder(service: Overridable) -> str:
     return f"/etc/{service.part_of or service.name}/fournines-{service.name}-policy.d"
 
 
-def path(service: Service) -> str:
+def path(service: Overridable) -> str:
     return f"{folder(service)}/policy.yaml"
 
 
-def enforces(service: Service) -> bool:
+def enforces(service: Overridable) -> bool:
     return service.config_format == "oslo" and (not service.part_of or service.name in _ENFORCING_PARTS)
 
 
-def resources(service: Service, entries: Iterable[Overrides]) -> list[Resource]:
+def resources(service: Overridable, entries: Iterable[Overrides]) -> list[Resource]:
     """The folder and its file; nothing without rules."""
     found = rules(entries) if enforces(service) else {}
     # JSON's strings are valid YAML. A whole JSON file would draw a deprecation warning.
@@ -47,7 +47,7 @@ def resources(service: Service, entries: Iterable[Overrides]) -> list[Resource]:
     return [Directory(path=folder(service)), File(path=path(service), content=content)] if found else []
 
 
-def objections(cloud: Cloud, service: Service, entry: Overrides) -> Iterator[Objection]:
+def objections(cloud: Cloud, service: Overridable, entry: Overrides) -> Iterator[Objection]:
     loc = (*entry.loc, "policy")
     if not entry.policy:
         return

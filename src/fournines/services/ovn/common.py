@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Needs
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import User
-from fournines.services import Service
 from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.render import IniValue, unit
 from fournines.services.tls import authority_file
@@ -25,7 +25,7 @@ NEEDS = (Needs(DATABASE, "majority"), Needs("ovn-northd", changes=True))
 """The dependencies of an API that writes to the northbound database."""
 
 
-class OvnService(Service):
+class OvnService(Scheduled):
     """Runs exactly in the clouds whose Neutron uses OVN."""
 
     def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError, Validated
 from fournines.model.resources import Directory, File, Resource, Unit, User
 from fournines.model.steps import Command, Disruption
 from fournines.model.strategies import LOCAL
@@ -21,6 +21,7 @@ from fournines.services import Certificate
 from fournines.services.openstack.neutron import backend, openvswitch, physical
 from fournines.services.ovn import common
 from fournines.services.ovn.common import CHASSIS_PEM, OvnService
+from fournines.services.protocols import Drainable, Networked, Provisioned, Supervised
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -29,7 +30,7 @@ _PROGRAM = "/usr/local/lib/fournines/ovn_chassis.py"
 _CONFIG = f"{common.FOLDER}/ovn-chassis.json"
 
 
-class OvnController(OvnService):
+class OvnController(OvnService, Validated, Provisioned, Networked, Supervised, Drainable):
     name = "ovn-controller"
     roles = ("network", "compute")
     strategies = (LOCAL,)

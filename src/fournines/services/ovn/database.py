@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from fournines.model.cloud import Cloud, Failover, Host
 from fournines.model.columns import Letter
 from fournines.model.ports import Port
+from fournines.model.protocols import FailsOver
 from fournines.model.resources import Directory, File, Resource, Unit, User
 from fournines.model.steps import Command, Disruption, Step
 from fournines.model.strategies import QUORUM
@@ -17,6 +18,7 @@ from fournines.services import Certificate, FactsByHost, SplitBrainCheck
 from fournines.services.ovn import common
 from fournines.services.ovn.common import CENTRAL_PEM, CHASSIS_PORT, NORTH_PORT, SOUTH_PORT, USER, OvnService
 from fournines.services.ovn.onhost.ovn_cluster import CONFIG, DATABASES, RUN, STORE
+from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, QuorumBased, Supervised
 from fournines.services.render import QUORUM_PRIORITY
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -28,7 +30,7 @@ _CHASSIS_IDLE_MS = 60_000
 """A chassis holds no lock, so its dead connection can wait."""
 
 
-class OvnDatabase(OvnService):
+class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Monitored, QuorumBased, Drainable):
     """Facts: `nb` and `sb` (the leader's host, or null without quorum), `drained` (gateways in maintenance)."""
 
     name = common.DATABASE

@@ -19,6 +19,7 @@ from fournines.services.openstack.neutron import l3_uplink
 from fournines.services.openstack.neutron.l3_uplink import PORT
 from fournines.services.ovn import common, controller
 from fournines.services.ovn.common import OvnService
+from fournines.services.protocols import Drainable, Monitored, Networked, Supervised
 from fournines.state import Vault
 
 NAME = "ovn-gateway"
@@ -28,7 +29,7 @@ _CONFIG = f"{common.FOLDER}/{NAME}.json"
 _BFD = Strategy("active-backup", "systemd", "members", "any", Failover("gateway_failover", killed=""))
 
 
-class OvnGateway(OvnService):
+class OvnGateway(OvnService, Networked, Supervised, Monitored, Drainable):
     """Facts: `ready` (IDs of the routers that are scheduled to this host), `active` (those that its switch serves),
     `level` and `levels` (of its uplinks, as for `l3-uplink`), `offered` (whether Neutron may schedule routers here)."""
 

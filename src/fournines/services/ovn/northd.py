@@ -10,6 +10,7 @@ from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Command, Disruption
 from fournines.services.ovn import common
 from fournines.services.ovn.common import OvnService
+from fournines.services.protocols import Drainable, Supervised
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
@@ -18,7 +19,7 @@ _CONTROL = "/run/ovn-northd/northd.ctl"
 _LOCKED = Strategy("active-backup", "systemd", "members", "any", Failover("northd_failover", killed=""))
 
 
-class OvnNorthd(OvnService):
+class OvnNorthd(OvnService, Supervised, Drainable):
     name = "ovn-northd"
     strategies = (_LOCKED,)
     needs = (Needs(common.DATABASE, "majority"),)

@@ -13,7 +13,7 @@ from xml.etree.ElementTree import Element, SubElement
 from fournines.model.cloud import Cloud, Host
 from fournines.model.managed import Managed, Primitive
 from fournines.model.networks import PublicVip
-from fournines.services import catalogue
+from fournines.services import services_in
 from fournines.services.pacemaker import ipmi, managed
 
 PROPERTY_SET = "fournines"
@@ -208,7 +208,7 @@ def configuration(
         _avoid_unfit(constraints, unit)
 
     for service in sorted(cloud.services):
-        for each in managed.resources(cloud, catalogue()[service]):
+        for each in managed.resources(cloud, services_in(cloud)[service]):
             _managed(resources, constraints, service, each)
 
     fenced = [(host, host.bmc) for host in (*hosts, *others) if host.bmc and hosts != (host,)]

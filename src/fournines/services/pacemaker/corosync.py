@@ -20,9 +20,10 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, OkToStop, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
-from fournines.services import Certificate, FactsByHost, Service, StatusLine, VoterOptions
+from fournines.services import Certificate, FactsByHost, StatusLine, VoterOptions
 from fournines.services.failover import drbd
 from fournines.services.pacemaker import restart, tie_breaker
+from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, Replicated, Supervised
 from fournines.services.render import template
 from fournines.state import Vault
 
@@ -34,7 +35,7 @@ _RETRANSMIT_MS = 75
 """Minimum interval between token retransmits. An idle token circulates at this rate; Corosync rejects under 50."""
 
 
-class Corosync(Service):
+class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Drainable):
     """Uses up to two knet links, on networks that all members share, so that losing one network loses no member.
 
     Facts: lost (down links to members that are still reachable by another link: list of [member, link])."""

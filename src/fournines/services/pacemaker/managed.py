@@ -1,6 +1,6 @@
 """Services whose daemons Pacemaker runs through our agents: their resources, units, health and admission to hosts.
 
-A service only describes its daemons (`Service.serving`). Its strategy decides whether Pacemaker runs them, as clones
+A service only describes its daemons (`serving`). Its strategy decides whether Pacemaker runs them, as clones
 or on one host. Its units change after it has declared them, as for overrides.
 """
 
@@ -15,20 +15,25 @@ from fournines.model.managed import Managed
 from fournines.model.resources import Resource, Unit
 from fournines.model.steps import Check, Command, Http, Step
 from fournines.programs import on_host
-from fournines.services import Service, catalogue
+from fournines.services import Service, service_as
 from fournines.services.pacemaker import agents
+from fournines.services.protocols import PacemakerManaged
 
 _ADMITTED = 'crm_attribute --quiet --node "$1" --name "$2" --query'
 
 
 def daemons(cloud: Cloud, service: Service) -> tuple[str, ...]:
     """The service's units that Pacemaker runs through our agents, without `.service`."""
-    return tuple(each.name for each in service.serving(cloud)) if service.supervised(cloud) else ()
+    return (
+        tuple(each.name for each in PacemakerManaged.of(service).serving(cloud))
+        if PacemakerManaged.of(service).supervised(cloud)
+        else ()
+    )
 
 
 def moves(cloud: Cloud, service: str) -> bool:
     """Whether all the service's daemons run on one host at a time."""
-    return catalogue()[service].supervised(cloud) and cloud.services[service].strategy.moves
+    return service_as(cloud, service, PacemakerManaged).supervised(cloud) and cloud.services[service].strategy.moves
 
 
 def host_name(cloud: Cloud, service: str, host: Host) -> str:
@@ -38,7 +43,7 @@ def host_name(cloud: Cloud, service: str, host: Host) -> str:
 
 def resources(cloud: Cloud, service: Service) -> tuple[Managed, ...]:
     """The service's Pacemaker resources."""
-    if own := tuple(service.managed(cloud)):
+    if own := tuple(PacemakerManaged.of(service).managed(cloud)):
         return own
     members = [agents.primitive(name) for name in daemons(cloud, service)]
     needs = (need.target for need in cloud.services[service.name].needs if need.target in cloud.services)
@@ -56,7 +61,7 @@ def resources(cloud: Cloud, service: Service) -> tuple[Managed, ...]:
 
 def applied(cloud: Cloud, service: Service, host: Host, declared: Iterable[Resource]) -> list[Resource]:
     """A member's resources, with its daemons handed to Pacemaker. Where one runs, a change restarts it in place."""
-    if not service.supervised(cloud):
+    if not PacemakerManaged.of(service).supervised(cloud):
         return list(declared)
     units = {f"{name}.service" for name in daemons(cloud, service)}
     changed = [
@@ -65,13 +70,16 @@ def applied(cloud: Cloud, service: Service, host: Host, declared: Iterable[Resou
         else each
         for each in declared
     ]
-    return [*changed, *(file for each in service.serving(cloud) for file in agents.files(each, host.management))]
+    return [
+        *changed,
+        *(file for each in PacemakerManaged.of(service).serving(cloud) for file in agents.files(each, host.management)),
+    ]
 
 
 def health(cloud: Cloud, service: Service, host: Host) -> Check | None:
     """The member's health check. Under Pacemaker a standby member is healthy while the active one is."""
     own = service.health(cloud, host)
-    if not service.supervised(cloud):
+    if not PacemakerManaged.of(service).supervised(cloud):
         return own
     placement = cloud.services[service.name]
     wanted: dict[str, object] = {
@@ -100,7 +108,7 @@ def attribute(service: str) -> str:
 
 def admit(cloud: Cloud, service: Service) -> Iterable[Step]:
     """The steps that let Pacemaker start the service. They must be the last of its steps with `when="before"`."""
-    for host in cloud.services[service.name].hosts if service.supervised(cloud) else ():
+    for host in cloud.services[service.name].hosts if PacemakerManaged.of(service).supervised(cloud) else ():
         words = (host.name, attribute(service.name))
         yield Step(
             name=f"hand {service.name} to Pacemaker",

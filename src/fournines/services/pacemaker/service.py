@@ -14,14 +14,32 @@ from xml.etree.ElementTree import Element
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Bmc, Cloud, Host, Needs
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError, Validated
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, OkToStop, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP, QUORUM
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Options, Service, SplitBrainCheck, StatusLine, catalogue
+from fournines.services import (
+    FactsByHost,
+    Options,
+    SplitBrainCheck,
+    StatusLine,
+    catalogue,
+    implementing,
+    service_as,
+    services_in,
+)
 from fournines.services.failover import drbd
 from fournines.services.pacemaker import cib, ipmi, managed, restart
+from fournines.services.protocols import (
+    Drainable,
+    Monitored,
+    PacemakerManaged,
+    Provisioned,
+    QuorumBased,
+    Replicated,
+    Supervised,
+)
 from fournines.state import Vault
 
 _DROP_IN = "/etc/systemd/system/pacemaker.service.d/fournines.conf"
@@ -55,7 +73,7 @@ class PacemakerOptions(Options):
     """Active-active OpenStack services whose daemons Pacemaker runs as clones, with a deep monitor."""
 
 
-class Pacemaker(Service):
+class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, QuorumBased, Drainable):
     """Facts: vip (this host holds it), public_vips (those that it holds), quorate, dc; online, unclean, standby (lists
     of hosts; standby is null if unknown); unfenced (hosts whose fence device is not running); idle (cluster options
     that disable recovery); runs (the resources on this host)."""
@@ -66,6 +84,7 @@ class Pacemaker(Service):
     needs = (Needs("corosync", "majority"),)
     packages = ("pacemaker", "pacemaker-cli-utils", "resource-agents", "fence-agents-redfish")
     options = PacemakerOptions
+    settings: PacemakerOptions
     log_units = ("pacemaker.service",)
     leaves = ()
     primary = "vip"
@@ -75,7 +94,7 @@ class Pacemaker(Service):
 
     def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         known = [name for name in cloud.services if {ACTIVE_ACTIVE, ACTIVE_BACKUP} <= {*catalogue()[name].strategies}]
-        for name in PacemakerOptions.model_validate(cloud.services[self.name].options).supervises:
+        for name in self.settings.supervises:
             if name not in known:
                 text = (
                     f"services.pacemaker.supervises: cannot supervise {name!r}; choose from {', '.join(sorted(known))}"
@@ -99,7 +118,7 @@ class Pacemaker(Service):
         yield Directory(path="/etc/systemd/system/pacemaker.service.d")
         yield File(path=_DROP_IN, content=_drop_in(cloud))
         # At a shutdown Pacemaker stops its daemons before systemd does. That needs no restart, so it is not in `reads`.
-        if units := [unit for name in cloud.services for unit in managed.daemons(cloud, catalogue()[name])]:
+        if units := [unit for name in cloud.services for unit in managed.daemons(cloud, services_in(cloud)[name])]:
             yield File(path=_ORDER, content="[Unit]\n" + "".join(f"After={unit}.service\n" for unit in sorted(units)))
         yield File(path=_FENCE_CHECKED, content=on_host("fence_checked.py"))
         yield File(path=_FENCE_AGENT, content=on_host("fence_bmc.sh"), mode=0o755)
@@ -197,7 +216,7 @@ class Pacemaker(Service):
         )
 
     def _configuration(self, cloud: Cloud) -> Element:
-        options = PacemakerOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         action = options.fence_action or cloud.profile.fence_action
         hosts = cloud.services[self.name].hosts
         return cib.configuration(cloud, hosts, action, _managed_units(cloud), _fenced_non_members(cloud))
@@ -211,7 +230,7 @@ def _vips(cloud: Cloud) -> tuple[str, ...]:
 def _fenced_non_members(cloud: Cloud) -> tuple[Host, ...]:
     """Hosts outside the cluster that some service needs to be able to fence."""
     members = cloud.services["pacemaker"].hosts
-    fenced = {host.name: host for name in cloud.services for host in catalogue()[name].fenced(cloud)}
+    fenced = {host.name: host for each in implementing(cloud, PacemakerManaged) for host in each.fenced(cloud)}
     return tuple(host for host in fenced.values() if host not in members)
 
 
@@ -246,7 +265,7 @@ def _managed_units(cloud: Cloud) -> tuple[str, ...]:
 
 def moved_units(cloud: Cloud, name: str) -> tuple[str, ...]:
     """The service's units that Pacemaker runs with its class `systemd`."""
-    service = catalogue()[name]
+    service = service_as(cloud, name, PacemakerManaged)
     return service.moved if cloud.services[name].strategy.moves and not service.supervised(cloud) else ()
 
 

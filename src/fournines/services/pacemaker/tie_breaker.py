@@ -10,11 +10,13 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Certificate, Service
+from fournines.services import Certificate
+from fournines.services.protocols import Networked
 from fournines.services.render import QUORUM_PRIORITY, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -27,7 +29,7 @@ _CLIENTS = r"""corosync-qnetd-tool -l -c "$1" | awk -v want="$2" '/Node ID/{n++}
 END{print n+0 " of " want " controllers are connected"; exit n<want}'"""
 
 
-class Qnetd(Service):
+class Qnetd(Scheduled, Networked):
     name = "corosync-qnetd"
     arbitrates = "corosync"
     strategies = (LOCAL,)

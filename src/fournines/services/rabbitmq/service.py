@@ -10,21 +10,22 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
 from fournines.model import cells
-from fournines.model.cloud import Cloud, Failover, Host, Spread
+from fournines.model.cloud import Cloud, Failover, Host, Placement, Spread
 from fournines.model.columns import Letter
-from fournines.model.offers import ConfigError
 from fournines.model.ports import Port
+from fournines.model.protocols import ConfigError
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, OkToStop, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
-from fournines.services import Certificate, FactsByHost, SplitBrainCheck, StatusLine
-from fournines.services.external import is_external, stray_options, switch_obstacles
+from fournines.services import Certificate, FactsByHost, Service, SplitBrainCheck, StatusLine
+from fournines.services.external import stray_options, switch_obstacles
 from fournines.services.failover import drbd, group
 from fournines.services.failover import options as disk_options
-from fournines.services.failover.disk import disk_of
-from fournines.services.failover.service import DiskService
-from fournines.services.galera import service as galera
+from fournines.services.failover.disk import FailoverDisk
+from fournines.services.failover.service import DiskFailover, Stateful
+from fournines.services.galera import base as galera
+from fournines.services.protocols import External, QuorumBased, Replicated
 from fournines.services.rabbitmq import accounts, external, node, streams
 from fournines.services.rabbitmq.options import RabbitmqOptions
 from fournines.services.render import template
@@ -55,18 +56,15 @@ RECONCILIATION_INTERVAL_S = 60
 """How often each broker adds missing replicas to quorum queues (continuous membership reconciliation)."""
 
 
-class Rabbitmq(DiskService):
-    """Facts: running, partitions (lists of hosts); alarms (of all brokers: list of [host, `memory` or `disk`])."""
+class Broker(Stateful, Replicated):
+    """RabbitMQ under any strategy."""
 
-    name = "rabbitmq"
-    per_cell = True
     strategies = (QUORUM, EXTERNAL, SHARED_DISK)
     external_options = ("addresses", "user", "password_file")
     failover = Failover("bus_failover", of="each")
     packages = ("rabbitmq-server", "python3-pika")
-    daemon, scheme, client_port = node.DAEMON, "amqp", Port(PORT, reach="cluster")
     # Clients, epmd, inter-node traffic; and rabbitmqctl, to which every member connects back with its reply.
-    ports = (client_port, Port(4369), Port(25672), Port(35672, last=35682))
+    ports = (Port(PORT, reach="cluster"), Port(4369), Port(25672), Port(35672, last=35682))
     options = RabbitmqOptions
     log_units = ("rabbitmq-server.service",)
 
@@ -77,10 +75,60 @@ class Rabbitmq(DiskService):
         """Each queue has its leader on one broker. An operation passes about three queues: call, reply, next cast."""
         return replace(super().spread(cloud), copies=3)
 
-    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        placement, disk = cloud.services[self.name], disk_of(cloud, self.name)
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
+        if self.cell:
+            return
+        placement = cloud.services[self.name]
+        if placement.options["address"] and not placement.strategy.disk:
+            text = "services.rabbitmq.address: requires `strategy: active-backup`; an external cluster has `addresses`"
+            yield ConfigError(("services", self.name, "address"), text)
+        yield from stray_options(cloud, self.name, (*self.external_options, "port", "ca_file"))
+        yield from disk_options.validate(cloud, self.name)
+
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
+        """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
+        if not self.cell:
+            yield from switch_obstacles(cloud, self.name, own=node.DEFINITIONS, external=external.CONF)
+            yield from group.preflight_checks(cloud, vault, self.name, _CONF, "rabbit@localhost$")
+        yield from streams.preflight_checks(cloud, cloud.services[self.name].hosts)
+        if not cloud.profile.operator_hosts:
+            return
+        database = galera.settings(cloud, self.cell)
+        to_install = _PACKAGES_MB + (database.gcache_megabytes or 0) + (database.log_megabytes or 0)
+        limit = settings(cloud, self.cell).disk_free_megabytes
+        megabytes = (limit, limit if self.cell else disk_reserve(cloud) // 1_000_000, to_install)
+        for host in cloud.services[self.name].hosts:
+            argv = ("python3", "-IS", "-", host.name, _CONF, "/var/lib/rabbitmq", *map(str, megabytes))
+            yield PreflightCheck(
+                host=host.name,
+                found=Command(awaits="", argv=argv, stdin=on_host("rabbitmq_disk.py")),
+                remedy="free up disk space there, or lower services.rabbitmq.disk_free_megabytes",
+            )
+
+
+class ExternalBroker(Broker, External):
+    def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
+        return external.clients(cloud)
+
+    def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        return external.resources(cloud)
+
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        return external.health(host)
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        return external.steps(cloud)
+
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
+        return (*super().preflight_checks(cloud, vault), *external.preflight_checks(cloud))
+
+
+class _Server(Broker):
+    """Facts: running, partitions (lists of hosts); alarms (of all brokers: list of [host, `memory` or `disk`])."""
+
+    def _node(self, cloud: Cloud, host: Host, vault: Vault, disk: FailoverDisk | None) -> Iterable[Resource]:
+        placement = self.placement
         address, members = (disk.address, []) if disk else (host.management, [each.name for each in placement.hosts])
-        yield from group.resources(disk, vault) if disk else ()
         options, (user, password) = settings(cloud, self.cell), accounts.login(vault, accounts.PROBE)
         yield File(
             path=_CONF,
@@ -152,36 +200,82 @@ class Rabbitmq(DiskService):
             reload_reads=(node.DEFINITIONS,),
         )
 
-    def listens(self, cloud: Cloud) -> Iterable[Port]:
-        return (*super().listens(cloud), *streams.ports(cloud))
+    def health(self, cloud: Cloud, host: Host) -> Check:
+        return Command(
+            awaits="RabbitMQ to confirm and deliver a message",
+            argv=("python3", _CHECK_PROGRAM, _CHECK),
+            timeout=10,
+        )
 
-    def client_hosts(self, cloud: Cloud) -> tuple[Host, ...]:
-        return external.clients(cloud) if is_external(cloud, self.name) else ()
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        argv = ("python3", node.BROKER, "facts", f"rabbit@{node.name(cloud, host)}")
+        return Command(awaits="RabbitMQ's status", argv=argv, timeout=15)
 
-    def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        return external.resources(cloud)
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        """Names the broker whose alarm blocks the cluster; the health checks only show that publishing fails."""
+        alarms = {
+            (reporter if host == node.MOVING else host, kind)
+            for reporter, member in facts[self.name].items()
+            for host, kind in member.get("alarms", ())
+        }
+        for host, kind in sorted(alarms):
+            remedy = "free up disk space there" if kind == "disk" else "raise services.rabbitmq.memory_megabytes"
+            text = f"{self.name}: {kind} alarm on {host}; all brokers block publishers until it clears: {remedy}"
+            yield StatusLine(
+                text,
+                trouble=True,
+                code="RABBITMQ-DISK-ALARM" if kind == "disk" else "RABBITMQ-MEMORY-ALARM",
+                hosts=(host,),
+            )
 
-    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
-        if self.cell:
-            return
-        placement = cloud.services[self.name]
-        if placement.options["address"] and not placement.strategy.disk:
-            text = "services.rabbitmq.address: requires `strategy: active-backup`; an external cluster has `addresses`"
-            yield ConfigError(("services", self.name, "address"), text)
-        yield from stray_options(cloud, self.name, (*self.external_options, "port", "ca_file"))
-        yield from disk_options.validate(cloud, self.name)
+    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
+        """No `rabbitmq-upgrade drain`: it also cuts the clients, and the queues elect new leaders either way."""
+        impact = "operations on guests, volumes and networks pause while the daemons reconnect"
+        if self.placement.strategy.disk or not self.spread(cloud).spare:
+            impact = "outage: operations on guests, volumes and networks wait or fail until the broker is back"
+        yield Disruption(units=(*self.log_units, "epmd.socket"), impact=impact, exclusive=True)
+
+
+class RabbitMQFailover(_Server, DiskFailover):
+    daemon, scheme, client_port = node.DAEMON, "amqp", Broker.ports[0]
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        return (*group.resources(self.disk, vault), *self._node(cloud, host, vault, self.disk))
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        return (*group.steps(self.disk, vault), *_retire_accounts(cloud, vault, self.disk.hosts))
+
+    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        yield Certificate("rabbitmq", (self.disk.address, node.MOVING), node.PEM, PORT)
+
+    def facts(self, cloud: Cloud, host: Host) -> Command:
+        return drbd.with_facts(self.disk, super().facts(cloud, host))
+
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        return (*drbd.status_lines(self.disk, facts[self.name]), *super().status_lines(cloud, facts))
+
+
+class RabbitMQCluster(_Server, QuorumBased):
+    name = "rabbitmq"
+
+    def implementation(self, placement: Placement) -> type[Service]:
+        if placement.strategy == EXTERNAL:
+            return ExternalBroker
+        return RabbitMQFailover if placement.strategy.disk and placement.built else type(self)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        return self._node(cloud, host, vault, None)
+
+    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        yield Certificate(f"rabbitmq-{host.name}", (host.management, host.name), node.PEM, PORT)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Forgets removed brokers: until then queues keep their replicas there, and get none on the replacement. Runs
         on each broker in turn, because the first may itself be new and not know the removed one."""
-        if is_external(cloud, self.name):
-            yield from external.steps(cloud)
         hosts = cloud.services[self.name].hosts
         names = ("nines", *(host.name for host in hosts))
         forget = f'for name in $({_REMOVED_NODES}); do rabbitmqctl forget_cluster_node "$name"; done'
-        disk = disk_of(cloud, self.name)
-        yield from group.steps(disk, vault) if disk else ()
-        for host in () if disk else hosts:
+        for host in hosts:
             yield Step(
                 name=f"remove undeclared RabbitMQ nodes on {host.name}",
                 host=host.name,
@@ -192,70 +286,18 @@ class Rabbitmq(DiskService):
                 run=Command(awaits="", argv=("sh", "-c", forget, *names), timeout=120),
                 timeout=15,
             )
-        # Only in this phase, because the check starts an Erlang VM.
-        if hosts and vault.rotation().phase == "retire" and "rabbitmq" in vault.rotation().kinds:
-            yield from (accounts.delete_retired(cloud, vault, host) for host in (hosts if disk else hosts[:1]))
+        yield from _retire_accounts(cloud, vault, hosts[:1])
 
-    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
-        """A free-disk limit that a host cannot meet would block all publishers as soon as its broker starts."""
-        if not self.cell:
-            yield from switch_obstacles(cloud, self.name, own=node.DEFINITIONS, external=external.CONF)
-            yield from group.preflight_checks(cloud, vault, self.name, _CONF, "rabbit@localhost$")
-        yield from streams.preflight_checks(cloud, cloud.services[self.name].hosts)
-        if is_external(cloud, self.name):
-            yield from external.preflight_checks(cloud)
-        if not cloud.profile.operator_hosts:
-            return
-        database = galera.settings(cloud, self.cell)
-        to_install = _PACKAGES_MB + (database.gcache_megabytes or 0) + (database.log_megabytes or 0)
-        limit = settings(cloud, self.cell).disk_free_megabytes
-        megabytes = (limit, limit if self.cell else disk_reserve(cloud) // 1_000_000, to_install)
-        for host in cloud.services[self.name].hosts:
-            argv = ("python3", "-IS", "-", host.name, _CONF, "/var/lib/rabbitmq", *map(str, megabytes))
-            yield PreflightCheck(
-                host=host.name,
-                found=Command(awaits="", argv=argv, stdin=on_host("rabbitmq_disk.py")),
-                remedy="free up disk space there, or lower services.rabbitmq.disk_free_megabytes",
-            )
-
-    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
-        if disk := disk_of(cloud, self.name):
-            yield Certificate("rabbitmq", (disk.address, node.MOVING), node.PEM, PORT)
-        elif not is_external(cloud, self.name):
-            yield Certificate(f"rabbitmq-{host.name}", (host.management, host.name), node.PEM, PORT)
-
-    def health(self, cloud: Cloud, host: Host) -> Check:
-        if is_external(cloud, self.name):
-            return external.health(host)
-        return Command(
-            awaits="RabbitMQ to confirm and deliver a message",
-            argv=("python3", _CHECK_PROGRAM, _CHECK),
-            timeout=10,
-        )
+    def listens(self, cloud: Cloud) -> Iterable[Port]:
+        return (*super().listens(cloud), *streams.ports(cloud))
 
     def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
         """Queues get their replica on a new or returning broker some seconds after it starts. With only two of three
         replicas, restarting another broker would stall the queue and all its clients."""
-        if disk_of(cloud, self.name):
-            return None
         brokers = [f"rabbit@{other.name}" for other in cloud.services[self.name].hosts]
         argv = ("python3", node.BROKER, "whole", f"rabbit@{host.name}", *brokers)
         check = Command(awaits="each queue to have a replica on every broker", argv=argv, timeout=30)
         return OkToStop(host=host.name, check=check)
-
-    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        """No `rabbitmq-upgrade drain`: it also cuts the clients, and the queues elect new leaders either way."""
-        impact = "operations on guests, volumes and networks pause while the daemons reconnect"
-        if disk_of(cloud, self.name) or not self.spread(cloud).spare:
-            impact = "outage: operations on guests, volumes and networks wait or fail until the broker is back"
-        yield Disruption(units=(*self.log_units, "epmd.socket"), impact=impact, exclusive=True)
-
-    def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        if is_external(cloud, self.name):
-            return None
-        argv = ("python3", node.BROKER, "facts", f"rabbit@{node.name(cloud, host)}")
-        facts = Command(awaits="RabbitMQ's status", argv=argv, timeout=15)
-        return drbd.with_facts(disk, facts) if (disk := disk_of(cloud, self.name)) else facts
 
     def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
         program = on_host("rabbitmq_trial.py")
@@ -277,28 +319,16 @@ class Rabbitmq(DiskService):
         running = max([len(facts.get("running") or []) for facts in said.values()], default=0)
         return running, f"{running} of {len(said)} running"
 
-    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        """Names the broker whose alarm blocks the cluster; the health checks only show that publishing fails."""
-        alarms = {
-            (reporter if host == node.MOVING else host, kind)
-            for reporter, member in facts[self.name].items()
-            for host, kind in member.get("alarms", ())
-        }
-        yield from drbd.status_lines(disk, facts[self.name]) if (disk := disk_of(cloud, self.name)) else ()
-        for host, kind in sorted(alarms):
-            remedy = "free up disk space there" if kind == "disk" else "raise services.rabbitmq.memory_megabytes"
-            text = f"{self.name}: {kind} alarm on {host}; all brokers block publishers until it clears: {remedy}"
-            yield StatusLine(
-                text,
-                trouble=True,
-                code="RABBITMQ-DISK-ALARM" if kind == "disk" else "RABBITMQ-MEMORY-ALARM",
-                hosts=(host,),
-            )
+
+def _retire_accounts(cloud: Cloud, vault: Vault, hosts: Iterable[Host]) -> Iterable[Step]:
+    # Only in this phase, because the check starts an Erlang VM.
+    if vault.rotation().phase == "retire" and "rabbitmq" in vault.rotation().kinds:
+        yield from (accounts.delete_retired(cloud, vault, host) for host in hosts)
 
 
 def settings(cloud: Cloud, cell: str | None = None) -> RabbitmqOptions:
     """The cloud file's options, with all defaults filled in."""
-    options, default = RabbitmqOptions.model_validate(cloud.services[Rabbitmq.name].options), sizes(cloud, cell)
+    options, default = RabbitmqOptions.model_validate(cloud.services["rabbitmq"].options), sizes(cloud, cell)
     memory = options.memory_megabytes or default.rabbitmq_megabytes
     return options.sized(
         memory_megabytes=memory,

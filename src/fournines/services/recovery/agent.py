@@ -10,7 +10,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Service
+from fournines.services.protocols import Networked, Supervised
 from fournines.services.recovery.onhost.recovery_survey import PORT
 from fournines.services.render import ini, unit
 from fournines.state import Vault
@@ -20,7 +20,7 @@ _PROGRAM = "/usr/local/lib/fournines/recovery_agent.py"
 _DESCRIPTION = "Requests that OpenStack's daemons are working on"
 
 
-class RecoveryAgent(Service):
+class RecoveryAgent(Networked, Supervised):
     name = "recovery-agent"
     roles = ("control", "cell", "compute")
     strategies = (LOCAL,)

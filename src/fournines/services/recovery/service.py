@@ -11,11 +11,12 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Options, Service, StatusLine
+from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack import cinder_backends
 from fournines.services.openstack.common import oslo
+from fournines.services.protocols import Monitored, Supervised
 from fournines.services.recovery.findings import Scan
 from fournines.services.recovery.onhost.recovery import CONFIG, STATE
 from fournines.services.recovery.onhost.recovery_cinder import QUOTA_SYNC
@@ -34,7 +35,7 @@ class RecoveryOptions(Options):
     """End interrupted operations unattended. Otherwise they are only listed, for `nines repair`."""
 
 
-class Recovery(Service):
+class Recovery(Supervised, Monitored):
     """Facts: at; on the coordinator also the fields of `Scan`."""
 
     name = "recovery"

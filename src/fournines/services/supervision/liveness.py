@@ -1,7 +1,7 @@
 """Restarts hung daemons that have no redundancy on their host (`onhost/liveness.py`).
 
 Nothing can route around a host's own Open vSwitch, proxies, cache or agent, and systemd only notices when they exit. A
-service opts in through `Service.liveness_probe`.
+service opts in through `Supervised.liveness_probe`.
 """
 
 from __future__ import annotations
@@ -15,8 +15,9 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Service, StatusLine, catalogue
+from fournines.services import FactsByHost, StatusLine, implementing
 from fournines.services.openstack.patches import digests
+from fournines.services.protocols import Monitored, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, unit
 from fournines.state import Vault
 
@@ -25,7 +26,7 @@ _PROGRAM = "/usr/local/lib/fournines/liveness.py"
 _CONF = "/etc/fournines/liveness.json"
 
 
-class Liveness(Service):
+class Liveness(Monitored):
     """Facts: see `digests.facts`. They are reported here because this service runs on every OpenStack host."""
 
     name = "liveness"
@@ -35,7 +36,7 @@ class Liveness(Service):
     log_units = (_UNIT,)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        here = (catalogue()[name] for name, placement in cloud.services.items() if host in placement.hosts)
+        here = (each for each in implementing(cloud, Supervised) if host in each.placement.hosts)
         pulses = {service.log_units[0]: asdict(service.liveness_probe) for service in here if service.liveness_probe}
         for pulse in pulses.values():
             pulse["address"] = pulse["address"].replace("{management}", str(host.management))

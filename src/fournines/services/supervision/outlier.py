@@ -15,13 +15,15 @@ from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host, Needs, Placement
 from fournines.model.ports import Port
+from fournines.model.protocols import LoadBalanced, Scheduled
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Options, Service, StatusLine, catalogue
+from fournines.services import FactsByHost, Options, Service, StatusLine, services_in
 from fournines.services.haproxy import service as haproxy
 from fournines.services.openstack.common.uwsgi import DRAIN
+from fournines.services.protocols import Monitored, Networked, Supervised
 from fournines.services.rabbitmq import service as rabbitmq
 from fournines.services.render import template, unit
 from fournines.state import Vault
@@ -47,7 +49,7 @@ class OutlierOptions(Options):
     """Time with almost no loss after which it returns to service. Doubles with repeated ejections."""
 
 
-class Outlier(Service):
+class Outlier(Scheduled, Networked, Supervised, Monitored):
     """Facts: out (this host has ejected itself), unfit (why Pacemaker should avoid the host: `loss`, `disk`, `cpu`,
     `alone`, `certificate`, or empty), lost (peer -> fraction of pings lost; null: unresponsive), full (a folder whose
     disk is nearly full, or empty)."""
@@ -124,7 +126,7 @@ class Outlier(Service):
     def _config(self, cloud: Cloud, host: Host) -> str:
         placement = cloud.services[self.name]
         options = OutlierOptions.model_validate(placement.options)
-        here = (catalogue()[name] for name, placed in cloud.services.items() if host in placed.hosts)
+        here = (services_in(cloud)[name] for name, placed in cloud.services.items() if host in placed.hosts)
         config = {
             "address": str(host.management),
             "port": PORT,
@@ -138,11 +140,11 @@ class Outlier(Service):
             "room": rabbitmq.disk_reserve(cloud),
             "health": f"http://127.0.0.1:{haproxy.HEALTH_PORT}/",
             "servers": sorted(f"{host.management}:{port}" for port in _ports(cloud, host)),
-            "own": [one for service in here for one in service.units(cloud)],
+            "own": [one for service in here for one in Supervised.of(service).units(cloud)],
             "first": [
                 one
                 for service, _ in _ejected_services(cloud, host)
-                if service.leaves_first
+                if Supervised.of(service).leaves_first
                 for one in _units(cloud, service)
             ],
             "units": [one for service, _ in _ejected_services(cloud, host) for one in _units(cloud, service)],
@@ -153,7 +155,7 @@ class Outlier(Service):
 def _ejected_services(cloud: Cloud, host: Host) -> Iterator[tuple[Service, Placement]]:
     """The services that an ejected controller withdraws from. Pacemaker moves its own resources."""
     for name, placement in cloud.services.items():
-        service = catalogue()[name]
+        service = services_in(cloud)[name]
         if host in placement.hosts and service.roles == ("control",) and placement.strategy.supervisor == "systemd":
             yield service, placement
 
@@ -166,9 +168,13 @@ def _ports(cloud: Cloud, host: Host) -> list[int]:
 def _units(cloud: Cloud, service: Service) -> Iterable[str]:
     """The units to stop on ejection. API servers only refuse connections: stopping nine of them slows the database's
     shutdown, which all clients wait for, and starting them again dominates the host's return."""
-    units = service.units(cloud) if service.leaves is None else service.leaves
-    servers = {one for one in units if service.endpoints and service.fault_class(one) == "A"}
-    return (one for one in units if one not in {*service.jobs, *servers})
+    units = (
+        Supervised.of(service).units(cloud) if Supervised.of(service).leaves is None else Supervised.of(service).leaves
+    )
+    servers = {
+        one for one in units if LoadBalanced.of(service).endpoints and Supervised.of(service).fault_class(one) == "A"
+    }
+    return (one for one in units if one not in {*Supervised.of(service).jobs, *servers})
 
 
 def _unit() -> str:

@@ -10,13 +10,15 @@ import json
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Service, catalogue
+from fournines.services import services_in
 from fournines.services.openstack.common.base import OpenStack
 from fournines.services.pacemaker import managed
+from fournines.services.protocols import Supervised
 from fournines.services.render import timer, unit
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
@@ -29,7 +31,7 @@ _GRACE_S = 180
 """How long a daemon is down, by `service_down`, before it is restarted."""
 
 
-class Watchdog(Service):
+class Watchdog(Scheduled, Supervised):
     name = _NAME
     strategies = (LOCAL,)
     needs = (Needs("galera", "local", soft=True),)
@@ -54,7 +56,7 @@ class Watchdog(Service):
                 "ages": stale_heartbeats.ages(*service.heartbeat, host.name if managed.moves(cloud, name) else None),
             }
             for name in sorted(cloud.services)
-            if isinstance(service := catalogue()[name], OpenStack) and any(service.heartbeat)
+            if isinstance(service := services_in(cloud)[name], OpenStack) and any(service.heartbeat)
             if service.cell == host.cell
         }
         down = cloud.timers.service_down

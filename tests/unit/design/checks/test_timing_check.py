@@ -14,10 +14,7 @@ from fournines.drills.bounds import Part, bound
 from fournines.model import load
 from fournines.model.budgets import CLASSES
 from fournines.model.timers import LAB, METAL, Timers
-from fournines.services import catalogue
-from fournines.services.openstack.heat import Heat
-from fournines.services.openstack.neutron.service import Neutron
-from fournines.services.openstack.nova.service import Nova
+from fournines.services import catalogue, services_in
 from fournines.state import Vault
 
 Findings = Callable[..., Sequence[Finding]]
@@ -154,7 +151,7 @@ def test_the_rpc_timeout_is_the_rendered_one(tmp_path: Path) -> None:
     file = tmp_path / "small.yaml"
     file.write_text(SMALL.read_text().replace("services:\n", "services:\n  heat: {}\n"))
     cloud = load(file, catalogue())
-    for service in (Nova(), Neutron(), Heat()):
+    for service in map(services_in(cloud).get, ("nova", "neutron", "heat")):
         files = service.files(cloud, cloud.hosts[0], Vault(tmp_path))
         rendered = [sections["DEFAULT"]["rpc_response_timeout"] for sections in files.values() if "DEFAULT" in sections]
         assert rendered == [cloud.timers.rpc_response]

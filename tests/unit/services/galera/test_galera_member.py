@@ -29,7 +29,7 @@ from fournines.services.galera.onhost.galera_drain import (
 from fournines.services.galera.onhost.galera_member import SST_PORTS, STATUS_MAX_AGE_S, sst_port
 from fournines.services.galera.onhost.galera_peers import fetch_states
 from fournines.services.galera.onhost.galera_rule import NO_HISTORY, State
-from fournines.services.galera.service import Galera
+from fournines.services.galera.service import GaleraCluster
 
 UUID = "2b09332e-e551-11f1-9e3b-6a39f5383d1a"
 VIEW = "3 f408eaf7-e673-11f1-96de-b7100c692fb5 6"
@@ -223,7 +223,7 @@ def test_sst_port_differs_from_those_of_recent_starts():
     for now in range(1_000_000, 1_000_400):
         earlier = {sst_port(now - ago) for ago in range(3, 60)}
         assert sst_port(now) not in earlier
-    assert Port(SST_PORTS[0], last=SST_PORTS[-1]) in Galera.ports
+    assert Port(SST_PORTS[0], last=SST_PORTS[-1]) in GaleraCluster.ports
 
 
 def test_timer_model_matches_the_status_max_age():

@@ -6,8 +6,7 @@ from pathlib import Path
 
 from fournines.model import load
 from fournines.model.resources import File, Unit
-from fournines.services import catalogue
-from fournines.services.pacemaker.service import Pacemaker
+from fournines.services import catalogue, services_in
 from fournines.state import Vault
 
 LAB = Path(__file__).parents[4] / "clouds/lab.yaml"
@@ -28,14 +27,16 @@ def test_pacemaker_runs_cinder_volume_under_one_host_name(tmp_path: Path, vault:
     assert "\ncluster = " not in conf
 
     once = [
-        each for each in Pacemaker().resources(cloud, cloud.host("c1"), vault) if isinstance(each, File) and each.once
+        each
+        for each in services_in(cloud)["pacemaker"].resources(cloud, cloud.host("c1"), vault)
+        if isinstance(each, File) and each.once
     ]
     assert '<primitive id="cinder-volume" class="systemd" type="cinder-volume">' in once[0].content
-    step, _ = Pacemaker().steps(cloud, vault)
+    step, _ = services_in(cloud)["pacemaker"].steps(cloud, vault)
     assert "cinder-volume" in step.run.stdin
 
 
 def test_by_default_pacemaker_does_not_run_cinder_volume(tmp_path: Path, vault: Vault):
     cloud = load(LAB, catalogue())
-    step, _ = Pacemaker().steps(cloud, vault)
+    step, _ = services_in(cloud)["pacemaker"].steps(cloud, vault)
     assert 'type="cinder-volume"' not in step.run.stdin

@@ -12,6 +12,7 @@ import pytest
 from fournines.model import Cloud
 from fournines.model.cloud import Public
 from fournines.model.resources import File, Unit
+from fournines.services import services_in
 from fournines.services.openstack.horizon import Horizon, glance_cors
 from fournines.services.openstack.horizon.onhost import horizon_login, horizon_overrides
 from fournines.state import Vault
@@ -22,7 +23,7 @@ def without(cloud: Cloud, *services: str) -> Cloud:
 
 
 def files(cloud: Cloud, vault: Vault) -> dict[str, str]:
-    resources = Horizon().resources(cloud, cloud.host("c1"), vault)
+    resources = services_in(cloud)["horizon"].resources(cloud, cloud.host("c1"), vault)
     return {each.path: each.content for each in resources if isinstance(each, File)}
 
 
@@ -69,7 +70,11 @@ def test_what_the_settings_name_is_installed_and_restarts_horizon(cloud: Cloud, 
     modules = (found["MIDDLEWARE"][-1].rpartition(".")[0], found["HORIZON_CONFIG"]["customization_module"])
     paths = {f"/usr/lib/python3/dist-packages/{module.replace('.', '/')}.py" for module in modules}
     paths.add(f"{found['TEMPLATES'][0]['DIRS'][0]}/horizon/_custom_head_js.html")
-    units = {each.name: each for each in Horizon().resources(cloud, cloud.host("c1"), vault) if isinstance(each, Unit)}
+    units = {
+        each.name: each
+        for each in services_in(cloud)["horizon"].resources(cloud, cloud.host("c1"), vault)
+        if isinstance(each, Unit)
+    }
     assert paths <= set(files(cloud, vault)) & set(units["horizon.service"].reads)
 
 

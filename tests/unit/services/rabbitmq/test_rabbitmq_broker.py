@@ -14,7 +14,7 @@ import pytest
 from fournines.deploy import inspect
 from fournines.model import Cloud
 from fournines.services.rabbitmq.onhost import rabbitmq_broker
-from fournines.services.rabbitmq.service import PORT, Rabbitmq
+from fournines.services.rabbitmq.service import PORT, RabbitMQCluster
 
 ERL = """#!/bin/sh
 # Prints the next line of the file `responses`, one word per line. The last line repeats.
@@ -190,7 +190,7 @@ def test_alarms_are_reported_once_with_their_host(
     rabbitmq_broker.facts("rabbit@c1")
     response = json.loads(capsys.readouterr().out)
     assert response == {"running": ["c1", "c2"], "partitions": [], "alarms": [["c-2", "memory"], ["c1", "disk"]]}
-    memory, disk = Rabbitmq().status_lines(cloud, {"rabbitmq": {"c1": response, "c2": response}})
+    memory, disk = RabbitMQCluster().status_lines(cloud, {"rabbitmq": {"c1": response, "c2": response}})
     assert (memory.code, disk.code) == ("RABBITMQ-MEMORY-ALARM", "RABBITMQ-DISK-ALARM")
     assert "c-2" in memory.text
     assert "services.rabbitmq.memory_megabytes" in memory.text

@@ -21,11 +21,14 @@ from fournines.design.faulttree.streams import YEAR_S
 from fournines.design.predict.rates import rates
 from fournines.model.cells import compute_hosts
 from fournines.model.cloud import Cloud, Host
+from fournines.model.protocols import LoadBalanced
+from fournines.services import service_as
 from fournines.services.ceph import classes
 from fournines.services.ceph import cluster as ceph
+from fournines.services.galera.base import settings
 from fournines.services.galera.connections import connection_count
-from fournines.services.galera.service import settings
 from fournines.services.haproxy.service import server_maxconn
+from fournines.services.protocols import Replicated
 
 
 class Capacity(NamedTuple):
@@ -118,7 +121,7 @@ def _storage(design: Design) -> Iterator[Capacity]:
 def _ceph(design: Design, title: str, stored: int | None, hosts: Sequence[Host]) -> Capacity:
     if not hosts or any(disk.size is None for host in hosts for disk in host.disks):
         return Capacity(title, stored)
-    options, spread = ceph.options(design.cloud), design.services["ceph-osd"].spread(design.cloud)
+    options, spread = ceph.options(design.cloud), service_as(design.cloud, "ceph-osd", Replicated).spread(design.cloud)
 
     def raw(some: Iterable[Host]) -> Counter[str]:
         domains = grouped(some, spread.domain_of)
@@ -152,7 +155,9 @@ def _requests(design: Design) -> list[Capacity]:
         )
         for name, placement in cloud.services.items()
         for endpoint in placement.endpoints
-        if placement.hosts and endpoint.public and (threads := design.services[name].capacity(cloud, endpoint.name))
+        if placement.hosts
+        and endpoint.public
+        and (threads := service_as(design.cloud, name, LoadBalanced).capacity(cloud, endpoint.name))
     ]
     return sorted(found, key=lambda each: (each.without_host, each.total))[:1]
 

@@ -10,8 +10,10 @@ from fournines.design.document.subject import Subject
 from fournines.design.document.wording import bound, count, grouped, texts, where
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Placement, Strategy
-from fournines.services import Service, catalogue
+from fournines.model.protocols import FailsOver, LoadBalanced, PerCell
+from fournines.services import Service, catalogue, service_as, services_in
 from fournines.services.ceph import cluster as ceph
+from fournines.services.protocols import Replicated
 
 
 def pattern(service: Service, strategy: Strategy) -> str:
@@ -26,7 +28,7 @@ def pattern(service: Service, strategy: Strategy) -> str:
         return "quorum" if strategy.alive == "majority" else "replicated"
     if strategy.reach == "members":
         return "vrrp" if strategy.failover else "spread"
-    return "local" if strategy.reach == "local" else "balanced" if service.endpoints else "standby"
+    return "local" if strategy.reach == "local" else "balanced" if LoadBalanced.of(service).endpoints else "standby"
 
 
 def blocks(subject: Subject) -> Iterator[Block]:
@@ -63,7 +65,7 @@ def _row(cloud: Cloud, placement: Placement) -> Sequence[Text]:
     head = placement.name, texts()["purpose"].get(cells.service_of(placement.name), "")
     if not placement.hosts:
         return head
-    spread = catalogue()[placement.name].spread(cloud)
+    spread = service_as(cloud, placement.name, Replicated).spread(cloud)
     spare = min(spread.spare, agents_each(cloud).get(placement.name, len(placement.hosts)) - 1)
     if not spread.spare:
         return *head, where(cloud, placement.hosts), Span("no host", "bad"), "not possible"
@@ -81,7 +83,7 @@ def _row(cloud: Cloud, placement: Placement) -> Sequence[Text]:
 
 
 def _details(cloud: Cloud, placement: Placement) -> Iterator[str]:
-    service = catalogue()[placement.name]
+    service = services_in(cloud)[placement.name]
     if placement.strategy.supervisor == "pacemaker" and not placement.strategy.moves:
         yield "Pacemaker keeps the daemons running, and restarts one that does not serve."
     elif placement.strategy != service.strategies[0]:
@@ -107,17 +109,17 @@ def _details(cloud: Cloud, placement: Placement) -> Iterator[str]:
 
 
 def _alternatives(cloud: Cloud, placement: Placement) -> Iterator[Text]:
-    service = catalogue()[placement.name]
-    for strategy in (*service.strategies, *service.designs):
-        if strategy.name == placement.strategy.name or (cloud.cells and service.per_cell):
+    service = services_in(cloud)[placement.name]
+    for strategy in (*service.strategies, *FailsOver.of(service).designs):
+        if strategy.name == placement.strategy.name or (cloud.cells and PerCell.of(service).per_cell):
             continue
         key = pattern(service, strategy)
-        if key == "external" and strategy in service.designs:
+        if key == "external" and strategy in FailsOver.of(service).designs:
             yield prose(f"{placement.name} as `external`: together with the cluster that it belongs to.")
             continue
-        failover = None if key == "external" else strategy.failover or service.failover
+        failover = None if key == "external" else strategy.failover or FailsOver.of(service).failover
         yield prose(
             f"{placement.name} as `{strategy.name}`: {texts()['tradeoff'].get(key, 'runs on hosts of this cloud')}."
             + (f" A host failover takes up to {bound(failover_s(cloud, failover))}." if failover else "")
-            + (" nines can predict this, but not build it." if strategy in service.designs else "")
+            + (" nines can predict this, but not build it." if strategy in FailsOver.of(service).designs else "")
         )

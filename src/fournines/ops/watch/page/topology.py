@@ -11,7 +11,8 @@ from fournines.deploy.gather import one_line
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud, Host, Placement
 from fournines.ops.watch.inspector import Inspection
-from fournines.services import catalogue
+from fournines.services import service_as
+from fournines.services.protocols import External
 
 Health = Literal["healthy", "degraded", "unhealthy", "unreachable", "unknown", "unchecked"]
 """`unchecked`: there is no health check."""
@@ -66,7 +67,7 @@ def topology(cloud: Cloud, inspections: Mapping[str, Inspection]) -> Topology:
     placed: dict[str, dict[str, Health]] = {host.name: {} for host in cloud.hosts}
     services: list[ServiceState] = []
     for name, placement in cloud.services.items():
-        members = [host.name for host in placement.hosts or catalogue()[name].client_hosts(cloud)]
+        members = [host.name for host in placement.hosts or service_as(cloud, name, External).client_hosts(cloud)]
         for member in members:
             placed[member][name] = _member(views.get(member), name)
         services.append(ServiceState(placement, Counter(placed[member][name] for member in members)))

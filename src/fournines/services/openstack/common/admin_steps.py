@@ -12,9 +12,10 @@ from dataclasses import replace
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Check, Command, Step
 from fournines.programs import on_host
-from fournines.services import catalogue
+from fournines.services import service_as
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.oslo import admin_password
+from fournines.services.protocols import PacemakerManaged
 from fournines.state import Vault
 
 STACK_ADMIN = ("heat", "heat_domain_admin")
@@ -28,7 +29,7 @@ def url(cloud: Cloud, name: str) -> str:
     another region runs it."""
     endpoint = cloud.endpoints.get(name)
     if endpoint is None or any(
-        endpoint in each.endpoints and catalogue()[service].supervised(cloud)
+        endpoint in each.endpoints and service_as(cloud, service, PacemakerManaged).supervised(cloud)
         for service, each in cloud.services.items()
     ):
         return cloud.url(name)

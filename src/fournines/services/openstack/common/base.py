@@ -13,11 +13,11 @@ from typing import ClassVar
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
 from fournines.model.ports import Serving
+from fournines.model.protocols import LoadBalanced
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
 from fournines.model.steps import Check, Disruption, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
-from fournines.services import Service
 from fournines.services.ceph import cluster as ceph
 from fournines.services.openstack.common import database, oslo, serving
 from fournines.services.openstack.common.daily_jobs import daily
@@ -26,6 +26,7 @@ from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.common.uwsgi import ARENAS, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches.startup import startup_hook, startup_module
 from fournines.services.pacemaker import service as pacemaker
+from fournines.services.protocols import Drainable, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.render import START_TIMEOUT, IniValue, ini, unit
 from fournines.state import Vault
 
@@ -103,7 +104,7 @@ def single_process_removal(cloud: Cloud, program: str) -> Iterable[Resource]:
         yield Absent(path=f"/usr/local/lib/fournines/{program}")
 
 
-class OpenStack(Service):
+class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerManaged, Drainable, Sized):
     """An OpenStack service, active on every host of its roles."""
 
     strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)

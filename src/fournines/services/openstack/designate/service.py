@@ -11,16 +11,19 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from ipaddress import IPv4Network
 
 from fournines.model import regions
 from fournines.model.cloud import Cloud, Endpoint, Failover, Host, Needs
 from fournines.model.ports import Port
+from fournines.model.protocols import FailsOver, Scheduled, Upgradable
 from fournines.model.resources import File, Resource, Unit, User
 from fournines.model.steps import Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services import Upgrade
+from fournines.services.bind import service as bind
 from fournines.services.bind.service import MDNS_PORT
 from fournines.services.etcd import service as etcd
 from fournines.services.openstack.common import database, oslo
@@ -29,7 +32,7 @@ from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.designate import egress, pool
 from fournines.services.openstack.designate.options import NAME, DesignateOptions, options_of
-from fournines.services.protocols import DatabaseClient, Predicted
+from fournines.services.protocols import Networked, Predicted, TempestPlugin, TempestSections
 from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file
 from fournines.state import Vault
@@ -44,7 +47,7 @@ _ACTIVE = ("designate-central", "designate-worker", "designate-mdns")
 _PRODUCER = "designate-producer"
 
 
-class Designate(OpenStack, Predicted, DatabaseClient):
+class Designate(OpenStack, Scheduled, FailsOver, Upgradable, Networked, Predicted, TempestPlugin):
     name = user = NAME
     by_default = False
     administers = False
@@ -74,10 +77,28 @@ class Designate(OpenStack, Predicted, DatabaseClient):
         # The name servers ignore a zone whose serial is not above the one that they have.
         after_restore="UPDATE designate.zones SET increment_serial = 1 WHERE deleted = '0' AND type != 'SECONDARY'",
     )
+    tempest_package, tempest_area = "designate_tempest_plugin", "dns"
     upgrade = Upgrade(
-        packages=("designate-",), check="designate-status upgrade check", together=("designate-central.service",)
+        packages=("designate-",),
+        major=20,
+        check="designate-status upgrade check",
+        together=("designate-central.service",),
     )
     log_units = tuple(f"{unit}.service" for unit in ("designate-api", _PRODUCER, *_ACTIVE))
+
+    def tempest_settings(self, cloud: Cloud, prefix: str, endpoint: str, free: IPv4Network) -> TempestSections:
+        found: TempestSections = {}
+        found["dns"] = {
+            "endpoint_type": endpoint,
+            "nameservers": tuple(bind.addresses(cloud).values()),
+            "build_interval": 3,
+            # The cleanup recognizes the tests' TLDs and blacklists by it.
+            "tld_suffix": f"{prefix}.test",
+        }
+        found["dns_feature_enabled"] = dict.fromkeys(
+            ("enforce_new_defaults", "api_v2_root_recordsets", "api_v2_quotas"), True
+        )
+        return found
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
         options = options_of(cloud)

@@ -12,11 +12,12 @@ from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.ports import Serving
+from fournines.model.protocols import LoadBalanced, Scheduled, Upgradable
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
-from fournines.services import Options, Service, Upgrade
+from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.base import NEEDS
 from fournines.services.openstack.common.daily_jobs import daily
@@ -24,6 +25,7 @@ from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.horizon import plugins, settings, uploads
 from fournines.services.openstack.patches.startup import startup_hook
+from fournines.services.protocols import Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -57,7 +59,7 @@ class HorizonOptions(Options):
     """Idle timeout of a session. A session also ends when its token expires."""
 
 
-class Horizon(Service):
+class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Supervised, PacemakerManaged, Sized):
     name = "horizon"
     strategies = (ACTIVE_ACTIVE, ACTIVE_BACKUP)
     needs = NEEDS
@@ -67,6 +69,7 @@ class Horizon(Service):
     endpoints = (Endpoint("horizon", PORT, published=443, plain=80, balance="source", keep_alive=True),)
     packages = ("openstack-dashboard", "python3-mysqldb", "uwsgi-core", "uwsgi-plugin-python3")
     options = HorizonOptions
+    settings: HorizonOptions
     config_format = "django"
     config_files = (_SETTINGS,)
     database = Database(
@@ -84,7 +87,7 @@ class Horizon(Service):
         return [plugin.package for plugin in plugins.used(cloud)]
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        options = HorizonOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         modules = {f"{_LOCAL}/{name}": on_host(name) for name in _MODULES}
         yield from (File(path=path, content=source) for path, source in modules.items())
         yield Directory(path=settings.TEMPLATES)
@@ -128,7 +131,7 @@ class Horizon(Service):
         return sum(count * threads for count, threads in self.processes(cloud))
 
     def processes(self, cloud: Cloud) -> Iterable[tuple[int, int]]:
-        options = HorizonOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         yield options.processes or sizes(cloud).workers, options.threads
 
     def serving(self, cloud: Cloud) -> Iterable[Serving]:

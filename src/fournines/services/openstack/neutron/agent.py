@@ -10,10 +10,11 @@ from collections.abc import Iterable, Mapping
 from typing import ClassVar
 
 from fournines.model.cloud import Cloud, Host, Needs
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Disruption
 from fournines.programs import on_host
-from fournines.services import catalogue
+from fournines.services import services_in
 from fournines.services.openstack.common import oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import Sections
@@ -48,7 +49,7 @@ METADATA_RATE_LIMIT_OSLO = "neutron.ovn.metadata.agent"
 """The namespace that lists those options: the L3 and DHCP agents accept them without listing them."""
 
 
-class NeutronAgent(OpenStack):
+class NeutronAgent(OpenStack, Scheduled):
     """An agent on every host of its roles, under its upstream unit's name."""
 
     part_of = user = "neutron"
@@ -101,8 +102,7 @@ class NeutronAgent(OpenStack):
 
 def agents(cloud: Cloud) -> Mapping[str, NeutronAgent]:
     """The cloud's agents, by service name."""
-    known = {name: catalogue().get(name) for name in cloud.services}
-    return {name: service for name, service in known.items() if isinstance(service, NeutronAgent)}
+    return {name: service for name, service in services_in(cloud).items() if isinstance(service, NeutronAgent)}
 
 
 def _shared(cloud: Cloud, host: Host, vault: Vault) -> Sections:

@@ -26,7 +26,7 @@ VXLAN, GENEVE = Encapsulation("VXLAN", 4789, 50), Encapsulation("Geneve", 6081, 
 
 
 def chooses_ovn(chosen: Mapping[str, Mapping[str, object]]) -> bool:
-    """For `Service.wanted`."""
+    """For `Scheduled.wanted`."""
     return chosen.get("neutron", {}).get("backend") == OVN
 
 

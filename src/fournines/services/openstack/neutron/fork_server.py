@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Service
 from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.render import ini, unit
@@ -37,7 +37,7 @@ _ROOTWRAP = {
 }
 
 
-class NeutronParent(Service):
+class NeutronParent(Scheduled):
     name = "neutron-parent"
     part_of = "neutron"
     resource_patch = True

@@ -12,6 +12,7 @@ from fournines.programs import on_host
 from fournines.services import Options
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.neutron.agent import METADATA_RATE_LIMIT, METADATA_RATE_LIMIT_OSLO, OSLO, NeutronAgent
+from fournines.services.protocols import Monitored
 from fournines.state import Vault
 
 _NEIGHBOURS = {"gc_thresh2": 32768, "gc_thresh3": 65536}
@@ -25,7 +26,7 @@ class L3Options(Options):
     Otherwise a router is active on the host that configures it first, which may be the same for all."""
 
 
-class NeutronL3(NeutronAgent):
+class NeutronL3(NeutronAgent, Monitored):
     """Facts: `ready` (IDs of the routers on this host), `active` (those that are active here), `vrrp` (those
     whose keepalived runs, so that they can take over)."""
 

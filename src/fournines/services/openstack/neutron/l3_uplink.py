@@ -12,16 +12,18 @@ from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
+from fournines.model.protocols import Scheduled
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Service, StatusLine
+from fournines.services import FactsByHost, StatusLine
 from fournines.services.openstack.neutron import physical, provider_networks, switch_restart
 from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.openstack.neutron.l3 import L3Options, NeutronL3
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, TUNNEL_BRIDGE, tunnel_address
+from fournines.services.protocols import Drainable, Monitored, Networked
 from fournines.services.render import unit
 from fournines.state import Vault
 
@@ -32,7 +34,7 @@ _CONF = "/etc/fournines/l3-uplink.json"
 _GET = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], timeout=5).read().decode())"
 
 
-class L3Uplink(Service):
+class L3Uplink(Scheduled, Networked, Monitored, Drainable):
     """Facts: see `Uplink.status` in `onhost/l3_uplink.py`."""
 
     name = "l3-uplink"

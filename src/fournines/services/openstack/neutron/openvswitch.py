@@ -13,16 +13,16 @@ from ipaddress import IPv4Address
 from fournines.model.cloud import Cloud, Host
 from fournines.model.columns import Letter
 from fournines.model.networks import EXTERNAL as EXTERNAL
-from fournines.model.offers import ConfigError
 from fournines.model.ports import LivenessProbe, Port
+from fournines.model.protocols import ConfigError, Validated
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Service
 from fournines.services.openstack.neutron import backend, physical, switch_restart
 from fournines.services.openstack.neutron.onhost.openvswitch_beside import VXLAN_PORT
 from fournines.services.ovn.common import chassis_name
+from fournines.services.protocols import Drainable, Networked, Provisioned, Supervised
 from fournines.services.render import unit
 from fournines.state import Vault
 
@@ -42,7 +42,7 @@ _DATABASE = "/run/openvswitch/conf.db"
 _LOGS = "-vconsole:warn -vfile:off -vsyslog:off"
 
 
-class OpenVSwitch(Service):
+class OpenVSwitch(Validated, Provisioned, Networked, Supervised, Drainable):
     name = "openvswitch"
     roles = ("network", "compute")
     strategies = (LOCAL,)

@@ -9,7 +9,7 @@ from typing import Literal
 from pydantic import Field, IPvAnyAddress, NonNegativeInt, PositiveInt, field_validator
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Strategy
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError, FailsOver, Upgradable, Validated
 from fournines.model.resources import Resource
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.services import FactsByHost, Options, StatusLine, Upgrade
@@ -32,6 +32,7 @@ from fournines.services.openstack.neutron.agent import agents
 from fournines.services.openstack.neutron.pool import pool
 from fournines.services.ovn import common as ovn
 from fournines.services.ovn import ml2, sync
+from fournines.services.protocols import Monitored
 from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
@@ -86,7 +87,7 @@ class NeutronOptions(Options):
         return number
 
 
-class Neutron(OpenStack):
+class Neutron(OpenStack, FailsOver, Validated, Upgradable, Monitored):
     """Facts: `described` (host -> description of its L3 agent, if set), `silent` (see `stale_heartbeats.query`),
     `closed` (agent with `admin_state_up=false` -> its description)."""
 
@@ -100,6 +101,7 @@ class Neutron(OpenStack):
     )
     packages = ("neutron-api",)
     options = NeutronOptions
+    settings: NeutronOptions
     database = Database(
         service="neutron",
         schemas=("neutron",),
@@ -112,6 +114,8 @@ class Neutron(OpenStack):
     )
     upgrade = Upgrade(
         packages=("neutron-",),
+        major=26,
+        order=60,
         check=f"neutron-status {_ARGUMENTS} upgrade check",
         expand=f"neutron-db-manage {_ARGUMENTS} upgrade --expand",
     )
@@ -123,7 +127,7 @@ class Neutron(OpenStack):
 
     def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
         """Not by Neutron's `pagination_max_limit`: that also pages the QoS rule types, which fails with HTTP 500."""
-        size = NeutronOptions.model_validate(cloud.services[self.name].options).ports_per_page
+        size = self.settings.ports_per_page
         return replace(endpoint, page_sizes=(("/v2.0/ports", size),)) if size else endpoint
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
@@ -164,7 +168,7 @@ class Neutron(OpenStack):
                 yield StatusLine(text, code="NEUTRON-AGENT-DISABLED")
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        options = NeutronOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         yield Api(
             unit="neutron-api",
             endpoint="neutron",
@@ -234,7 +238,7 @@ class Neutron(OpenStack):
         )
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
-        options = NeutronOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         with_ovn, tunnels = backend.uses_ovn(cloud), backend.encapsulation(cloud).network_type
         rpc_workers, report_workers = _rpc_workers(cloud)
         files: dict[str, Sections] = {

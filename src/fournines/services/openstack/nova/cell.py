@@ -13,8 +13,8 @@ from pydantic import PositiveInt
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
-from fournines.model.offers import ConfigError
 from fournines.model.ports import Serving
+from fournines.model.protocols import ConfigError, PerCell, Validated
 from fournines.model.steps import Check, Command, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
@@ -25,6 +25,7 @@ from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.nova import cell_status, departures
 from fournines.services.openstack.nova.service import CONF, CONSOLE, MAX_CONSOLES, Nova, common_sections
+from fournines.services.protocols import Monitored
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -45,7 +46,7 @@ class NovaCellOptions(Options):
     """nova-conductor processes on each cell controller. Default: 1 to 8, by its cores and memory; 1 in a lab."""
 
 
-class NovaCell(OpenStack):
+class NovaCell(OpenStack, PerCell, Validated, Monitored):
     """Facts: those of `cell_status.facts`."""
 
     name = "nova-cell"
@@ -59,6 +60,7 @@ class NovaCell(OpenStack):
     packages = ("nova-conductor", "nova-consoleproxy")
     masked = Nova.masked
     options = NovaCellOptions
+    settings: NovaCellOptions
     heartbeat = Nova.heartbeat
     log_units = ("nova-conductor.service", "nova-novncproxy.service")
     helpers = ("nova-novncproxy.service",)
@@ -120,5 +122,5 @@ class NovaCell(OpenStack):
             yield StatusLine(text, trouble=True, code="NOVA-CELL-DOWN")
 
     def _conductors(self, cloud: Cloud) -> int:
-        options = NovaCellOptions.model_validate(cloud.services[self.name].options)
+        options = self.settings
         return options.conductor_workers or sizes(cloud, self.cell).workers

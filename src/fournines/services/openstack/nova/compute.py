@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError, Validated
 from fournines.model.resources import File, Resource, User
 from fournines.model.steps import Command, Disruption, PreflightCheck, Step
 from fournines.model.strategies import LOCAL
@@ -24,6 +24,7 @@ from fournines.services.openstack.nova import service as nova
 from fournines.services.openstack.nova.departures import unfinished_migrations
 from fournines.services.openstack.nova.onhost.virtualization import REMEDY
 from fournines.services.openstack.nova.options import CPU_MODES, PER_HOST, NovaComputeOptions, options_on
+from fournines.services.protocols import Monitored
 from fournines.state import Vault
 
 _CONF = "/etc/nova/fournines-compute.conf"
@@ -55,7 +56,7 @@ def reserved_memory(cloud: Cloud, host: Host) -> int:
     return min(4096, total // 4 or 4096) + total // 20 + memory.used_megabytes(cloud, host)
 
 
-class NovaCompute(OpenStack):
+class NovaCompute(OpenStack, Validated, Monitored):
     """Facts: `kvm` (whether KVM works; null if not probed since boot), `why` (the reason if it does not)."""
 
     name = "nova-compute"

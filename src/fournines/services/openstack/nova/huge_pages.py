@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.model.resources import Absent, Directory, File, Resource, Unit
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.programs import on_host

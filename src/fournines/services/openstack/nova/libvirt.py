@@ -14,10 +14,11 @@ from fournines.model.resources import Absent, Directory, File, Link, Resource, U
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Certificate, Service
+from fournines.services import Certificate
 from fournines.services.ceph import cluster as ceph
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.openstack.nova import guest_keys
+from fournines.services.protocols import Networked, Provisioned, Supervised
 from fournines.services.render import unit
 from fournines.services.tls import pem_file
 from fournines.state import Vault
@@ -39,7 +40,7 @@ _LOG_DROP_IN = "/etc/systemd/system/virtlogd.service.d/fournines.conf"
 _SYSTEM_UNIT = f"/etc/systemd/system/{UNIT}"
 
 
-class Libvirt(Service):
+class Libvirt(Provisioned, Networked, Supervised):
     name = "libvirt"
     roles = ("compute",)
     strategies = (LOCAL,)

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 
 from fournines.model.cloud import Cloud
 from fournines.model.derived import per_cloud
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.model.steps import Command, PreflightCheck
 from fournines.programs import on_host
 from fournines.services.openstack.common.oslo import Sections

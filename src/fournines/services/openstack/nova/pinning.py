@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.model.steps import Command, PreflightCheck
 from fournines.programs import on_host
 from fournines.services.openstack.common import database

@@ -12,6 +12,7 @@ from pydantic import PositiveInt
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.protocols import Upgradable, Validated
 from fournines.model.resources import Resource
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.services import FactsByHost, Options, StatusLine, Upgrade
@@ -24,6 +25,7 @@ from fournines.services.openstack.common.database import RETENTION_DAYS, Databas
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.nova import cell_mappings, cell_status, departures, flavors, pci, scheduling
 from fournines.services.pacemaker import managed
+from fournines.services.protocols import Monitored
 from fournines.services.sizing import sizes
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
@@ -61,7 +63,7 @@ class NovaOptions(Options):
     """nova-scheduler processes. Default: 1 to 8; 1 in a lab."""
 
 
-class Nova(OpenStack):
+class Nova(OpenStack, Validated, Upgradable, Monitored):
     """Facts: `disabled` (compute host -> the reason given), `silent` (see `stale_heartbeats.query`), and three guest
     counts by host: `errors` (in ERROR), `paused` (by the hypervisor), `stranded` (host not in the cloud file)."""
 
@@ -87,6 +89,7 @@ class Nova(OpenStack):
     packages = ("nova-api", "nova-conductor", "nova-scheduler", "nova-consoleproxy")
     masked = ("nova-serialproxy.service", "nova-spicehtml5proxy.service")
     options = NovaOptions
+    settings: NovaOptions
     database = Database(
         service="nova",
         schemas=("nova_api", "nova", "nova_cell0"),
@@ -103,6 +106,8 @@ class Nova(OpenStack):
     )
     upgrade = Upgrade(
         packages=("nova-",),
+        major=31,
+        order=70,
         check="nova-status upgrade check",
         together=("nova-conductor.service", "nova-scheduler.service"),
         online="nova-manage db online_data_migrations",
@@ -125,7 +130,7 @@ class Nova(OpenStack):
         return cell_mappings.resources(cloud, vault, declared, CONF) if cloud.cells else declared
 
     def apis(self, cloud: Cloud) -> Iterable[Api]:
-        options = self._options(cloud)
+        options = self.settings
         yield Api(
             unit="nova-api",
             endpoint="nova",
@@ -205,11 +210,8 @@ class Nova(OpenStack):
         return {CONF: cell_mappings.configured(cloud, sections)}
 
     def _workers(self, cloud: Cloud) -> Mapping[str, int]:
-        options, default = self._options(cloud), sizes(cloud).workers
+        options, default = self.settings, sizes(cloud).workers
         return {"conductor": options.conductor_workers or default, "scheduler": options.scheduler_workers or default}
-
-    def _options(self, cloud: Cloud) -> NovaOptions:
-        return NovaOptions.model_validate(cloud.services[self.name].options)
 
 
 def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:

@@ -18,8 +18,8 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
-from fournines.services import Service
 from fournines.services.openstack.nova.onhost.nova_ssh_command import INSTANCES, SFTP
+from fournines.services.protocols import Networked
 from fournines.services.render import unit
 from fournines.state import Vault
 
@@ -30,7 +30,7 @@ _CLIENT = "/var/lib/nova/.ssh"
 _PROGRAM = "/usr/local/lib/fournines/nova_ssh_command.py"
 
 
-class NovaSsh(Service):
+class NovaSsh(Networked):
     name = "nova-ssh"
     part_of = "nova"
     roles = ("compute",)

@@ -1,0 +1,95 @@
+"""The database under any strategy."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
+from fournines.model.columns import Letter
+from fournines.model.ports import Port, Proxy
+from fournines.model.protocols import ConfigError
+from fournines.model.steps import PreflightCheck
+from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
+from fournines.services import FactsByHost, StatusLine
+from fournines.services.external import stray_options, switch_obstacles
+from fournines.services.failover import group
+from fournines.services.failover import options as disk_options
+from fournines.services.failover.service import Stateful
+from fournines.services.galera import connections
+from fournines.services.galera.options import GaleraOptions
+from fournines.services.sizing import sizes
+from fournines.state import Vault
+
+PORT = 3306
+HEALTH_PORT = 9200
+CNF = "/etc/mysql/mariadb.conf.d/90-fournines.cnf"
+"""The server's options, under either strategy."""
+EXTERNAL_ADMIN_CNF = "/etc/mysql/conf.d/fournines-external.cnf"
+"""Not /root/.my.cnf: systemd units have no HOME. Clients of other users skip the file, which they cannot read."""
+RESTART_OUTAGE = "outage: API requests fail until the database is back"
+
+
+class MariaDB(Stateful):
+    """Facts: writer (the host that clients reach); refuses (enabled options that reject writes or all queries)."""
+
+    strategies = (QUORUM_PROXIED, EXTERNAL, SHARED_DISK)
+    external_options = ("address", "user", "password_file")
+    needs = (Needs("corosync", soft=True),)
+    failover = Failover("database_failover")
+    proxy = Proxy(PORT, check_port=HEALTH_PORT, one_writer=True)
+    # SST (see `onhost/galera_member.py`), group communication, IST.
+    ports = (Port(4444, last=4499), Port(4567), Port(4568))
+    packages = (
+        *("mariadb-server", "mariadb-client", "mariadb-backup", "galera-4", "libjemalloc2"),
+        *("rsync", "socat", "python3-pymysql"),
+    )
+    options = GaleraOptions
+    settings: GaleraOptions
+    log_units = ("mariadb.service", "galera-member.service")
+    helpers = ("galera-member.service",)
+    # galera-member keeps running, because the peers query it.
+    leaves = ("mariadb.service",)
+    leaves_first = True
+    primary = "writer"
+
+    def fault_class(self, unit: str) -> Letter:
+        return "C" if unit == "mariadb.service" else "A"
+
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
+        if self.cell:
+            return
+        own = ("address",) if cloud.services[self.name].strategy.disk else ()
+        yield from stray_options(
+            cloud, self.name, (key for key in (*self.external_options, "ca_file") if key not in own)
+        )
+        yield from disk_options.validate(cloud, self.name)
+
+    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
+        if self.cell:
+            return
+        yield from switch_obstacles(cloud, self.name, own=CNF, external=EXTERNAL_ADMIN_CNF)
+        yield from group.preflight_checks(cloud, vault, self.name, CNF, "^datadir")
+
+    def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
+        for host, member in facts[self.name].items():
+            for option in member.get("refuses", ()):
+                name, default = option.partition("=")[0], "NONE" if "queries" in option else "OFF"
+                remedy = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {default}"'
+                text = f"the database on {host} rejects clients: {option}: {remedy}"
+                yield StatusLine(text, trouble=True, code="GALERA-REJECTS-CLIENTS", subject=name, hosts=(host,))
+
+    def rolling_order(self, placement: Placement) -> tuple[Host, ...]:
+        """The preferred writer goes last, so that clients fail over only once."""
+        return tuple(reversed(placement.hosts))
+
+
+def settings(cloud: Cloud, cell: str | None = None) -> GaleraOptions:
+    """The cloud file's options, with all defaults filled in."""
+    default = sizes(cloud, cell)
+    return GaleraOptions.model_validate(cloud.services["galera"].options).sized(
+        buffer_pool_megabytes=default.buffer_pool_megabytes,
+        log_megabytes=default.redo_log_megabytes,
+        max_connections=connections.database_limit(cloud),
+        applier_threads=default.applier_threads,
+        gcache_megabytes=default.gcache_megabytes,
+    )
