@@ -1,133 +1,90 @@
-"""One lab with a whole cloud, shared by all tests: a build takes many times as long as a drill."""
+"""Each folder has one cloud, its fixture `cloud_file`. Its tests share one lab, since a build outlasts many drills."""
 
 from __future__ import annotations
 
 import os
-import re
 import tempfile
 from collections.abc import Generator
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import ldap_server
 import pytest
-from external_site import external_lab  # noqa: F401 - a fixture that two files share
 from openstack.config import OpenStackConfig
 from openstack.connection import Connection
-from pair_support import pair_file, tie_breaker_file
-from regions_support import regions_file
-from running_lab import NUMBER, REPOSITORY, RunningLab, with_services, write_edited
+from running_lab import RunningLab
 
 from fournines.clients.populate import Population
 
-EXAMPLES = (
-    (("test_ovn", "test_dns"), "ovn", "10.85."),
-    (("test_cells",), "cells", "10.84."),
-)
-"""(prefixes of test files, the example cloud that they run on, its subnets)."""
-POPULATED_TIMERS = """
-timers:
-  agent_report: 30
-  agent_down: 120
-  service_report: 20
-  service_down: 90
-  rpc_response: 60
-  corosync_token: 5
-  corosync_consensus: 6
-  monitor_interval: 5
-  monitor_patience: 5
-  check_interval: 2
-  check_timeout: 3
-  connect: 2
-  api_check_interval: 5
-  evs_suspect: 5
-  evs_inactive: 15
-  etcd_heartbeat: 0.5
-  etcd_election: 5
-  rabbit_ticktime: 30
-  mon_lease: 5
-  osd_heartbeat_interval: 6
-  osd_heartbeat_grace: 20
-  guest_check_interval: 3
-  guest_check_timeout: 3
-"""
-"""Close to upstream's defaults. The lab's own heartbeats leave two slow cores no time for customers, and a planned
-operation must not rely on fast failure detection."""
+
+@dataclass
+class SharedLab:
+    """The lab that is up. There is at most one: they share a name, and each fills the machine."""
+
+    keep: bool
+    lab: RunningLab | None = None
+    built: bool = False
+    populated: bool = False
+    unrecoverable_since: str = ""
+    """The test at which `nines up` failed to repair the lab. Later tests then fail at once."""
+
+    def use(self, file: Path) -> RunningLab:
+        if self.lab is None or self.lab.file != file:
+            self.down()
+            self.lab = RunningLab(file)
+            if not self.keep:
+                self.lab.purge()
+            if not (self.keep and "NINES_TEST_CLOUD" in os.environ):
+                self.lab.nines("up", timeout=1500)
+            self.built = True
+        assert self.built, "the lab's build failed in an earlier test"
+        return self.lab
+
+    def down(self) -> None:
+        if self.lab:
+            self.lab.nines("down")
+        self.lab, self.built, self.populated, self.unrecoverable_since = None, False, False, ""
 
 
 @pytest.fixture(scope="session")
-def file(tmp_path_factory: pytest.TempPathFactory, lab_state: None, request: pytest.FixtureRequest) -> Path:
-    """clouds/lab.yaml with its own name and subnets. Tests of the site, the pair and tie-breakers get their own file.
-
-    It has network and compute hosts only if a selected test is marked `guests`, and Heat only if one is marked `heat`.
-    """
-    if standing := os.environ.get("NINES_TEST_CLOUD"):
-        return Path(standing)
-    marks = {mark.name for item in request.session.items for mark in item.iter_markers()}
-    text, path = (REPOSITORY / "clouds/lab.yaml").read_text(), tmp_path_factory.mktemp("cloud") / "test.yaml"
-    if any(item.path.name.startswith("test_site_") for item in request.session.items):
-        secrets = Path(os.environ["NINES_STATE"]) / "ldap"  # outlives the run, as a kept lab does
-        ldap_server.write_secrets(secrets)
-        site = (REPOSITORY / "tests/lab/clouds/site.yaml").read_text()
-        return write_edited(site, path, ("/LDAP_FOLDER", str(secrets)), ("10.75.", f"10.{NUMBER}."))
-    for prefix, write in (
-        ("test_pair", pair_file),
-        ("test_tie_breaker", tie_breaker_file),
-        ("test_regions", regions_file),
-    ):
-        if any(item.path.name.startswith(prefix) for item in request.session.items):
-            return write(path.parent)
-    for prefixes, example, subnets in EXAMPLES:
-        if any(item.path.name.startswith(prefixes) for item in request.session.items):
-            text = (REPOSITORY / f"clouds/{example}.yaml").read_text()
-            return write_edited(text, path, (f"name: {example}\n", "name: test\n"), (subnets, f"10.{NUMBER}."))
-    if "guests" not in marks:
-        text, number = re.subn(r"  [ng]\[1-2\]:\n(?:    .*\n)+\n", "", text)
-        assert number == 2
-    if any(item.path.name == "test_metering.py" for item in request.session.items):
-        text = with_services(text, "  ceilometer: {interval_seconds: 60}\n  aodh: {}\n")
-    if any("populated" in getattr(item, "fixturenames", ()) for item in request.session.items):
-        text = text.replace("disks: {a: {}, b: {}}", "disks: {a: {}}") + POPULATED_TIMERS
-    if "heat" in marks:
-        text = with_services(text, "  heat: {}\n")
-    return write_edited(text, path, ("name: lab\n", "name: test\n"), ("10.71.", f"10.{NUMBER}."))
+def shared_lab(lab_state: None, request: pytest.FixtureRequest) -> Generator[SharedLab]:
+    yield (shared := SharedLab(request.config.getoption("--keep")))
+    if not shared.keep:
+        shared.down()
 
 
-@pytest.fixture(scope="session")
-def built_lab(file: Path, lab_state: None, request: pytest.FixtureRequest) -> Generator[RunningLab]:
-    lab, keep = RunningLab(file), request.config.getoption("--keep")
-    if not keep:
-        lab.purge()
-    try:
-        if not (keep and "NINES_TEST_CLOUD" in os.environ):
-            lab.nines("up", timeout=1500)
-        yield lab
-    finally:
-        if not keep:
-            lab.nines("down")
+@pytest.fixture(scope="module", autouse=True)
+def free_machine(shared_lab: SharedLab, request: pytest.FixtureRequest) -> None:
+    """Takes the shared lab down before a module that brings its own hosts."""
+    if not any("built_lab" in item.fixturenames for item in request.session.items if item.path == request.path):
+        shared_lab.down()
 
 
-@pytest.fixture(scope="session")
-def unrecoverable() -> list[str]:
-    """The test at which `nines up` failed to repair the lab, if any. Later tests then fail at once."""
-    return []
+@pytest.fixture(scope="module")
+def file(lab_state: None, cloud_file: Path) -> Path:
+    return Path(os.environ.get("NINES_TEST_CLOUD") or cloud_file)
+
+
+@pytest.fixture(scope="module")
+def built_lab(shared_lab: SharedLab, file: Path) -> RunningLab:
+    return shared_lab.use(file)
 
 
 @pytest.fixture
-def lab(built_lab: RunningLab, unrecoverable: list[str], request: pytest.FixtureRequest) -> RunningLab:
+def lab(built_lab: RunningLab, shared_lab: SharedLab, request: pytest.FixtureRequest) -> RunningLab:
     """The healthy lab, repaired if the previous test left it broken. The guest is not repaired."""
-    if unrecoverable:
-        pytest.fail(f"the lab is unrecoverable since {unrecoverable[0]}", pytrace=False)
+    if shared_lab.unrecoverable_since:
+        pytest.fail(f"the lab is unrecoverable since {shared_lab.unrecoverable_since}", pytrace=False)
     if (status := built_lab.nines("status", exits=(0, 1))).returncode:
         print(status.stdout)
-        unrecoverable.append(request.node.nodeid)
+        shared_lab.unrecoverable_since = request.node.nodeid
         diagnostics = f"state before `up`:\n{status.stdout}\n{built_lab.diagnostics()}"
         try:
             built_lab.nines("up", "--no-guest", timeout=1500)
         except AssertionError as error:
             error.add_note(diagnostics)
             raise
-        unrecoverable.clear()
+        shared_lab.unrecoverable_since = ""
     return built_lab
 
 
@@ -140,10 +97,12 @@ def sdk(lab: RunningLab) -> Generator[Any]:
     connection.close()
 
 
-@pytest.fixture(scope="session")
-def populated(built_lab: RunningLab) -> Population:
+@pytest.fixture(scope="module")
+def populated(built_lab: RunningLab, shared_lab: SharedLab) -> Population:
     """Customers in the lab. After an operation, call `lab.assert_audit_ok()`."""
-    built_lab.nines("demo", "--populate", timeout=1900)
+    if not shared_lab.populated:
+        built_lab.nines("demo", "--populate", timeout=1900)
+        shared_lab.populated = True
     return Population(built_lab.cloud, built_lab.state)
 
 
@@ -151,7 +110,7 @@ def populated(built_lab: RunningLab) -> Population:
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
     """Save the hosts' journals of a failed test, because they are deleted with the lab."""
     report = yield
-    lab = (getattr(item, "funcargs", None) or {}).get("built_lab")
+    lab = next((it for it in (getattr(item, "funcargs", None) or {}).values() if isinstance(it, RunningLab)), None)
     if report.failed and lab and call.when != "teardown":
         folder = Path(tempfile.mkdtemp(prefix="nines-journals-"))
         lab.save_journals(folder, since=call.start - 60)

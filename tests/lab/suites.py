@@ -1,6 +1,6 @@
 """The named suites of lab tests. `python suites.py NAME` prints a suite's files; without a name it lists the suites.
 
-Every test file of this folder is in exactly one suite. A suite builds one lab and should finish within 45 minutes.
+Every test file is in exactly one suite. A suite builds one lab and should finish within 45 minutes.
 """
 
 import sys
@@ -159,7 +159,7 @@ SUITES = {
 
 
 def files(suite):
-    return [Path(__file__).with_name(f"test_{name}.py") for name in SUITES[suite][1]]
+    return [next(Path(__file__).parent.glob(f"*/test_{name}.py")) for name in SUITES[suite][1]]
 
 
 if __name__ == "__main__":

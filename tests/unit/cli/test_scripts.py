@@ -49,4 +49,8 @@ def test_shell_scripts_parse_and_are_executable(path: Path) -> None:
 
 def test_every_lab_test_is_in_exactly_one_suite() -> None:
     listed = [file.name for name in suites.SUITES for file in suites.files(name)]
-    assert sorted(listed) == sorted(file.name for file in (TOP / "tests/lab").glob("test_*.py"))
+    assert sorted(listed) == sorted(file.name for file in (TOP / "tests/lab").rglob("test_*.py"))
+
+
+def test_a_suite_builds_one_cloud() -> None:
+    assert [name for name in suites.SUITES if len({file.parent for file in suites.files(name)}) > 1] == []

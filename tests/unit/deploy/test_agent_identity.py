@@ -132,7 +132,7 @@ def test_the_device_of_a_physical_network(inside: LocalHost, device: str, mtu: i
 
 
 def test_the_base_stage_of_a_routed_site(tmp_path: Path) -> None:
-    cloud = load(Path(__file__).parents[2] / "lab/clouds/site.yaml", catalogue())
+    cloud = load(Path(__file__).parents[2] / "lab/site/site.yaml", catalogue())
     cloud = replace(cloud.with_hosts([replace(cloud.host("g1"), domain="example.net")]), provider="ssh")
     stage = base.stage(cloud, Vault(tmp_path / "vault"))
     (identity,) = [each for each in stage.parts[0].resources if isinstance(each, Identity)]

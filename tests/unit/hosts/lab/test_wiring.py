@@ -1,4 +1,4 @@
-"""The plan of a lab's networks, and stored interfaces. tests/lab/test_fabric.py builds the plan."""
+"""The plan of a lab's networks, and stored interfaces. tests/lab/hosts/test_fabric.py builds the plan."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ NAMES = Names("test", Path("/var/lib/fournines"))
 
 @pytest.fixture(scope="module")
 def site() -> Cloud:
-    return load(Path(__file__).parents[3] / "lab/clouds/site.yaml", catalogue())
+    return load(Path(__file__).parents[3] / "lab/site/site.yaml", catalogue())
 
 
 def nics(cloud: Cloud, host: str) -> tuple[wiring.Nic, ...]:

@@ -1,4 +1,4 @@
-"""Keystone's domains and lockout. tests/lab/test_site_external.py logs in against a real LDAP server."""
+"""Keystone's domains and lockout. tests/lab/site/test_site_identity.py logs in against a real LDAP server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What MFA rules need of Keystone's configuration. tests/lab/test_mfa.py logs in."""
+"""What MFA rules need of Keystone's configuration. tests/lab/default/test_mfa.py logs in."""
 
 import configparser
 

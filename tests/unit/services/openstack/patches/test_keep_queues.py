@@ -1,4 +1,4 @@
-"""Which queues oslo.messaging may delete. tests/lab/test_lost.py tests the real library."""
+"""Which queues oslo.messaging may delete. tests/lab/control/test_lost.py tests the real library."""
 
 from __future__ import annotations
 

@@ -1,0 +1,272 @@
+"""Recovery ends lost operations, and leaves queued and slow ones alone.
+
+A daemon acknowledges a request before it runs, so purging the request from its queue equals the daemon's death.
+"""
+
+import json
+import time
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+import pytest
+from running_lab import error_codes, status_lines, wait_until
+
+from fournines.clients.populate.build import BOOT_SECTOR, IMAGE_PROPERTIES, ensure
+from fournines.clients.workload.history import History
+from fournines.clients.workload.project import open_project
+from fournines.clients.workload.resources import BACKUP, GONE, IMAGE, SERVER, SNAPSHOT, STACK, VOLUME, Resource
+from fournines.clients.workload.run import Members
+from fournines.drills import workload
+from fournines.events import silent
+from fournines.ops.maintain.site import Site
+from fournines.parallel import parallel
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(1500)]
+
+CONTROLLERS = ("c1", "c2", "c3")
+PATIENCE_S = 70
+"""Well beyond the time after which recovery acts."""
+
+
+def wait_for(read, wanted, timeout=300):
+    end = time.monotonic() + timeout
+    while (found := read()) != wanted:
+        assert time.monotonic() < end, found
+        time.sleep(3)
+
+
+@pytest.fixture
+def project(lab):
+    with open_project(lab.cloud, lab.state.vault()) as found:
+        yield found
+        wait_for(found.delete_all, [])
+        wait_for(found.usage, {})
+    assert lab.json("repair", "--dry-run")["left"] == []
+
+
+@pytest.fixture
+def member(project, tmp_path):
+    return Members(project.owner, History(tmp_path), 0).add("test")
+
+
+def begin(api, kind, **fields):
+    return Resource(kind, api.call("POST", kind.service, f"/{kind.name}s", {kind.name: fields})[kind.name]["id"])
+
+
+def states(api, resources):
+    return [each.read(api)["state"] for each in resources]
+
+
+def wait_states(api, wanted):
+    wait_for(lambda: states(api, wanted), [*wanted.values()])
+
+
+@contextmanager
+def stopped(lab, unit, hosts=CONTROLLERS):
+    parallel(lambda host: lab.on(host, "systemctl", "stop", "--no-block", unit), hosts)
+    try:
+        for host in hosts:
+            wait_for(lambda host=host: lab.main_pid(host, unit).strip(), "0")
+        yield
+    finally:
+        parallel(lambda host: lab.on(host, "systemctl", "start", "--no-block", unit), hosts)
+
+
+def lose(lab, service, *queues):
+    # The schedulers must have passed the requests on.
+    time.sleep(10)
+    for queue in queues:
+        lab.on("c1", "rabbitmqctl", "purge_queue", "-p", service, queue)
+
+
+def volume_queue(lab):
+    return f"cinder-volume.{lab.cloud.name}@ceph.{lab.cloud.name}"
+
+
+def kill(lab, unit):
+    parallel(lambda host: lab.on(host, "systemctl", "kill", "--signal=KILL", unit), CONTROLLERS)
+
+
+def trickle(api, image, seconds):
+    def data():
+        yield BOOT_SECTOR
+        for _ in range(seconds):
+            yield b"x" * 256
+            time.sleep(1)
+
+    api.call("PUT", "glance", f"{image.path}/file", data=data(), content_type="application/octet-stream")
+
+
+def test_lost_volume_operations_end(lab, member):
+    api = member.api
+    doomed, small, grown, saved, origin = (member.create(VOLUME, "available", {"size": 1}) for _ in range(5))
+    old = member.create(SNAPSHOT, "available", {"volume_id": origin.id})
+    with stopped(lab, "cinder-volume"):
+        new = [begin(api, VOLUME, size=1), begin(api, SNAPSHOT, volume_id=origin.id)]
+        new.append(begin(api, BACKUP, volume_id=saved.id))
+        for each in (small, grown):
+            api.call("POST", "cinder", f"{each.path}/action", {"os-extend": {"new_size": 3}})
+        for each in (doomed, old):
+            api.call("DELETE", "cinder", each.path)
+        time.sleep(PATIENCE_S)
+        queued = ["creating"] * 3 + ["extending"] * 2 + ["deleting"] * 2 + ["backing-up"]
+        assert states(api, [*new, small, grown, doomed, old, saved]) == queued
+        lab.on("s1", "rbd", "resize", "--no-progress", "--size=3G", f"volumes/volume-{grown.id}")
+        lose(lab, "cinder", volume_queue(lab))
+    ends = {doomed: GONE, old: GONE} | dict.fromkeys(new, "error") | dict.fromkeys((small, grown, saved), "available")
+    wait_states(api, ends)
+    assert [each.read(api)["size"] for each in (small, grown)] == [1, 3]
+    log = "".join(lab.on(host, "journalctl", "-t", "fournines-recovery") for host in CONTROLLERS)
+    assert [each for each in ends if each.id not in log] == [saved]
+
+
+def test_a_lost_revert_and_retype_end(lab, project, member):
+    api = member.api
+    reverted, retyped = (member.create(VOLUME, "available", {"size": 1}) for _ in range(2))
+    snapshot = member.create(SNAPSHOT, "available", {"volume_id": reverted.id})
+    other = ensure(project.admin, "cinder", "/types", "volume_type", "test-other")["id"]
+    with stopped(lab, "cinder-volume"):
+        api.call("POST", "cinder", f"{reverted.path}/action", {"revert": {"snapshot_id": snapshot.id}})
+        api.call("POST", "cinder", f"{retyped.path}/action", {"os-retype": {"new_type": other}})
+        lose(lab, "cinder", volume_queue(lab))
+        assert states(api, [reverted, snapshot, retyped]) == ["reverting", "restoring", "retyping"]
+    wait_states(api, {reverted: "error", snapshot: "available", retyped: "available"})
+
+
+def test_lost_restores_and_backup_deletions_end(lab, member):
+    api, volume = member.api, member.create(VOLUME, "available", {"size": 1})
+    kept, doomed = (member.create(BACKUP, "available", {"volume_id": volume.id}) for _ in range(2))
+    with stopped(lab, "cinder-backup"):
+        api.call("POST", "cinder", f"{kept.path}/restore", {"restore": {"volume_id": volume.id}})
+        api.call("DELETE", "cinder", doomed.path)
+        lose(lab, "cinder", *(f"cinder-backup.{host}" for host in CONTROLLERS))
+        # As on a replaced controller. A daemon that returns would clean up by itself.
+        lab.on("c1", "mariadb", "-e", f"UPDATE cinder.backups SET host = 'c0' WHERE volume_id = '{volume.id}'")
+    wait_states(api, {kept: "available", volume: "error_restoring", doomed: GONE})
+
+
+def test_lost_server_operations_end(lab, project, member):
+    api, boot = member.api, project.prepare_servers(member)
+    running, doomed, idle = (member.create(SERVER, "ACTIVE", {"name": "test", **boot}) for _ in range(3))
+    attached, reserved = (member.create(VOLUME, "available", {"size": 1}) for _ in range(2))
+    path = f"{idle.path}/os-volume_attachments"
+    api.call("POST", "nova", path, {"volumeAttachment": {"volumeId": attached.id}})
+    wait_states(api, {attached: "in-use"})
+    # What nova-api leaves if it dies before it sends the request.
+    api.call("POST", "cinder", f"{attached.path}/action", {"os-begin_detaching": {}})
+    api.call("POST", "cinder", "/attachments", {"attachment": {"volume_uuid": reserved.id, "instance_uuid": idle.id}})
+    for server, task in ((running, "powering-off"), (doomed, "deleting")):
+        lab.on("c1", "mariadb", "-e", f"UPDATE nova.instances SET task_state = '{task}' WHERE uuid = '{server.id}'")
+    with stopped(lab, "nova-conductor"):
+        unscheduled = begin(api, SERVER, name="test", **boot)
+        lose(lab, "nova", "conductor")
+    wait_states(api, {running: "ACTIVE", doomed: GONE, attached: "in-use", reserved: "available", unscheduled: "ERROR"})
+    assert "interrupted" in unscheduled.read(api)["fault"]["message"]
+
+
+def test_lost_moves_and_rebuilds_end(lab, project, member, sdk):
+    api, boot = project.admin, project.prepare_servers(member)
+    servers = [begin(member.api, SERVER, name="test", **boot) for _ in range(5)]
+    cold, live, rebuilt, shelved, confirmed = servers
+
+    def act(server, verb, body=None):
+        api.call("POST", "nova", f"{server.path}/action", {verb: body})
+
+    def providers():
+        return [[*sdk.placement.get(f"/allocations/{each.id}").json()["allocations"]] for each in servers]
+
+    wait_states(api, dict.fromkeys(servers, "ACTIVE"))
+    act(shelved, "shelve")
+    act(confirmed, "migrate")
+    wait_states(api, {shelved: "SHELVED_OFFLOADED", confirmed: "VERIFY_RESIZE"})
+    before, computes = providers(), ("g1", "g2")
+    with stopped(lab, "nova-compute", computes):
+        # Nova takes them for alive a little longer.
+        act(cold, "migrate")
+        act(shelved, "unshelve")
+        act(confirmed, "confirmResize")
+        act(live, "os-migrateLive", {"host": None, "block_migration": "auto"})
+        wait_for(lambda: [old != new for old, new in zip(before, providers(), strict=True)].count(True), 3, 60)
+        kill(lab, "nova-conductor")
+        lose(lab, "nova", *(f"compute.{host}" for host in computes))
+    lab.wait_healthy()
+    lab.on("c1", "mariadb", "-e", f"UPDATE nova.instances SET task_state = 'rebuilding' WHERE uuid = '{rebuilt.id}'")
+    wait_states(api, dict.fromkeys(servers, "ACTIVE") | {rebuilt: "ERROR", shelved: "SHELVED_OFFLOADED"})
+    wait_for(providers, before)
+    act(shelved, "unshelve")
+    act(rebuilt, "reboot", {"type": "HARD"})
+    act(cold, "os-migrateLive", {"host": None, "block_migration": "auto"})
+    wait_states(api, dict.fromkeys(servers, "ACTIVE"))
+
+
+def begin_stack(api, seconds):
+    slow = {"type": "OS::Heat::TestResource", "properties": {"action_wait_secs": {"create": seconds}}}
+    body = {"stack_name": "test", "template": {"heat_template_version": "2021-04-16", "resources": {"slow": slow}}}
+    return Resource(STACK, api.call("POST", "heat", "/stacks", body)["stack"]["id"])
+
+
+def test_slow_workers_are_left_alone(lab, project, member):
+    api, boot = member.api, project.prepare_servers(member)
+    image = member.create(IMAGE, "queued", IMAGE_PROPERTIES)
+    with ThreadPoolExecutor(1) as pool:
+        lab.on("s1", "ceph", "osd", "pause")
+        try:
+            # It outlasts the pause: a client that waits for the response would time out, and abort the upload.
+            upload = pool.submit(trickle, api, image, 2 * PATIENCE_S)
+            slow = [image, begin(api, VOLUME, size=1), begin(api, SERVER, name="test", **boot)]
+            slow.append(begin_stack(api, 2 * PATIENCE_S))
+            time.sleep(2 * PATIENCE_S - 20)
+            assert states(api, slow) == ["saving", "creating", "spawning", "CREATE_IN_PROGRESS"]
+        finally:
+            lab.on("s1", "ceph", "osd", "unpause")
+        upload.result()
+    wait_for(lambda: states(api, slow), ["active", "available", "ACTIVE", "CREATE_COMPLETE"])
+
+
+def test_the_upload_and_stack_of_killed_daemons_end(lab, member):
+    api, image = member.api, member.create(IMAGE, "queued", IMAGE_PROPERTIES)
+    stack = begin_stack(api, 3600)
+    with ThreadPoolExecutor(1) as pool:
+        upload = pool.submit(trickle, api, image, 120)
+        wait_until(lambda: image.id in lab.on("s1", "rbd", "ls", "images"), "the partial image")
+        time.sleep(10)
+        kill(lab, "glance-api")
+        kill(lab, "heat-engine")
+        assert upload.exception()
+    lab.wait_healthy()
+    wait_states(api, {image: "queued", stack: "CREATE_FAILED"})
+    member.upload(image, BOOT_SECTOR * 100)
+
+
+def test_leaks_are_repaired_only_when_confirmed(lab):
+    chosen, other = (f"volumes/volume-{uuid.uuid4()}" for _ in range(2))
+    for image in (chosen, other):
+        lab.on("s1", "rbd", "create", "--size=1", image)
+    assert error_codes(lab.nines("repair", exits=(1,)).stderr) == {"REPAIR-NOT-CONFIRMED"}
+    assert [each["id"] for each in lab.json("repair", chosen, "--yes")["repaired"]] == [chosen]
+    assert chosen.partition("/")[2] in lab.on("s1", "rbd", "trash", "ls", "volumes")
+    wait_for(lambda: [other in line for line in status_lines(lab.wait_healthy(), "RECOVERY-LEAKED")], [True])
+    assert [each["id"] for each in lab.json("repair", "--yes")["repaired"]] == [other]
+
+
+def test_the_audit_fails_with_recovery_off(lab, tmp_path, monkeypatch):
+    off = lab.edited_file(tmp_path, services="  recovery: {automatic: false}\n")
+    lab.nines("apply", file=off)
+    try:
+        assert not json.loads(lab.on("c1", "cat", "/etc/fournines/recovery.json"))["automatic"]
+        site = Site(lab.cloud, lab.fleet, lab.state.vault(), silent)
+        with workload.prepared(site, workload.Workload(1), tmp_path) as run:
+            with stopped(lab, "cinder-volume"):
+                run.start()
+                run.members.stop()
+                lose(lab, "cinder", volume_queue(lab))
+            wait_until(lambda: status_lines(lab.wait_healthy(), "RECOVERY-STUCK"), "status to name one", 300)
+            monkeypatch.setattr(workload, "TIMEOUT_S", PATIENCE_S)
+            failed = {each.name for each in run.audit() if each.verdict == "fail"}
+        assert failed >= {"operations-ended", "owner-can-delete", "nothing-leaked"}
+        assert lab.json("repair", "--yes")["repaired"]
+    finally:
+        lab.nines("apply")
+    with open_project(lab.cloud, lab.state.vault()) as project:
+        wait_for(project.delete_all, [])
