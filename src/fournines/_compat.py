@@ -110,6 +110,7 @@ NAMES = {
     "model.ports": {"Pulse": "LivenessProbe"},
     "model.steps": {"DEFAULT_STEP_BOUND": "DEFAULT_STEP_TIMEOUT", "Obstacle": "PreflightCheck", "Spared": "OkToStop"},
     "services": {"Remark": "StatusLine", "Said": "FactsByHost", "Trial": "SplitBrainCheck"},
+    "services.openstack.common.base": {"Api": "WsgiApp"},
 }
 """Module -> old name -> new name, as `MODULE:NAME` if it has moved."""
 

@@ -1,11 +1,37 @@
-"""Paces polling loops, so that they do not slow down the work that they wait for."""
+"""Waiting by polling, for `nines` and for on-host programs."""
 
 from __future__ import annotations
 
+import fcntl
 import time
+from collections.abc import Callable, Iterator
+from typing import IO, Any
 
 _PAUSE_FACTOR = 3
 _MAX_PAUSE_S = 5.0
+
+
+def attempts(timeout: float, interval: float) -> Iterator[float]:
+    """Yields the seconds since the first attempt, and pauses in between. Exhaustion means that the wait timed out."""
+    began = time.monotonic()
+    while True:
+        yield time.monotonic() - began
+        if time.monotonic() - began >= timeout:
+            return
+        time.sleep(interval)
+
+
+def wait_until(done: Callable[[], object], timeout: float, interval: float) -> bool:
+    """False: timed out."""
+    return any(done() for _ in attempts(timeout, interval))
+
+
+def try_lock(file: IO[Any]) -> bool:
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
 
 
 class Pacer:

@@ -107,3 +107,11 @@ def test_a_duty_and_a_probe():
 
     assert (Cache().drain(None, "n1"), Cache().undrain(None, "n1")) == (["took n1"], "gave n1")
     assert (Boot.creates_resources, ApiProbe.creates_resources) == (True, False)
+
+
+def test_an_object_of_the_catalogue_serves_every_strategy_and_cell():
+    small, pair, cells = (load(SMALL.with_stem(name), catalogue()) for name in ("small", "pair", "cells"))
+    assert [len(catalogue()["galera"].units(cloud=each)) for each in (small, pair)] == [2, 1]
+    assert catalogue()["rabbitmq"].spared(pair, pair.hosts[0]) is None
+    assert list(catalogue()["nova-cell.cell2"].processes(cells))
+    assert catalogue()["memcached"].quorum({}) is None

@@ -22,6 +22,7 @@ from fournines.hosts.fleet import fleet
 from fournines.model import Cloud
 from fournines.ops.maintain.power import power_on_all
 from fournines.ops.maintain.site import Site
+from fournines.polling import attempts
 from fournines.state import State
 
 ATTEMPTS = 3
@@ -133,9 +134,7 @@ def _small_cloud() -> Cloud | None:
 
 def _powered_off_hosts(state: State) -> list[str]:
     """The lab hosts that are off. Waits briefly, because a host's processes die before it is reported off."""
-    end = time.monotonic() + OFF_WITHIN_S
-    while True:
-        off = [name for name, power in lab.running(state).items() if power == "off"]
-        if off or time.monotonic() >= end:
+    for _ in attempts(OFF_WITHIN_S, 0.1):
+        if off := [name for name, power in lab.running(state).items() if power == "off"]:
             return off
-        time.sleep(0.1)
+    return []

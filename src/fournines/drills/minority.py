@@ -10,6 +10,7 @@ import json
 import threading
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from types import TracebackType
 from typing import Literal
@@ -19,6 +20,7 @@ from fournines.drills.faults import Cut, Fault
 from fournines.errors import HostError
 from fournines.hosts import Fleet, Host, Power, run
 from fournines.model.cloud import Cloud
+from fournines.polling import attempts
 from fournines.services import SplitBrainCheck, services_in
 from fournines.services.protocols import QuorumBased, Replicated
 
@@ -206,14 +208,9 @@ def _last_line(error: HostError) -> str:
 
 def _goes_off(host: Host) -> bool:
     """Whether the host is off, or goes off within `_OFF_WITHIN_S`."""
-    until = time.monotonic() + _OFF_WITHIN_S
-    while isinstance(host, Power):
-        try:
-            if host.power() == "off":
-                return True
-        except HostError:
-            pass
-        if time.monotonic() >= until:
-            return False
-        time.sleep(0.2)
+    if isinstance(host, Power):
+        for _ in attempts(_OFF_WITHIN_S, 0.2):
+            with suppress(HostError):
+                if host.power() == "off":
+                    return True
     return False

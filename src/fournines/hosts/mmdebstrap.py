@@ -8,7 +8,6 @@ FOLDER/debs/        package cache for later builds; safe to delete
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import os
 import re
 import shlex
@@ -23,6 +22,7 @@ from pathlib import Path
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
 from fournines.model.site import PackageSource
+from fournines.polling import attempts, try_lock
 
 BUILD_TIMEOUT_S = 3600.0
 """Timeout of a build, in seconds."""
@@ -48,19 +48,14 @@ UNSHARE = (
 @contextlib.contextmanager
 def locked(folder: Path, stage: str, observer: Observer, bound: float = BUILD_TIMEOUT_S) -> Generator[None]:
     """Lock the folder for building or cleaning. The kernel releases the lock when the process dies."""
-    start = time.monotonic()
     with open(folder / ".lock", "a") as file:
-        while True:
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        for elapsed in attempts(bound, 1):
+            if try_lock(file):
                 break
-            except BlockingIOError:
-                elapsed = time.monotonic() - start
-                if elapsed > bound:
-                    message = f"timed out after {bound:g} s waiting for another run's image build"
-                    raise NinesError(message, code="IMAGE-BUILD-TIMEOUT") from None
-                observer(Event("wait", stage, "another run is building an image", seconds=elapsed))
-                time.sleep(1)
+            observer(Event("wait", stage, "another run is building an image", seconds=elapsed))
+        else:
+            message = f"timed out after {bound:g} s waiting for another run's image build"
+            raise NinesError(message, code="IMAGE-BUILD-TIMEOUT")
         yield
 
 

@@ -12,7 +12,7 @@ from fournines.clients.prober.selection import probes_of
 from fournines.drills import drill as drilling
 from fournines.drills.audits import Verdict
 from fournines.drills.campaign.folder import Folder
-from fournines.drills.campaign.prepare import Site
+from fournines.drills.campaign.prepare import CampaignCloud
 from fournines.drills.campaign.run import Ending
 from fournines.drills.focus import check_focus
 from fournines.errors import DrillError
@@ -63,8 +63,8 @@ def test_a_campaign_fails_over_budget_only_on_request(nines, monkeypatch, tmp_pa
             on_outcome(outcome)
         return lambda: Ending("done", "drill count reached")
 
-    monkeypatch.setattr(Site, "resume", lambda self: folder)
-    monkeypatch.setattr(Site, "campaign", campaign)
+    monkeypatch.setattr(CampaignCloud, "resume", lambda self: folder)
+    monkeypatch.setattr(CampaignCloud, "campaign", campaign)
     assert nines("prove", "--resume").code == 0
     result = nines("prove", "--resume", "--fail-over-budget")
     assert result.code == code

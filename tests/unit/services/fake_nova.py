@@ -9,8 +9,9 @@ from itertools import count, pairwise
 from random import Random
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_apis import Nova
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 Steps = Generator[float, None, None]
 """A process; each value is a delay in seconds."""

@@ -1,4 +1,4 @@
-"""`strategy: external` for the database and the broker. tests/lab/external/test_external_preflight.py uses real servers."""
+"""`strategy: external` for the database and the broker. tests/lab/external uses real servers."""
 
 from __future__ import annotations
 

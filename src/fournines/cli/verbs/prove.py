@@ -79,7 +79,7 @@ def prove(
     from fournines.cli.ticker import ticker
     from fournines.drills.campaign import text
     from fournines.drills.campaign.outcome import Outcome
-    from fournines.drills.campaign.prepare import Site
+    from fournines.drills.campaign.prepare import CampaignCloud
     from fournines.drills.campaign.run import Limits
     from fournines.drills.campaign.tally import tallies
     from fournines.model import find_cloud
@@ -95,7 +95,7 @@ def prove(
     out = sys.stderr if as_json else sys.stdout
 
     with ticker(sys.stderr) as (observer, echo):
-        site = Site(resolved, fleet, state, observer)
+        site = CampaignCloud(resolved, fleet, state, observer)
         if resume:
             folder = site.resume()
         else:

@@ -6,13 +6,13 @@ stored_state.py put VERSION BYTES    store the state, in base64 on standard inpu
 """
 
 import base64
-import fcntl
 import json
 import os
 import select
 import sys
-import time
 from pathlib import Path
+
+from fournines.polling import try_lock, wait_until
 
 ROOT = os.environ.get("NINES_ROOT", "")
 STATE = Path(f"{ROOT}/var/lib/fournines/state.tar.age")
@@ -27,16 +27,9 @@ RELEASE_S = 3.0
 def lock(holder: str) -> None:
     LOCK.parent.mkdir(parents=True, exist_ok=True)
     with open(LOCK, "a+") as file:
-        end = time.monotonic() + RELEASE_S
-        while True:
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError:
-                if time.monotonic() > end:
-                    print(json.dumps({"holder": LOCK.read_text() or "unknown"}))
-                    return
-                time.sleep(0.1)
+        if not wait_until(lambda: try_lock(file), RELEASE_S, 0.1):
+            print(json.dumps({"holder": LOCK.read_text() or "unknown"}))
+            return
         file.truncate(0)
         file.write(holder)
         file.flush()

@@ -46,7 +46,7 @@ _LOCK_WAIT_S, _LOCK_POLL_S = 3600.0, 5.0
 
 
 @dataclass(frozen=True, slots=True)
-class Site:
+class CampaignCloud:
     """The cloud that a campaign runs on."""
 
     cloud: Cloud

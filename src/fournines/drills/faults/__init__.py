@@ -14,6 +14,7 @@ import sys
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from typing import ClassVar, Literal
@@ -26,6 +27,7 @@ from fournines.hosts import FENCE_SETTLE_S, Fleet, Host, Mains, Power, run
 from fournines.model.cloud import Cloud
 from fournines.model.columns import Letter
 from fournines.parallel import parallel
+from fournines.polling import attempts
 from fournines.registry import instances
 from fournines.state import Vault
 
@@ -150,17 +152,12 @@ def booted(host: Host) -> None:
 
     Fencing reboots a real host, and a server reports On long before it responds.
     """
-    end = time.monotonic() + BOOT_S
-    while isinstance(host, Power):
-        try:
-            if host.power() == "on":
+    # After a timeout, the caller's next command reports the error.
+    for _ in attempts(BOOT_S, FENCE_SETTLE_S):
+        with suppress(HostError):
+            if isinstance(host, Power) and host.power() == "on":
                 run(host, ["true"], timeout=10)
             return
-        except HostError:
-            # The caller's next command reports the error.
-            if time.monotonic() >= end:
-                return
-            time.sleep(FENCE_SETTLE_S)
 
 
 def undo_on(hosts: Sequence[Host], command: Sequence[str], timeout: float = 60) -> None:

@@ -14,13 +14,13 @@ import hashlib
 import json
 import subprocess
 import sys
-import time
 from dataclasses import asdict, dataclass
 
 import fournines
 from fournines.errors import NinesError
 from fournines.hosts.lab.cgroups import Group, start_time
 from fournines.hosts.lab.names import Names
+from fournines.polling import wait_until
 from fournines.state import State
 
 
@@ -59,13 +59,11 @@ def ensure(state: State, endpoints: list[Endpoint], bound: float = 120) -> bool:
             _group(state).start(["env", f"NINES_STATE={state.folder.parent}", *serve], output=file)
         except (OSError, subprocess.SubprocessError) as error:
             raise NinesError(f"cannot start the lab's BMC: {error}", f"see {log}", code="LAB-BMC-FAILED") from error
-    end = time.monotonic() + bound
-    while running(state) != digest:
-        if not _group(state).populated() or time.monotonic() > end:
-            stop(state)
-            tail = log.read_text(errors="replace").strip()[-600:]
-            raise NinesError(f"the lab's BMC did not start; {log} ends with:\n{tail}", code="LAB-BMC-FAILED")
-        time.sleep(0.02)
+    wait_until(lambda: running(state) == digest or not _group(state).populated(), bound, 0.02)
+    if running(state) != digest:
+        stop(state)
+        tail = log.read_text(errors="replace").strip()[-600:]
+        raise NinesError(f"the lab's BMC did not start; {log} ends with:\n{tail}", code="LAB-BMC-FAILED")
     return True
 
 

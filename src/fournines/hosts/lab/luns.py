@@ -15,12 +15,12 @@ import os
 import stat
 import struct
 import subprocess
-import time
 from collections.abc import Iterable
 from pathlib import Path
 
 from fournines.errors import NinesError
 from fournines.model.disks import LAB_LUN_GIGABYTES, LAB_LUNS, lab_lun
+from fournines.polling import wait_until
 
 _SHUTDOWN = 0x8004587D
 """EXT4_IOC_SHUTDOWN."""
@@ -85,6 +85,4 @@ def release(folder: Path, bound: float = 10) -> None:
     """Detach those devices. The kernel unmounts a dead host's file systems a moment after its last process ends."""
     if devices := attached(folder):
         subprocess.run(["losetup", "--detach", *devices], capture_output=True, check=False)
-    end = time.monotonic() + bound
-    while attached(folder) and time.monotonic() < end:
-        time.sleep(0.01)
+    wait_until(lambda: not attached(folder), bound, 0.01)

@@ -21,7 +21,6 @@ addresses, including the VIP, for which the kernel would otherwise still answer.
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import json
 import os
 import subprocess
@@ -37,6 +36,7 @@ from fournines.hosts.lab import links, luns, network, throttle, weights
 from fournines.hosts.lab.cgroups import BOOT, EXEC, JOIN, Group
 from fournines.hosts.lab.names import Names
 from fournines.hosts.lab.wiring import PHYSICAL, Nic
+from fournines.polling import try_lock, wait_until
 from fournines.state import State
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -343,16 +343,8 @@ class Machine:
         if not self.folder.is_dir():
             raise HostError(self.name, "the host has not been created", "run nines up", code="LAB-HOST-MISSING")
         with open(self.folder / "power.lock", "a") as file:
-            end = time.monotonic() + bound
-            while True:
-                try:
-                    fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                    break
-                except BlockingIOError:
-                    if time.monotonic() > end:
-                        message = f"timed out after {bound:g} s waiting for the power lock"
-                        raise HostError(self.name, message, code="TIMEOUT") from None
-                    time.sleep(0.005)
+            if not wait_until(lambda: try_lock(file), bound, 0.005):
+                raise HostError(self.name, f"timed out after {bound:g} s waiting for the power lock", code="TIMEOUT")
             yield
 
     def _off(self) -> None:

@@ -17,7 +17,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 from collections.abc import Iterable, Sequence
 from ipaddress import ip_interface, ip_network
 from pathlib import Path
@@ -31,6 +30,7 @@ from fournines.hosts.lab.wiring import Gateway, Vlan, plan
 from fournines.hosts.lab.wiring import Nic as Nic
 from fournines.hosts.lab.wiring import nics as nics
 from fournines.model.networks import Network, PhysicalNetwork, ProviderNetwork, lab_router
+from fournines.polling import wait_until
 
 CONFLICT_REMEDY = "change the network's cidr, or remove the conflicting network"
 
@@ -250,11 +250,8 @@ def _ensure_tagger(names: Names, vlan: Vlan) -> None:
         group.start(["nsenter", f"--net={_NETNS / names.fabric}", *program])
     except (OSError, subprocess.SubprocessError) as error:
         raise NinesError(f"{failed}: {error}", code="LAB-NETWORK-FAILED") from error
-    end = time.monotonic() + _TAGGER_START_S
-    while not runs():
-        if time.monotonic() > end:
-            raise NinesError(f"{failed}: timed out after {_TAGGER_START_S} s", code="LAB-NETWORK-FAILED")
-        time.sleep(0.05)
+    if not wait_until(runs, _TAGGER_START_S, 0.05):
+        raise NinesError(f"{failed}: timed out after {_TAGGER_START_S} s", code="LAB-NETWORK-FAILED")
 
 
 def _remove_with_links(netns: str) -> None:

@@ -25,7 +25,7 @@ def servers(cloud: Cloud, host: str) -> dict[str, str]:
     }
 
 
-class Api(Duty):
+class ApiDuty(Duty):
     name = "api"
     # The state is only in the host's memory, and a reboot clears it.
     mark = None

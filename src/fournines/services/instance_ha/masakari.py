@@ -24,7 +24,7 @@ from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common import database as _database
 from fournines.services.openstack.common import oslo as _oslo
-from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
+from fournines.services.openstack.common.base import BUS, NEEDS, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.daily_jobs import delete_orphans
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import Sections
@@ -85,8 +85,8 @@ class Masakari(OpenStack, Scheduled, Validated, Upgradable):
             )
             yield ConfigError(("services", self.name), text)
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
-        yield Api(
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
+        yield WsgiApp(
             unit="masakari-api",
             endpoint=self.name,
             application="/usr/bin/masakari-wsgi",

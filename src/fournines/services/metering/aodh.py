@@ -19,7 +19,7 @@ from fournines.programs import on_host
 from fournines.services import Options
 from fournines.services.metering import ceilometer, credentials, prometheus
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker
+from fournines.services.openstack.common.base import BUS, NEEDS, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.protocols import Predicted
@@ -71,9 +71,9 @@ class Aodh(OpenStack, Scheduled, Predicted):
     log_units = ("aodh-api.service", "aodh-evaluator.service", "aodh-purge.service")
     jobs = ("aodh-purge.service",)
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = _options(cloud)
-        yield Api(
+        yield WsgiApp(
             unit="aodh-api",
             endpoint=self.name,
             application=_APPLICATION,

@@ -16,7 +16,7 @@ from fournines.model.protocols import Upgradable
 from fournines.model.resources import File, Resource
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
+from fournines.services.openstack.common.base import NEEDS, OpenStack, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.sizing import sizes
@@ -68,9 +68,9 @@ class Barbican(OpenStack, Upgradable):
     log_units = ("barbican-api.service", "barbican-purge.service")
     jobs = ("barbican-purge.service",)
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
-        yield Api(
+        yield WsgiApp(
             unit="barbican-api",
             endpoint=self.name,
             application="/usr/bin/barbican-wsgi-api",

@@ -32,9 +32,9 @@ from fournines.services.openstack.common import admin_steps, database, oslo, rem
 from fournines.services.openstack.common.base import (
     BUS,
     NEEDS,
-    Api,
     OpenStack,
     Worker,
+    WsgiApp,
     single_process_removal,
     single_process_worker,
     wsgi_module,
@@ -137,9 +137,9 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         yield from stale_heartbeats.status_lines(self.name, facts, cloud.name)
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
-        yield Api(
+        yield WsgiApp(
             unit="cinder-api",
             endpoint="cinder",
             application=wsgi_module("cinder.wsgi.api"),

@@ -22,7 +22,7 @@ from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack import barbican
 from fournines.services.openstack.common import database, long_jobs, oslo
-from fournines.services.openstack.common.base import NEEDS, Api, OpenStack
+from fournines.services.openstack.common.base import NEEDS, OpenStack, WsgiApp
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.onhost.drain import TABLE
@@ -98,9 +98,9 @@ class Glance(OpenStack, Upgradable):
     log_units = ("glance-api.service", "glance-purge.service")
     jobs = ("glance-purge.service",)
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
-        yield Api(
+        yield WsgiApp(
             unit="glance-api",
             endpoint="glance",
             application="/usr/bin/glance-wsgi-api",

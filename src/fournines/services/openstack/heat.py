@@ -14,7 +14,7 @@ from fournines.model.steps import Disruption, Step
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import admin_steps, database, long_jobs, oslo
-from fournines.services.openstack.common.base import Api, OpenStack, Worker
+from fournines.services.openstack.common.base import OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.sizing import sizes
@@ -68,13 +68,13 @@ class Heat(OpenStack, Scheduled, Upgradable):
     log_units = ("heat-api.service", "heat-api-cfn.service", "heat-engine.service", "heat-purge.service")
     jobs = ("heat-purge.service",)
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
         for unit, endpoint, script in (
             ("heat-api", "heat", "/usr/bin/heat-wsgi-api"),
             ("heat-api-cfn", "heat-cfn", _CFN_APPLICATION),
         ):
-            yield Api(
+            yield WsgiApp(
                 unit=unit,
                 endpoint=endpoint,
                 application=script,

@@ -21,7 +21,7 @@ from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, Worker
+from fournines.services.openstack.common.base import NEEDS, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.openstack.neutron.backend import uses_ovn
@@ -136,9 +136,9 @@ class Octavia(OpenStack, Scheduled, Validated, Upgradable, Predicted, TempestPlu
         }
         return found
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
-        yield Api(
+        yield WsgiApp(
             unit="octavia-api",
             endpoint=self.name,
             application="/usr/bin/octavia-wsgi",

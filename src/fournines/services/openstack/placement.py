@@ -10,7 +10,7 @@ from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.protocols import Upgradable
 from fournines.services import Options, Upgrade
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, wsgi_module
+from fournines.services.openstack.common.base import NEEDS, OpenStack, WsgiApp, wsgi_module
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.sizing import sizes
@@ -51,9 +51,9 @@ class Placement(OpenStack, Upgradable):
     )
     log_units = ("placement-api.service",)
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
-        yield Api(
+        yield WsgiApp(
             unit="placement-api",
             endpoint="placement",
             application=wsgi_module("placement.wsgi.api"),

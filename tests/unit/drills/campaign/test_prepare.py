@@ -13,7 +13,7 @@ from fournines.deploy import stages
 from fournines.deploy.inspect import HostView, ServiceView
 from fournines.drills.campaign import prepare
 from fournines.drills.campaign.folder import Folder
-from fournines.drills.campaign.prepare import Site
+from fournines.drills.campaign.prepare import CampaignCloud
 from fournines.drills.campaign.provenance import configuration
 from fournines.drills.campaign.run import Limits
 from fournines.drills.evidence import BrokenError
@@ -31,12 +31,12 @@ CLOUD = load(Path(__file__).parents[4] / "clouds/lab.yaml", catalogue())
 
 
 @pytest.fixture
-def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Site:
+def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> CampaignCloud:
     monkeypatch.setenv("NINES_STATE", str(tmp_path))
-    return Site(CLOUD, {}, State(CLOUD.name), silent)
+    return CampaignCloud(CLOUD, {}, State(CLOUD.name), silent)
 
 
-def test_a_resumed_campaign_keeps_its_options(site: Site) -> None:
+def test_a_resumed_campaign_keeps_its_options(site: CampaignCloud) -> None:
     with pytest.raises(DrillError, match="lab") as caught:
         site.resume()
     assert caught.value.code == "CAMPAIGN-NOT-RESUMABLE"
@@ -53,7 +53,7 @@ def test_a_resumed_campaign_keeps_its_options(site: Site) -> None:
 
 
 @pytest.mark.parametrize("missing", ["seed", "kinds"])
-def test_a_campaign_cannot_resume_without_seed_or_kinds(site: Site, missing: str) -> None:
+def test_a_campaign_cannot_resume_without_seed_or_kinds(site: CampaignCloud, missing: str) -> None:
     folder = Folder.new(site.state.results, {key: value for key, value in header().items() if key != missing})
     with pytest.raises(BrokenError) as caught:
         site.campaign(folder, lambda outcome: None)
@@ -71,7 +71,7 @@ def test_a_campaign_cannot_resume_without_seed_or_kinds(site: Site, missing: str
     ],
 )
 def test_a_resumed_campaign_keeps_its_connection_mode_and_probes(
-    written: dict[str, Any], meant: tuple[Any, ...], site: Site, monkeypatch: pytest.MonkeyPatch
+    written: dict[str, Any], meant: tuple[Any, ...], site: CampaignCloud, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     calls: list[Any] = []
 
@@ -89,7 +89,7 @@ def test_a_resumed_campaign_keeps_its_connection_mode_and_probes(
     assert (folder.header.connections, calls) == (meant[0], [meant])
 
 
-def test_a_drill_waits_for_the_clouds_lock(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_drill_waits_for_the_clouds_lock(site: CampaignCloud, monkeypatch: pytest.MonkeyPatch) -> None:
     """A `nines apply` between two drills must not end the campaign."""
     held = [LockedError("lab is locked by nines apply (pid 7)")] * 3
 
@@ -111,7 +111,7 @@ def test_a_drill_waits_for_the_clouds_lock(site: Site, monkeypatch: pytest.Monke
 
 
 def test_a_drill_is_abandoned_if_the_cloud_file_changes_while_it_waits(
-    site: Site, monkeypatch: pytest.MonkeyPatch
+    site: CampaignCloud, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     tried: list[object] = []
 
@@ -129,7 +129,7 @@ def test_a_drill_is_abandoned_if_the_cloud_file_changes_while_it_waits(
     assert (caught.value.code, len(tried)) == ("CAMPAIGN-CONFIG-CHANGED", 2)
 
 
-def test_a_campaign_waits_for_health_as_long_as_drills_do(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_campaign_waits_for_health_as_long_as_drills_do(site: CampaignCloud, monkeypatch: pytest.MonkeyPatch) -> None:
     """The timeout grows on slow cores."""
     unhealthy = {host.name: HostView(False, "boots", {}) for host in CLOUD.hosts}
     services = {name: ServiceView(None, None, "") for name in CLOUD.services}
@@ -153,20 +153,20 @@ def test_a_campaign_waits_for_health_as_long_as_drills_do(site: Site, monkeypatc
 
 
 @pytest.fixture
-def healthy(site: Site, monkeypatch: pytest.MonkeyPatch) -> Site:
+def healthy(site: CampaignCloud, monkeypatch: pytest.MonkeyPatch) -> CampaignCloud:
     """A healthy cloud whose hosts support every fault."""
 
     def nothing(*args: object) -> dict[str, Any]:
         return {}
 
     for name in ("_await_healthy", "_check_target"):
-        monkeypatch.setattr(Site, name, nothing)
+        monkeypatch.setattr(CampaignCloud, name, nothing)
     for name in ("gather", "versions", "predicted"):
         monkeypatch.setattr(prepare, name, nothing)
     return site
 
 
-def test_requested_classes_still_alternate_after_a_resume(healthy: Site) -> None:
+def test_requested_classes_still_alternate_after_a_resume(healthy: CampaignCloud) -> None:
     healthy.begin("", Limits(40, None), 7, [], double=False, classes=["a", "vswitch-failure"], focus="nova")
     assert healthy.resume().header.focus == "nova"
     choice = healthy.campaign(healthy.resume(), lambda outcome: None).choice
@@ -174,14 +174,14 @@ def test_requested_classes_still_alternate_after_a_resume(healthy: Site) -> None
     assert Counter(named(each.fault).aimed(each.target).letter for each in drawn) == {"A": 20, "S": 20}
 
 
-def test_a_requested_class_without_a_possible_fault_is_an_error(healthy: Site) -> None:
+def test_a_requested_class_without_a_possible_fault_is_an_error(healthy: CampaignCloud) -> None:
     with pytest.raises(DrillError, match="class vswitch-failure ") as caught:
         healthy.begin("", Limits(40, None), 7, ["osd-kill"], double=False, classes=["O", "S"])
     assert caught.value.code == "CAMPAIGN-NO-FAULTS"
     assert Folder.resumable(healthy.state.results) is None
 
 
-def test_a_campaign_cannot_resume_with_another_configuration(site: Site) -> None:
+def test_a_campaign_cannot_resume_with_another_configuration(site: CampaignCloud) -> None:
     folder = Folder.new(site.state.results, {**header(), "configuration": "0" * 64})
     with pytest.raises(DrillError, match=folder.path.name) as caught:
         site.resume()

@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 
 from fournines.services.instance_ha import compute_agent as service
 from fournines.services.instance_ha.onhost import compute_agent, instance_ha_hosts
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError
 from fournines.services.instance_ha.onhost.instance_ha_rule import Compute, decide
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 HEALTHY = [Compute(name, answers=True) for name in ("g1", "g2", "g3", "g4")]
 UNRESPONSIVE = Compute("g1", answers=False)

@@ -4,9 +4,9 @@ from itertools import product
 
 import pytest
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError
 from fournines.services.instance_ha.onhost.instance_ha_cells import CellsProgram
 from fournines.services.instance_ha.onhost.instance_ha_rule import Action, Compute, decide
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 HOSTS = ("a1", "a2", "d1", "d2", "d3")
 STATES = {"well": (0, True), "booted": (0, False), "silent": (9, True)}

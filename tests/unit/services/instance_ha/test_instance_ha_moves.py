@@ -16,10 +16,11 @@ from fournines.model import Cloud
 from fournines.model.resources import File
 from fournines.services import catalogue
 from fournines.services.instance_ha.onhost import instance_ha, instance_ha_hosts
-from fournines.services.instance_ha.onhost.instance_ha_apis import PAGE, ApiError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_apis import PAGE, Nova
 from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state
 from fournines.services.instance_ha.onhost.instance_ha_policy import Policy
 from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN, Compute, decide
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 from fournines.state import Vault
 
 RESET: dict[str, Any] = {"os-resetState": {"state": "error"}}

@@ -7,8 +7,9 @@ from random import Random
 import pytest
 
 from fournines.services.instance_ha.onhost import instance_ha
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_apis import Nova
 from fournines.services.instance_ha.onhost.instance_ha_rule import decide
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 HOSTS = [f"g{number}" for number in range(1, 9)]
 

@@ -15,8 +15,9 @@ from fournines.model import Cloud, load
 from fournines.model.resources import File
 from fournines.services import catalogue
 from fournines.services.instance_ha.onhost import instance_ha
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Masakari
+from fournines.services.instance_ha.onhost.instance_ha_apis import Masakari
 from fournines.services.instance_ha.onhost.instance_ha_rule import Compute, decide
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 from fournines.state import Vault
 
 REPOSITORY = Path(__file__).parents[4]

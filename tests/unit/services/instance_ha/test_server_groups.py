@@ -10,10 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fournines.services.instance_ha.onhost import instance_ha_evacuation
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_apis import Nova
 from fournines.services.instance_ha.onhost.instance_ha_evacuation import Evacuations
 from fournines.services.instance_ha.onhost.instance_ha_guests import HostStates
 from fournines.services.instance_ha.onhost.server_groups import Group, Member, decide
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 HOSTS = st.sampled_from(["g1", "g2", "g3", "g4"])
 MEMBERS = st.lists(st.builds(Member, st.just("m"), HOSTS, st.sampled_from([None, None, ""]) | HOSTS), max_size=4)

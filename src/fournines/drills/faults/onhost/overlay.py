@@ -18,8 +18,9 @@ import os
 import shutil
 import subprocess
 import sys
-import time
 from collections.abc import Sequence
+
+from fournines.polling import wait_until
 
 _DOWN_WITHIN_S = 60
 _STATE = ("ActiveState", "SubState", "NRestarts", "MainPID", "ExecMainStartTimestampMonotonic")
@@ -50,11 +51,8 @@ def main() -> None:
     subprocess.run(["systemctl", "stop", unit], check=True)
     before = _show(unit)
     subprocess.run(["systemctl", "--no-block", "start", unit], check=True)
-    end = time.monotonic() + _DOWN_WITHIN_S
-    while not is_down(before, _show(unit)):
-        if time.monotonic() > end:
-            sys.exit(f"{unit} still runs with the invalid files")
-        time.sleep(0.2)
+    if not wait_until(lambda: is_down(before, _show(unit)), _DOWN_WITHIN_S, 0.2):
+        sys.exit(f"{unit} still runs with the invalid files")
 
 
 def mount_over(replacement: str, path: str, change: dict[str, str]) -> None:

@@ -26,7 +26,7 @@ from dataclasses import asdict, dataclass, field
 from itertools import repeat
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError, Masakari, Nova, RecoveryState
+from fournines.services.instance_ha.onhost.instance_ha_apis import Masakari, Nova, RecoveryState
 from fournines.services.instance_ha.onhost.instance_ha_evacuation import Evacuations, log
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
 from fournines.services.instance_ha.onhost.instance_ha_policy import Policy, failed_to_build
@@ -39,6 +39,7 @@ from fournines.services.instance_ha.onhost.instance_ha_rule import (
     decide,
 )
 from fournines.services.instance_ha.onhost.instance_ha_state import STATE, check, confirm, take_confirmation, write_json
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 CONFIG = "/etc/fournines/instance-ha.json"
 BLOCKLIST_S = 30 * 86400

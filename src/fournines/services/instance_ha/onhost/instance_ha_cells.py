@@ -15,10 +15,11 @@ from importlib import import_module
 from typing import Any
 
 from fournines.services.instance_ha.onhost.instance_ha import CONFIG, Program
-from fournines.services.instance_ha.onhost.instance_ha_apis import DOWN_CELLS, ApiError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_apis import DOWN_CELLS, Nova
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
 from fournines.services.instance_ha.onhost.instance_ha_rule import Compute
 from fournines.services.instance_ha.onhost.instance_ha_state import check, confirm
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 _GUESTS = (
     "SELECT uuid FROM instances WHERE host = %s AND deleted = 0 AND vm_state <> 'soft-delete' AND hidden IS NOT TRUE"

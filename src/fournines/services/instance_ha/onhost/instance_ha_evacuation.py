@@ -5,7 +5,7 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import EVACUATE, STAY_OFF, ApiError, Nova
+from fournines.services.instance_ha.onhost.instance_ha_apis import EVACUATE, STAY_OFF, Nova
 from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state, queue_of
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
 from fournines.services.instance_ha.onhost.instance_ha_policy import (
@@ -20,6 +20,7 @@ from fournines.services.instance_ha.onhost.instance_ha_policy import (
 )
 from fournines.services.instance_ha.onhost.instance_ha_rollback import RELEASES
 from fournines.services.instance_ha.onhost.server_groups import Move, plan
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 RETRY_S, MAX_RETRY_S = 10.0, 320.0
 """Initial and maximum delay of the exponential backoff between attempts to evacuate a guest."""

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import ApiError
+from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 PORT = 9201
 

@@ -6,13 +6,13 @@ Each function is idempotent, raises ApiError, and is only for a guest that no da
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import Api
 from fournines.services.instance_ha.onhost.server_groups import DETAILS, MIGRATIONS
+from fournines.services.openstack.common.onhost.openstack_client import OpenStackClient
 
 _PLACEMENT, _CINDER, _NEUTRON = "placement 1.28", "volume 3.27", "network 2.0"
 
 
-def release_allocations(nova: Api, guest: Mapping[str, Any]) -> Iterator[str]:
+def release_allocations(nova: OpenStackClient, guest: Mapping[str, Any]) -> Iterator[str]:
     """During a move the migration holds the source's resources, and the guest holds the destination's."""
     records = nova.request("GET", f"/os-migrations?instance_uuid={guest['id']}", version=MIGRATIONS)["migrations"]
     for record in [each for each in records if each["migration_type"] != "evacuation"][:1]:
@@ -28,7 +28,7 @@ def release_allocations(nova: Api, guest: Mapping[str, Any]) -> Iterator[str]:
         yield f"the allocations of migration {record['uuid']}"
 
 
-def release_bindings(nova: Api, guest: Mapping[str, Any]) -> Iterator[str]:
+def release_bindings(nova: OpenStackClient, guest: Mapping[str, Any]) -> Iterator[str]:
     """Neutron cannot move a port to a host where it has an inactive binding."""
     for port in nova.request("GET", f"/v2.0/ports?device_id={guest['id']}", version=_NEUTRON)["ports"]:
         path = f"/v2.0/ports/{port['id']}/bindings"
@@ -38,7 +38,7 @@ def release_bindings(nova: Api, guest: Mapping[str, Any]) -> Iterator[str]:
                 yield f"the binding of port {port['id']} on {binding['host']}"
 
 
-def release_attachments(nova: Api, guest: Mapping[str, Any]) -> Iterator[str]:
+def release_attachments(nova: OpenStackClient, guest: Mapping[str, Any]) -> Iterator[str]:
     """A live migration attaches each volume twice. The attachment that Nova forgets would keep it in use for good."""
     found = nova.request("GET", f"/servers/{guest['id']}/os-volume_attachments", version=DETAILS)["volumeAttachments"]
     for known in found:

@@ -6,9 +6,8 @@ A host can be in only one segment: if an operator has put it into another, Masak
 are left alone.
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
-log_in()
 masakari = request["masakari"]
 wanted = {"name": request["segment"], "recovery_method": "auto"}
 found = [each for each in call_api("GET", f"{masakari}/segments")["segments"] if each["name"] == wanted["name"]]

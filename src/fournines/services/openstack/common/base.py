@@ -43,7 +43,7 @@ _UNITS = "/etc/systemd/system"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Api:
+class WsgiApp:
     """A WSGI application under uWSGI, behind the load balancer's `endpoint`."""
 
     unit: str
@@ -118,7 +118,7 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
     ceph_clients: ClassVar[tuple[ceph.Client, ...]] = ()
     """Its Ceph users, in a cloud with Ceph."""
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         """The service's APIs, sized for this cloud."""
         return ()
 

@@ -27,7 +27,7 @@ from fournines.services.bind import service as bind
 from fournines.services.bind.service import MDNS_PORT
 from fournines.services.etcd import service as etcd
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, Worker, single_process_worker
+from fournines.services.openstack.common.base import NEEDS, OpenStack, Worker, WsgiApp, single_process_worker
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.designate import egress, pool
@@ -100,9 +100,9 @@ class Designate(OpenStack, Scheduled, FailsOver, Upgradable, Networked, Predicte
         )
         return found
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = options_of(cloud)
-        yield Api(
+        yield WsgiApp(
             unit="designate-api",
             endpoint=NAME,
             application="/usr/bin/designate-api-wsgi",

@@ -18,9 +18,9 @@ from fournines.services.openstack.common import admin_steps, database, oslo, rem
 from fournines.services.openstack.common.base import (
     BUS,
     NEEDS,
-    Api,
     OpenStack,
     Worker,
+    WsgiApp,
     single_process_removal,
     single_process_worker,
 )
@@ -167,9 +167,9 @@ class Neutron(OpenStack, FailsOver, Validated, Upgradable, Monitored):
                 text = f"neutron: {agent} is disabled (admin_state_up=false): {reason or 'no reason given'}"
                 yield StatusLine(text, code="NEUTRON-AGENT-DISABLED")
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
-        yield Api(
+        yield WsgiApp(
             unit="neutron-api",
             endpoint="neutron",
             application=ml2.APPLICATION if backend.uses_ovn(cloud) else "/usr/bin/neutron-api",

@@ -20,7 +20,7 @@ from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.openstack import barbican
 from fournines.services.openstack.common import admin_steps, database, oslo
-from fournines.services.openstack.common.base import BUS, NEEDS, Api, OpenStack, Worker, wsgi_module
+from fournines.services.openstack.common.base import BUS, NEEDS, OpenStack, Worker, WsgiApp, wsgi_module
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.nova import cell_mappings, cell_status, departures, flavors, pci, scheduling
@@ -129,9 +129,9 @@ class Nova(OpenStack, Validated, Upgradable, Monitored):
         declared = super().resources(cloud, host, vault)
         return cell_mappings.resources(cloud, vault, declared, CONF) if cloud.cells else declared
 
-    def apis(self, cloud: Cloud) -> Iterable[Api]:
+    def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
-        yield Api(
+        yield WsgiApp(
             unit="nova-api",
             endpoint="nova",
             application=wsgi_module("nova.wsgi.osapi_compute"),
@@ -139,7 +139,7 @@ class Nova(OpenStack, Validated, Upgradable, Monitored):
             threads=1,
             warm_up="GET /v2.1/servers/detail",
         )
-        yield Api(
+        yield WsgiApp(
             unit="nova-api-metadata",
             endpoint="nova-metadata",
             application=wsgi_module("nova.wsgi.metadata"),

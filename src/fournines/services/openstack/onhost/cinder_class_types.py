@@ -3,9 +3,8 @@
 cinder_class_types.py < {keystone, password, cinder, types: name -> backend, prefix: that of every class's backend}
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
-log_in()
 types = f"{request['cinder']}/types"
 existing = {each["name"]: each for each in call_api("GET", f"{types}?is_public=None")["volume_types"]}
 for name, each in existing.items():

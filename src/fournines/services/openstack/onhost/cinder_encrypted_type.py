@@ -5,12 +5,11 @@
 The type is private and has another name until its encryption is set, so no volume of it is ever unencrypted.
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
 DRAFT = "fournines-encrypted"
 LUKS = {"provider": "luks", "cipher": "aes-xts-plain64", "key_size": 256, "control_location": "front-end"}
 
-log_in()
 types = f"{request['cinder']}/types"
 existing = {each["name"]: each for each in call_api("GET", f"{types}?is_public=None")["volume_types"]}
 if request["type"] not in existing:

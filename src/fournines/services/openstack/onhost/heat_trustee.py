@@ -3,9 +3,8 @@
 heat_trustee.py < {keystone, password, user, user_password, description}
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import request
 from fournines.services.openstack.onhost.keystone_objects import ensure, ensure_user
 
-log_in()
 ensure_user(request["user"], request["user_password"], "default")
 ensure("user", {"description": request["description"]}, name=request["user"], domain_id="default")

@@ -5,10 +5,9 @@ keystone_catalog.py < {keystone, password, region, services: [SERVICE]}
 SERVICE     {users: name -> password, roles (in the project `service`), name, type, url, public (external URL)}
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 from fournines.services.openstack.onhost.keystone_objects import ensure, ensure_user, find
 
-log_in()
 if request["region"] not in {region["id"] for region in find("region")}:
     call_api("POST", f"{request['keystone']}/regions", {"region": {"id": request["region"]}})
 project = ensure("project", {}, name="service", domain_id="default")

@@ -3,8 +3,7 @@
 keystone_role.py < {keystone, password, role}
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import request
 from fournines.services.openstack.onhost.keystone_objects import ensure
 
-log_in()
 ensure("role", {}, name=request["role"])

@@ -11,9 +11,9 @@ is transient: it ends with the restart, and leaves that of `nines maintain` alon
 
 import copy
 import sys
-import time
 from xml.etree.ElementTree import Element, SubElement
 
+from fournines.polling import wait_until
 from fournines.services.pacemaker.onhost.cib_transition import (
     SETTLE_S,
     begin,
@@ -53,11 +53,8 @@ def set_standby(node: str, on: bool) -> None:
     change = ("--update", "on") if on else ("--delete",)
     program("crm_attribute", "--node", node, "--name", "standby", "--lifetime", "reboot", *change)
     # The attribute manager writes to the CIB later.
-    end = time.monotonic() + 60
-    while in_standby(query(), node) != on:
-        if time.monotonic() > end:
-            sys.exit(f"Pacemaker has not recorded the standby attribute of {node}")
-        time.sleep(0.5)
+    if not wait_until(lambda: in_standby(query(), node) == on, 60, 0.5):
+        sys.exit(f"Pacemaker has not recorded the standby attribute of {node}")
 
 
 def drained(node: str) -> bool:
@@ -85,11 +82,8 @@ def undrained(node: str) -> bool:
 
 
 def undrain(node: str) -> None:
-    end = time.monotonic() + SETTLE_S
-    while node not in online():
-        if time.monotonic() > end:
-            sys.exit(f"{node} has not rejoined the Pacemaker cluster in {SETTLE_S} s")
-        time.sleep(1)
+    if not wait_until(lambda: node in online(), SETTLE_S, 1):
+        sys.exit(f"{node} has not rejoined the Pacemaker cluster in {SETTLE_S} s")
     set_standby(node, False)
     finish()
 

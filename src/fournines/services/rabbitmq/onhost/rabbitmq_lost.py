@@ -10,7 +10,8 @@ import json
 import socket
 import subprocess
 import sys
-import time
+
+from fournines.polling import wait_until
 
 TIMEOUT_S = 240.0
 """Seconds for the broker to start, and for rabbitmqctl, which can take over a minute on a booting host."""
@@ -38,13 +39,10 @@ def main(path: str) -> int:
     if forced:
         # The waiting broker has no clients. systemd restarts it.
         subprocess.run(["systemctl", "kill", "--signal=KILL", "rabbitmq-server.service"], check=True)
-    end = time.monotonic() + TIMEOUT_S
-    while not is_listening(config["name"], config["port"]):
-        if time.monotonic() > end:
-            output = " ".join((result.stderr or result.stdout).split())[:300]
-            detail = "" if forced else f", and force_boot failed: {output}"
-            sys.exit(f"the broker did not start within {TIMEOUT_S:.0f} s{detail}")
-        time.sleep(1)
+    if not wait_until(lambda: is_listening(config["name"], config["port"]), TIMEOUT_S, 1):
+        output = " ".join((result.stderr or result.stdout).split())[:300]
+        detail = "" if forced else f", and force_boot failed: {output}"
+        sys.exit(f"the broker did not start within {TIMEOUT_S:.0f} s{detail}")
     print("started without the others" if forced else "started by itself")
     return 0
 

@@ -12,7 +12,7 @@ from importlib import import_module
 from typing import Any
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from fournines.services.instance_ha.onhost.instance_ha_apis import Api
+from fournines.services.openstack.common.onhost.openstack_client import OpenStackClient
 
 Row = dict[str, Any]
 _FILES = {"glance": "/etc/glance/glance-api.conf"}
@@ -34,7 +34,7 @@ class Access:
         self.config = config
         self._files: dict[str, configparser.RawConfigParser] = {}
         self._connections: dict[tuple[str, str], Any] = {}
-        self._apis: dict[str, Api] = {}
+        self._apis: dict[str, OpenStackClient] = {}
 
     def close(self) -> None:
         while self._connections:
@@ -86,12 +86,14 @@ class Access:
         """Raises ApiError."""
         return self.api(service).request(method, path, body)
 
-    def api(self, service: str) -> Api:
+    def api(self, service: str) -> OpenStackClient:
         if service not in self._apis:
             login = self.options("nova" if service == "placement" else service)["keystone_authtoken"]
             names = {"keystone": "auth_url", "user": "username", "password": "password", "ca": "cafile"}
             urls = self.config["urls"]
-            self._apis[service] = Api(urls | {key: login[name] for key, name in names.items()}, urls[service])
+            self._apis[service] = OpenStackClient(
+                urls | {key: login[name] for key, name in names.items()}, urls[service]
+            )
             self._apis[service].version = _VERSIONS[service]
         return self._apis[service]
 

@@ -1,7 +1,7 @@
 from fournines.model.cloud import Endpoint, Needs
 from fournines.model.visible import Visible
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, Api, OpenStack, wsgi_module
+from fournines.services.openstack.common.base import NEEDS, OpenStack, WsgiApp, wsgi_module
 from fournines.services.protocols import Predicted
 
 CONF = "/etc/queue/queue.conf"
@@ -22,7 +22,9 @@ class Queue(OpenStack, Predicted):
     log_units = ("queue-api.service",)
 
     def apis(self, cloud):
-        yield Api(unit="queue-api", endpoint="queue", application=wsgi_module("queue_api.wsgi"), processes=1, threads=4)
+        yield WsgiApp(
+            unit="queue-api", endpoint="queue", application=wsgi_module("queue_api.wsgi"), processes=1, threads=4
+        )
 
     def files(self, cloud, host, vault):
         return {

@@ -1,4 +1,4 @@
-"""A minimal OpenStack API client for on-host programs.
+"""The admin user's session in a deployment step. An error ends the program.
 
 Importing it reads `request`, a JSON object, from standard input. It has at least `keystone` (a URL) and `password` (the
 admin user's). With `dry_run`, the program fails at its first change instead of making it.
@@ -6,33 +6,20 @@ admin user's). With `dry_run`, the program fails at its first change instead of 
 
 import json
 import sys
-import urllib.error
-import urllib.request
 from typing import Any
 
+from fournines.services.openstack.common.onhost.openstack_client import ApiError, OpenStackClient
+
 request: dict[str, Any] = json.load(sys.stdin)
-headers = {"Content-Type": "application/json"}
+_client = OpenStackClient({**request, "user": "admin", "ca": None}, "")
+_client.project, _client.timeout = "admin", 30
+headers = _client.headers
 
 
 def call_api(method: str, url: str, body: object = None) -> dict[str, Any]:
-    if request.get("dry_run") and method != "GET" and not url.endswith("/auth/tokens"):
+    if request.get("dry_run") and method != "GET":
         sys.exit(f"pending: {method} {url}")
-    data = None if body is None else json.dumps(body).encode()
-    http_request = urllib.request.Request(url, data, headers, method=method)  # noqa: S310 - the cloud's own URL
     try:
-        with urllib.request.urlopen(http_request, timeout=30) as response:  # noqa: S310
-            if token := response.headers.get("X-Subject-Token"):
-                headers["X-Auth-Token"] = token
-            return json.loads(response.read() or b"{}")
-    except urllib.error.HTTPError as error:
-        sys.exit(f"{method} {url}: status {error.code}: {error.read()[:300]!r}")
-    except OSError as error:
-        sys.exit(f"{method} {url}: {error}")
-
-
-def log_in() -> None:
-    domain = {"name": "Default"}
-    user = {"name": "admin", "domain": domain, "password": request["password"]}
-    identity = {"methods": ["password"], "password": {"user": user}}
-    scope = {"project": {"name": "admin", "domain": domain}}
-    call_api("POST", f"{request['keystone']}/auth/tokens", {"auth": {"identity": identity, "scope": scope}})
+        return _client.request(method, url, body)
+    except ApiError as error:
+        sys.exit(str(error))

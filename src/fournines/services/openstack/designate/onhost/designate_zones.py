@@ -1,13 +1,12 @@
 """Creates the missing `zones` in the project `service`, and the A `records` at their apexes."""
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, headers, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, headers, request
 
 _ZONE_QUOTA = 100_000
 """Neutron creates a reverse zone in this project for each further subnet that it publishes."""
 
 
 def main() -> None:
-    log_in()
     project = call_api("GET", f"{request['keystone']}/projects?name=service&domain_id=default")["projects"][0]["id"]
     headers.update({"X-Auth-Sudo-Project-ID": project, "X-Auth-All-Projects": "true"})
     root = f"{request['designate']}/v2"

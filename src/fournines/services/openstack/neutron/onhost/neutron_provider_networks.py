@@ -9,7 +9,7 @@ of the admin project with the description `mark` are deleted, and Neutron refuse
 
 from typing import Any
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
 URL = f"{request['neutron']}/v2.0"
 _FIXED = ("cidr", "ip_version", "ipv6_address_mode")
@@ -36,7 +36,6 @@ def ensure_subnets(network: "dict[str, Any]") -> None:
         ensure("subnet", existing.get(cidr), {**body, "network_id": network["id"]})
 
 
-log_in()
 admin = call_api("GET", f"{request['keystone']}/projects?name=admin&domain_id=default")["projects"][0]["id"]
 networks = call_api("GET", f"{URL}/networks?project_id={admin}")["networks"]
 for each in networks:

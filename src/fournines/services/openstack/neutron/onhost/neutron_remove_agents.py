@@ -8,9 +8,8 @@ Until its agent is deleted, a lost host counts as one of a router's hosts and is
 repeat, because it deletes the agent last.
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
-log_in()
 url = f"{request['neutron']}/v2.0/agents"
 agents = call_api("GET", url)["agents"]
 expected_hosts = request["having"]

@@ -5,9 +5,8 @@
 `zone` is null for Nova's default zone. Aggregates with other names are left alone.
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
-log_in()
 nova = request["nova"]
 existing = {each["name"]: each for each in call_api("GET", f"{nova}/os-aggregates")["aggregates"]}
 services = call_api("GET", f"{nova}/os-services?binary=nova-compute")["services"]

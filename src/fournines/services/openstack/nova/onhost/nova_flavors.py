@@ -3,9 +3,8 @@
 nova_flavors.py < {keystone, password, nova, flavors: {name: {vcpus, ram, disk}}}
 """
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
-log_in()
 url = f"{request['nova']}/flavors"
 existing = {each["name"] for each in call_api("GET", f"{url}?is_public=None")["flavors"]}
 for name, size in request["flavors"].items():

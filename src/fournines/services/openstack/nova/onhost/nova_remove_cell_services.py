@@ -7,9 +7,8 @@
 
 import subprocess
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, headers, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, headers, request
 
-log_in()
 headers["OpenStack-API-Version"] = "compute 2.53"
 for service in subprocess.check_output(["mariadb", "-N", "-B"], input=request["query"], text=True).split():
     call_api("DELETE", f"{request['nova']}/os-services/{service}")

@@ -7,9 +7,8 @@
 
 import subprocess
 
-from fournines.services.openstack.common.onhost.openstack_api import call_api, log_in, request
+from fournines.services.openstack.common.onhost.openstack_api import call_api, request
 
-log_in()
 found = subprocess.run(["mariadb", "-N", "-B", "-e", request["query"]], capture_output=True, text=True, check=True)
 for service_id in found.stdout.split():
     call_api("DELETE", f"{request['nova']}/os-services/{service_id}")
