@@ -49,7 +49,7 @@ SUITES = {
     ),
     "interrupted": (
         "recovery of lost requests; slow workers; nines repair",
-        ("interrupted",),
+        ("interrupted", "busy_volumes"),
     ),
     "workload": (
         "customers' operations in drills of each kind of host",

@@ -29,12 +29,12 @@ NUMBER = 75
 """The second byte of its networks."""
 
 
-def wait_until(condition: Callable[[], bool], what: str, timeout: float = 120) -> None:
+def wait_until(condition: Callable[[], bool], what: str, timeout: float = 120, interval: float = 0.2) -> None:
     """Poll until the condition holds; fail after `timeout` seconds."""
     end = time.monotonic() + timeout
     while not condition():
         assert time.monotonic() < end, f"timed out after {timeout:g} s waiting for {what}"
-        time.sleep(0.2)
+        time.sleep(interval)
 
 
 def wait_available(find: Callable[[str], Any], id_: str) -> None:

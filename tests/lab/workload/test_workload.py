@@ -32,7 +32,9 @@ DRILLS = {
 @pytest.mark.parametrize("name", DRILLS)
 def test_nothing_is_stuck_or_leaked(lab, name):
     seed = str([*DRILLS].index(name))
-    report = lab.json("drill", *DRILLS[name].split(), "--workload", "--seed", seed, timeout=2900, exits=(0, 1, 7))
+    flags = ("--workload", "--seed", seed, "--speed", "0.1")
+    report = lab.json("drill", *DRILLS[name].split(), *flags, timeout=2900, exits=(0, 1, 7))
+    assert "audits" in report, report
     audits = {each["name"]: each for each in report["audits"]}
     print(name, audits["operations-ended"]["detail"], report["void"])
     assert audits.keys() >= AUDITS

@@ -19,6 +19,7 @@ from fournines.services.instance_ha.onhost.instance_ha_policy import (
     was_moving,
 )
 from fournines.services.instance_ha.onhost.instance_ha_rollback import RELEASES
+from fournines.services.instance_ha.onhost.instance_ha_volumes import ATTACHABLE, prepare
 from fournines.services.instance_ha.onhost.server_groups import Move, plan
 from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
@@ -176,6 +177,7 @@ class Evacuations:
         stop = needs_stop(guest, actions)
         if not (move := self._possible_move(guest, stop=stop)):
             return ""
+        self._prepare_volumes(guest)
         # A host may reject it for what Placement does not know, such as its NUMA layout.
         target: dict[str, object] = {"host": move.hosts[attempt % len(move.hosts)]} if move.hosts else {}
         if move.verb == "force":
@@ -185,6 +187,20 @@ class Evacuations:
             self.nova.act(name, {"os-resetState": {"state": "active"}})
         self.nova.act(name, {"evacuate": target}, STAY_OFF if stop else EVACUATE)
         return "is being evacuated"
+
+    def _prepare_volumes(self, guest: dict[str, Any]) -> None:
+        """Raises StrandedError. A volume that cannot be read is left to Nova."""
+        for volume in (each["id"] for each in guest.get("os-extended-volumes:volumes_attached", ())):
+            prefix = f"{guest['OS-EXT-SRV-ATTR:host']}: guest {guest['id']}: volume {volume}"
+            try:
+                status, ready = prepare(self.nova, volume)
+            except ApiError as error:
+                log(f"{prefix}: {error}")
+                continue
+            if not ready:
+                raise StrandedError(f"Cinder cannot attach its volume {volume}, which has the status {status}")
+            if status not in ATTACHABLE:
+                log(f"{prefix} was {status}; status reset")
 
     def _roll_back(self, guest: dict[str, Any]) -> None:
         """An error is only logged: a leak must not keep the guest down."""
