@@ -137,10 +137,6 @@ MEMBERS = {
 """Module -> class -> old member -> new member."""
 
 
-_protocols: dict[type, dict[Any, list[str]]] = {}
-"""Class -> protocol -> the members that moved there. A subclass that overrides one implements the protocol."""
-
-
 def current(name: str) -> str | None:
     """The new path of a module that moved."""
     package, *parts = name.split(".")
@@ -167,9 +163,6 @@ def _alias_members(base: Any, names: Mapping[str, str]) -> None:
     def init_subclass(cls: Any, /, **options: object) -> None:
         cast("Any", super(base, cls)).__init_subclass__(**options)
         _mirror(cls, names)
-        for protocol, members in _protocols.get(base, {}).items():
-            if any(_nearest(cls, name) is not _nearest(base, name) for name in members):
-                protocol.register(cls)
 
     base.__init_subclass__ = classmethod(init_subclass)
     for cls in (base, *base.__subclasses__()):
@@ -196,19 +189,19 @@ class _Forwarded(partial[object]):
 
 def _forward(service: Any, method: str, /, cloud: Any, *arguments: object, **named: object) -> object:
     own = service.bind(cloud.services[service.name]) if service.name in cloud.services else service
-    return getattr(type(own), method)(own, cloud, *arguments, **named)
+    return getattr(own.__class__, method)(own, cloud, *arguments, **named)
 
 
 def _restore_service(module: Any) -> None:
     """`Service` had the members of all protocols, and one object served every cloud and strategy."""
     base, capability, defined = module.Service, module.Capability, import_module("fournines.services.protocols")
-    found = _protocols[base] = {}
+    found: dict[type, list[str]] = {}
     for protocol in (*capability.__subclasses__(), defined.Overridable):
         members = [name for name in dir(protocol) if not name.startswith("_") and name not in vars(capability)]
         found[protocol] = [name for name in members if name not in vars(base)]
     instances, in_cell = module.instances, module.PerCell.in_cell
 
-    def forwarding(service: Any) -> Any:
+    def forwarding(service: object) -> object:
         vars(service).update({name: _Forwarded(_forward, service, name) for name in with_cloud})
         vars(service).update({old: vars(service)[new] for old, new in renamed.items() if new in with_cloud})
         return service
@@ -216,13 +209,19 @@ def _restore_service(module: Any) -> None:
     def state(service: object) -> dict[str, object]:
         return {name: value for name, value in vars(service).items() if not isinstance(value, _Forwarded)}
 
+    def implements(protocol: type, cls: type) -> object:
+        """A subclass that overrides a member implements its protocol."""
+        own = (_nearest(cls, name) is not _nearest(base, name) for name in found.get(protocol, ()))
+        return (base in cls.__mro__ and any(own)) or NotImplemented
+
+    capability.__subclasshook__ = classmethod(implements)
     base.__getstate__ = state
     module.instances = lambda *where: {name: forwarding(each) for name, each in instances(*where).items()}  # pyright: ignore
     module.PerCell.in_cell = lambda *named: forwarding(in_cell(*named))  # pyright: ignore
     for protocol, members in found.items():
         for name in members:
             setattr(base, name, _nearest(protocol, name))
-    with_cloud = [name for name, it in vars(base).items() if isfunction(it) and "cloud" in signature(it).parameters]
+    with_cloud = [name for name, it in base.__dict__.items() if isfunction(it) and "cloud" in signature(it).parameters]
     renamed = MEMBERS["services"]["Service"]
 
 

@@ -15,7 +15,7 @@ from pydantic import BaseModel, ConfigDict
 from fournines.errors import SpecError
 from fournines.model import Offer, json_schema_of, load, resolve
 from fournines.model.cloud import Cloud, Disk, Endpoint, Failover, Host, Needs, Role, Ssh, Strategy
-from fournines.model.offers import ConfigError
+from fournines.model.protocols import ConfigError
 from fournines.model.spec import load_spec
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP, EXTERNAL, QUORUM
 from fournines.services import catalogue

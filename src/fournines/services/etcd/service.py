@@ -26,7 +26,7 @@ from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import QUORUM_PROXIED
 from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, Options, SplitBrainCheck
-from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, QuorumBased
+from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, QuorumBased, Replicated
 from fournines.services.render import QUORUM_PRIORITY, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
@@ -114,7 +114,7 @@ class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable)
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         """A leader hands over by itself when it is stopped."""
         outage = "outage: operations that take a lock, such as attaching a volume, fail until etcd is back"
-        yield Disruption(units=self.log_units, impact="" if self.spread(cloud).spare else outage)
+        yield Disruption(units=self.log_units, impact="" if Replicated.of(self).spread(cloud).spare else outage)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command(

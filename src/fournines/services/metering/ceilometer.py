@@ -65,7 +65,7 @@ def central_kinds(cloud: Cloud) -> tuple[str, ...]:
     return tuple(kind for api, kinds in _CENTRAL_KINDS.items() if api in cloud.endpoints for kind in kinds)
 
 
-class _Agent(OpenStack, Scheduled, Monitored):
+class _Agent(OpenStack, Scheduled, Monitored, Networked):
     """Facts: failing (kind of resource -> why its polls fail)."""
 
     user = "ceilometer"
@@ -122,7 +122,7 @@ class _Agent(OpenStack, Scheduled, Monitored):
                 yield StatusLine(text, trouble=True, code="METERING-POLL-FAILED")
 
 
-class Ceilometer(_Agent, Networked, Predicted):
+class Ceilometer(_Agent, Predicted):
     name = "ceilometer"
     strategies = (SPREAD,)
     needs = (Needs("prometheus", "local"), *(Needs(api, optional=api != "keystone") for api in _CENTRAL_KINDS))
@@ -163,7 +163,7 @@ class Ceilometer(_Agent, Networked, Predicted):
             yield replace(step, when="before")
 
 
-class CeilometerCompute(_Agent, Networked):
+class CeilometerCompute(_Agent):
     name = "ceilometer-compute"
     part_of = "ceilometer"
     roles = ("compute",)

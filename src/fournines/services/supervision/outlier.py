@@ -168,13 +168,9 @@ def _ports(cloud: Cloud, host: Host) -> list[int]:
 def _units(cloud: Cloud, service: Service) -> Iterable[str]:
     """The units to stop on ejection. API servers only refuse connections: stopping nine of them slows the database's
     shutdown, which all clients wait for, and starting them again dominates the host's return."""
-    units = (
-        Supervised.of(service).units(cloud) if Supervised.of(service).leaves is None else Supervised.of(service).leaves
-    )
-    servers = {
-        one for one in units if LoadBalanced.of(service).endpoints and Supervised.of(service).fault_class(one) == "A"
-    }
-    return (one for one in units if one not in {*Supervised.of(service).jobs, *servers})
+    own, serves = Supervised.of(service), LoadBalanced.of(service).endpoints
+    units = own.units(cloud) if own.leaves is None else own.leaves
+    return (one for one in units if one not in own.jobs and not (serves and own.fault_class(one) == "A"))
 
 
 def _unit() -> str:
