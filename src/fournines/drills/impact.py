@@ -31,7 +31,9 @@ from fournines.services.failover.disk import disks_of
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.openstack.neutron.dhcp import one_agent_per_network
 from fournines.services.ovn.common import DATABASE as OVN
+from fournines.services.ovn.database import OvnFacts
 from fournines.services.pacemaker import managed
+from fournines.services.pacemaker.service import PacemakerFacts
 
 
 def classes(fault: Fault, hosts: Collection[str], cloud: Cloud) -> frozenset[Letter]:
@@ -66,14 +68,14 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
         if managed.moves(cloud, name)
         for unit in managed.daemons(cloud, services_in(cloud)[name])
     }
-    if any(moving & {*(facts(views, name, PACEMAKER) or {}).get("runs", ())} for name in hosts):
+    if any(moving & {*PacemakerFacts(facts(views, name, PACEMAKER)).runs} for name in hosts):
         parts.add("takeover")
     # DRBD stalls at the loss of its backup host too.
     if any(disk.replicated and {*hosts} & {it.name for it in disk.hosts} for disk in disks_of(cloud)):
         parts.add("takeover")
     if set(hosts) & set(router_hosts(views, cloud)):
         parts.add("gateway" if uses_ovn(cloud) else "router")
-    if any((facts(views, name, OVN) or {}).get(database) == name for name in hosts for database in ("nb", "sb")):
+    if any(name in (it.nb, it.sb) for name in hosts if (it := OvnFacts(facts(views, name, OVN)))):
         parts.add("ovsdb")
     if set(hosts) & set(members(cloud, DHCP)) and one_agent_per_network(cloud):
         parts.add("dhcp")

@@ -23,6 +23,7 @@ from fournines.ops.maintain.site import Site
 from fournines.parallel import parallel
 from fournines.services.backup.options import NAME
 from fournines.services.backup.service import COMMAND, TIMEOUT_S
+from fournines.services.galera.base import DatabaseFacts
 
 _REMEDY = "correct the cause, then run it again"
 
@@ -74,7 +75,7 @@ def choose(site: Site) -> str:
     if not healthy:
         message = "no controller has both a healthy database and the backup job"
         raise NinesError(message, "see nines status; nines apply installs the job", code="BACKUP-FAILED")
-    return min(healthy, key=lambda name: (facts(views, name, GALERA) or {}).get("writer") == name)
+    return min(healthy, key=lambda name: DatabaseFacts(facts(views, name, GALERA)).writer == name)
 
 
 def take(site: Site, host: str, *, verify: bool) -> Stored:

@@ -10,7 +10,12 @@ from fournines.deploy.gather import one_line
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
 from fournines.services import service_as
+from fournines.services.ceph.mon import CephFacts
+from fournines.services.galera.base import DatabaseFacts
+from fournines.services.instance_ha.compute_agent import ComputeFacts
 from fournines.services.openstack.neutron.backend import counterpart
+from fournines.services.openstack.neutron.l3 import RouterFacts
+from fournines.services.pacemaker.service import PacemakerFacts
 from fournines.services.protocols import External
 
 Views = Mapping[str, HostView]
@@ -83,36 +88,36 @@ def summarize_problems(found: Sequence[HealthProblem]) -> str:
 def vip_holders(views: Views, cloud: Cloud, address: str | None = None) -> tuple[list[str], list[str]]:
     """(hosts that hold the VIP with that address, hosts whose state is unknown). Default: the internal VIP."""
 
-    def holds(fact: Mapping[str, Any]) -> bool:
-        return fact.get("vip") is True if address in (None, cloud.vip) else address in fact.get("public_vips", ())
+    def holds(fact: PacemakerFacts) -> bool:
+        return fact.vip is True if address in (None, cloud.vip) else address in fact.public_vips
 
-    reported = {name: facts(views, name, PACEMAKER) for name in members(cloud, PACEMAKER)}
+    reported = {name: PacemakerFacts(facts(views, name, PACEMAKER)) for name in members(cloud, PACEMAKER)}
     holders = [name for name, fact in reported.items() if fact and holds(fact)]
-    return holders, [name for name, fact in reported.items() if fact is None or not isinstance(fact.get("vip"), bool)]
+    return holders, [name for name, fact in reported.items() if not isinstance(fact.vip, bool)]
 
 
 def writers(views: Views, cloud: Cloud) -> list[str]:
     """The database members that any host's local proxy routes to, in cloud file order."""
     members = [host.name for host in cloud.services[GALERA].hosts]
-    named = {(facts(views, host.name, GALERA) or {}).get("writer") for host in cloud.hosts}
+    named = {DatabaseFacts(facts(views, host.name, GALERA)).writer for host in cloud.hosts}
     return [name for name in members if name in named]
 
 
 def mon_leaders(views: Views, cloud: Cloud) -> list[str]:
     """The Ceph monitors that any monitor reports as leader, in cloud file order."""
     mons = members(cloud, MON)
-    named = {(facts(views, name, MON) or {}).get("leader") for name in mons}
+    named = {CephFacts(facts(views, name, MON)).leader for name in mons}
     return [name for name in mons if name in named]
 
 
 def routers(views: Views, cloud: Cloud) -> tuple[Mapping[str, list[str]], list[str]]:
     """(router -> hosts on which it is active, hosts whose state is unknown)."""
     service = counterpart(cloud, L3)
-    reported = {name: facts(views, name, service) for name in members(cloud, service)}
-    known = sorted({router for fact in reported.values() for router in (fact or {}).get("ready", ())})
-    claimed = {name: (fact or {}).get("active", ()) for name, fact in reported.items()}
+    reported = {name: RouterFacts(facts(views, name, service)) for name in members(cloud, service)}
+    known = sorted({router for fact in reported.values() for router in fact.ready})
+    claimed = {name: fact.active for name, fact in reported.items()}
     active = {router: [name for name, own in claimed.items() if router in own] for router in known}
-    return active, [name for name, fact in reported.items() if fact is None]
+    return active, [name for name, fact in reported.items() if not fact]
 
 
 def router_hosts(views: Views, cloud: Cloud) -> list[str]:
@@ -123,9 +128,9 @@ def router_hosts(views: Views, cloud: Cloud) -> list[str]:
 
 def guests(views: Views, cloud: Cloud) -> tuple[Mapping[str, list[str]], list[str]]:
     """(host -> ids of the guests that have a process there, hosts whose state is unknown)."""
-    reported = {name: facts(views, name, AGENT) for name in members(cloud, AGENT)}
-    running = {name: list((fact or {}).get("running", ())) for name, fact in reported.items()}
-    return running, [name for name, fact in reported.items() if fact is None]
+    reported = {name: ComputeFacts(facts(views, name, AGENT)) for name in members(cloud, AGENT)}
+    running = {name: list(fact.running) for name, fact in reported.items()}
+    return running, [name for name, fact in reported.items() if not fact]
 
 
 def members(cloud: Cloud, service: str) -> list[str]:

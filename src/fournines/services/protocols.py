@@ -110,7 +110,7 @@ class Monitored(Capability):
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         """A command that prints the state of the member on that host as one JSON object, for `nines status` and
-        audits. Each service documents the keys in its class docstring."""
+        audits. A subclass of `Facts` declares its keys."""
         return None
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:

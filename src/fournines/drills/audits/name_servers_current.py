@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, cast
 
 from fournines.drills.audits import Audit, Evidence, Outcome
 from fournines.drills.audits._polling import poll_until_ok
 from fournines.hosts import run
+from fournines.services import services_in
 from fournines.services.bind.service import Bind, catch_up_s
 
 _IN_FLIGHT_S = 15
@@ -21,7 +22,10 @@ class NameServersCurrent(Audit):
 
     def look(self, evidence: Evidence) -> tuple[Outcome, str]:
         cloud = evidence.cloud
-        commands = {host.name: Bind().facts(cloud, host) for host in cloud.services[Bind.name].hosts}
+        commands = {
+            host.name: cast("Bind", services_in(cloud)[Bind.name]).facts(cloud, host)
+            for host in cloud.services[Bind.name].hosts
+        }
 
         def facts(host: str) -> Any:
             command = commands[host]

@@ -12,6 +12,7 @@ from fournines.ops.maintain import Duty, Views
 from fournines.ops.maintain._router_waits import label, read_routers, require_routers, settle, timed_out
 from fournines.ops.maintain._routers import host_at_fault, stranded, unmoved
 from fournines.ops.maintain.site import Site, api_read
+from fournines.services.openstack.neutron.l3 import RouterFacts
 from fournines.services.ovn.common import DATABASE
 from fournines.services.ovn.gateway import NAME, drain
 
@@ -81,7 +82,7 @@ class Gateway(Duty):
             site.note(self.name, f"router {name} has no standby: Neutron did not schedule it to {host}", host)
 
     def _others(self, site: Site, host: str, views: Views) -> list[str]:
-        return [it for it in self.hosts(site.cloud) if it != host and (facts(views, it, NAME) or {}).get("offered")]
+        return [it for it in self.hosts(site.cloud) if it != host and RouterFacts(facts(views, it, NAME)).offered]
 
     def _without_standby(self, site: Site, host: str, others: Collection[str]) -> set[str]:
         def pending() -> list[str]:
@@ -93,7 +94,7 @@ class Gateway(Duty):
 def _ready(site: Site, hosts: Collection[str]) -> dict[str, Sequence[str]]:
     """A host whose routers are unknown is no standby."""
     views = site.look(hosts)
-    return {name: (facts(views, name, NAME) or {}).get("ready", ()) for name in hosts}
+    return {name: RouterFacts(facts(views, name, NAME)).ready for name in hosts}
 
 
 def _routing(site: Site) -> dict[str, Any]:

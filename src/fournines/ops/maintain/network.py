@@ -25,6 +25,7 @@ from fournines.ops.maintain._router_waits import label, read_routers, require_ro
 from fournines.ops.maintain._routers import additions, host_at_fault, stranded, unmoved
 from fournines.ops.maintain.site import Site, api_read, api_write
 from fournines.programs import on_host
+from fournines.services.openstack.neutron.l3 import RouterFacts
 from fournines.services.openstack.neutron.onhost.l3_handover import AT_ONCE
 
 _L3_AGENT = "neutron-l3-agent"
@@ -150,7 +151,7 @@ class _L3Agent:
     def _stranded(self, own: Collection[str]) -> list[str]:
         """A host whose routers are unknown is no standby."""
         views: Views = self._site.look(self._others) if own else {}
-        ready = {name: (facts(views, name, L3) or {}).get("vrrp", ()) for name in self._others}
+        ready = {name: RouterFacts(facts(views, name, L3)).vrrp for name in self._others}
         alone = stranded(own, ready, self._others)
         return alone and sorted(self._routers().keys() & alone)
 

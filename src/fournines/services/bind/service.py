@@ -21,13 +21,14 @@ from fournines.model.strategies import SPREAD
 from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, StatusLine
-from fournines.services.bind.onhost.dns_query import PORT
+from fournines.services.facts import EMPTY, Facts
 from fournines.services.protocols import Drainable, Monitored, Networked, Predicted, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, template, unit
 from fournines.state import Vault
 
 MDNS_PORT = 5354
 CATALOG = "catalog.fournines.internal."
+PORT = 53
 CANARY, CANARY_ADDRESS = "canary.fournines.internal.", "192.0.2.1"
 """A zone that the deployment creates, and the A record at its apex, for probes and checks. Nothing connects to it."""
 _GRACE_S = 60
@@ -45,14 +46,19 @@ class BindOptions(Options):
     """Limit on identical UDP responses to one /24 network. 0: no limit."""
 
 
-class Bind(Scheduled, Validated, Networked, Supervised, Monitored, Drainable, Predicted):
-    """Facts: zones (number compared with the database), behind (zone -> age in seconds of a change that it lacks)."""
+class BindFacts(Facts):
+    zones: int = 0
+    """How many were compared with the database."""
+    behind: Mapping[str, int] = EMPTY
+    """Zone -> the age in seconds of a change that the server lacks."""
 
+
+class Bind(Scheduled, Validated, Networked, Supervised, Monitored, Drainable, Predicted):
     name = "bind"
     by_default = False
     strategies = (SPREAD,)
     visible = (Visible("dns", "DNS queries", "dns", (Needs("bind"),), before="dashboard"),)
-    packages = ("bind9",)
+    packages = ("bind9", "python3-dnspython")
     options = BindOptions
     log_units = ("named.service",)
     leaves = ()
@@ -106,8 +112,8 @@ class Bind(Scheduled, Validated, Networked, Supervised, Monitored, Drainable, Pr
         return _check("the serials of the zones", "facts", host.management)
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        for host, found in facts[self.name].items():
-            if zones := [zone for zone, age in found.get("behind", {}).items() if age > catch_up_s(cloud)]:
+        for host, found in BindFacts.by_host(facts[self.name]).items():
+            if zones := [zone for zone, age in found.behind.items() if age > catch_up_s(cloud)]:
                 listed = ", ".join(zones[:3]) + (" and others" if zones[3:] else "")
                 yield StatusLine(f"bind on {host} lacks changes to {listed}", trouble=True, code="DNS-ZONES-STALE")
 
@@ -137,7 +143,7 @@ def _listening(cloud: Cloud, host: Host) -> list[str]:
 
 
 def _check(awaits: str, *words: str) -> Command:
-    return Command(awaits=awaits, argv=("python3", "-IS", "-", *words), stdin=on_host("bind_check.py"))
+    return Command(awaits=awaits, argv=("python3", "-I", "-", *words), stdin=on_host("bind_check.py"))
 
 
 def _unit() -> str:

@@ -7,7 +7,8 @@ removed from the monmap.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.ports import Port
@@ -21,6 +22,7 @@ from fournines.services.ceph import classes, external
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CONF, LIBRARY
 from fournines.services.ceph.options import CephOptions, is_external
+from fournines.services.facts import EMPTY, Facts
 from fournines.services.protocols import Monitored, Networked, Overridable, Provisioned, QuorumBased, Supervised
 from fournines.services.render import ini
 from fournines.state import Vault
@@ -32,12 +34,33 @@ _UNIT = "/etc/systemd/system/ceph-mon@.service"
 _ALL = {"mon": "allow *", "osd": "allow *", "mds": "allow *", "mgr": "allow *"}
 
 
-class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked, Supervised, Monitored, QuorumBased):
-    """Facts: state (of this monitor), leader (host), quorum (hosts), health, warnings (list), pgs (state -> count),
-    bytes and used (raw capacity), fits (whether all replicas fit after losing the largest failure domain; null: there
-    is no spare domain to recover into), clients (session name -> entity), noout (hosts with that flag; null: unknown).
-    """
+class OsdFacts(Facts):
+    up: Sequence[int] = ()
+    down: Sequence[int] = ()
+    dead: Mapping[str, str] = EMPTY
+    """Down OSD -> the path of its missing or unreadable disk."""
+    slow: Sequence[Mapping[str, Any]] = ()
+    """The client, address, seconds and what of each slow request."""
 
+
+class CephFacts(Facts):
+    leader: str = ""
+    quorum: Sequence[str] = ()
+    health: str = ""
+    error: str = ""
+    warnings: Sequence[str] = ()
+    pgs: Mapping[str, int] = EMPTY
+    bytes: int = 0
+    """As `used`: raw capacity."""
+    used: int = 0
+    fits: bool | None = None
+    """Whether all replicas fit after the loss of the largest failure domain; None without a spare domain."""
+    clients: Mapping[str, str] = EMPTY
+    """Session name -> entity."""
+    noout: Sequence[str] | None = None
+
+
+class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked, Supervised, Monitored, QuorumBased):
     name = "ceph"
     roles = ("storage",)
     strategies = (QUORUM, EXTERNAL)
@@ -117,7 +140,7 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
 
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """The size of the largest quorum that any monitor said."""
-        size = max([len(facts.get("quorum") or ()) for facts in said.values()], default=0)
+        size = max([len(facts.quorum) for facts in map(CephFacts, said.values())], default=0)
         return size, f"{size} of {len(said)} mons"
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
@@ -125,21 +148,21 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
         if is_external(cloud):
             yield StatusLine("ceph: operated externally; its health and capacity are unknown", code="CEPH-EXTERNAL")
             return
-        status = next((each for each in facts[self.name].values() if each.get("health")), None)
+        status = next((each for each in map(CephFacts, facts[self.name].values()) if each.health), None)
         if status is None:
-            errors = (each["error"] for each in facts[self.name].values() if each.get("error"))
+            errors = (each.error for each in map(CephFacts, facts[self.name].values()) if each.error)
             why = next(errors, "no mon reports it")
             yield StatusLine(f"ceph: health unknown: {why}", trouble=True, code="CEPH-HEALTH-UNKNOWN")
             return
-        pgs = ", ".join(f"{number} {state}" for state, number in sorted(status["pgs"].items()))
-        yield StatusLine(f"ceph: {status['health']}; placement groups: {pgs or 'none yet'}", code="CEPH-HEALTH")
-        for warning in status["warnings"]:
+        pgs = ", ".join(f"{number} {state}" for state, number in sorted(status.pgs.items()))
+        yield StatusLine(f"ceph: {status.health}; placement groups: {pgs or 'none yet'}", code="CEPH-HEALTH")
+        for warning in status.warnings:
             # A host in maintenance has noout set on purpose, and is reported as being in maintenance.
-            expected = bool(status.get("noout")) and warning.startswith("OSD_FLAGS:")
+            expected = bool(status.noout) and warning.startswith("OSD_FLAGS:")
             check = warning.partition(":")[0]
             yield StatusLine(f"ceph: {warning}", trouble=not expected, code="CEPH-HEALTH-CHECK", subject=check)
-        if status["bytes"]:
-            kind, fits = ceph.options(cloud).failure_domain, status["fits"]
+        if status.bytes:
+            kind, fits = ceph.options(cloud).failure_domain, status.fits
             # By default monitors never mark a whole rack out (mon_osd_down_out_subtree_limit).
             manual = "; recovery then needs ceph osd out" if kind == "rack" else ""
             after = {
@@ -147,12 +170,12 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
                 False: f"if a {kind} fails, its replicas do NOT fit on the others: add disks",
                 None: f"no {kind} to spare: data stays degraded while a {kind} is down",
             }
-            usage = f"ceph: {status['used'] / 2**30:.1f} of {status['bytes'] / 2**30:.1f} GiB used; {after[fits]}"
+            usage = f"ceph: {status.used / 2**30:.1f} of {status.bytes / 2**30:.1f} GiB used; {after[fits]}"
             yield StatusLine(
                 usage, trouble=fits is False, code="CEPH-RECOVERY-NO-SPACE" if fits is False else "CEPH-USAGE"
             )
-        for host, reports in facts.get("ceph-osd", {}).items():
-            for number, path in sorted(reports.get("dead", {}).items()):
+        for host, reports in OsdFacts.by_host(facts.get("ceph-osd", {})).items():
+            for number, path in sorted(reports.dead.items()):
                 remedy = "in the cloud file, replace it with a disk under a new name, or remove it"
                 yield StatusLine(
                     f"ceph: {host}: {path} of osd.{number} is dead: {remedy}",
@@ -162,7 +185,7 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
                 )
         # Each monitor knows only its own sessions.
         clients = {
-            number: name for each in facts[self.name].values() for number, name in each.get("clients", {}).items()
+            number: name for each in map(CephFacts, facts[self.name].values()) for number, name in each.clients.items()
         }
         yield from _slow_requests(cloud, facts.get("ceph-osd", {}), clients)
 
@@ -195,8 +218,8 @@ def _slow_requests(cloud: Cloud, reports: FactsByHost, clients: Mapping[str, str
     """One status line for each client with slow requests on an OSD."""
     names: dict[str, str] = {str(address): host.name for host in cloud.hosts for address in host.addresses.values()}
     waits: dict[tuple[str, str], list[float]] = {}
-    for facts in reports.values():
-        for op in facts.get("slow") or ():
+    for facts in map(OsdFacts, reports.values()):
+        for op in facts.slow:
             number, address = str(op["client"]), str(op["address"])
             who = clients.get(number, number), names.get(address, address)
             waits.setdefault(who, []).append(float(op["seconds"]))

@@ -34,10 +34,7 @@ _UNIT = "/etc/systemd/system/ceph-osd@.service"
 
 
 class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervised, Monitored, Replicated, Drainable):
-    """Facts: up and down (ids of the host's OSDs), dead (missing or unreadable disks of down OSDs: id -> path), slow
-    (slow client requests: [{client, address, seconds, what}]).
-
-    A host with a dead disk counts as healthy: waiting would not help, and Ceph recovers the data elsewhere."""
+    """A host with a dead disk counts as healthy: waiting would not help, and Ceph recovers the data elsewhere."""
 
     name = "ceph-osd"
     roles = ("storage",)

@@ -13,7 +13,7 @@ can read the client certificate (`User(name="cinder", groups=(etcd.GROUP,))`), a
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from urllib.parse import urlencode
 
 from pydantic import PositiveInt
@@ -26,6 +26,7 @@ from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import QUORUM_PROXIED
 from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, Options, SplitBrainCheck
+from fournines.services.facts import Facts
 from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, QuorumBased, Replicated
 from fournines.services.render import QUORUM_PRIORITY, unit
 from fournines.services.tls import authority_file, pem_file
@@ -56,9 +57,15 @@ class EtcdOptions(Options):
     """How long old revisions are retained before compaction."""
 
 
-class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable):
-    """Facts: members (list of hosts), leader (host or null), term, megabytes (database size), errors (list)."""
+class EtcdFacts(Facts):
+    members: Sequence[str] = ()
+    leader: str = ""
+    term: int = 0
+    megabytes: float = 0
+    errors: Sequence[str] = ()
 
+
+class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable):
     name = "etcd"
     strategies = (QUORUM_PROXIED,)
     on_demand = True
@@ -136,9 +143,9 @@ class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable)
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the largest group of members that follow the same leader."""
         following: dict[str, int] = {}
-        for facts in said.values():
-            if facts.get("leader"):
-                following[str(facts["leader"])] = following.get(str(facts["leader"]), 0) + 1
+        for facts in map(EtcdFacts, said.values()):
+            if facts.leader:
+                following[facts.leader] = following.get(facts.leader, 0) + 1
         if not following:
             return 0, "no leader"
         leader = max(following, key=lambda name: following[name])

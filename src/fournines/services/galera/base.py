@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
 from fournines.model.columns import Letter
@@ -12,6 +12,7 @@ from fournines.model.steps import PreflightCheck
 from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
 from fournines.services import FactsByHost, StatusLine
 from fournines.services.external import stray_options, switch_obstacles
+from fournines.services.facts import Facts
 from fournines.services.failover import group
 from fournines.services.failover import options as disk_options
 from fournines.services.failover.service import Stateful
@@ -29,9 +30,19 @@ EXTERNAL_ADMIN_CNF = "/etc/mysql/conf.d/fournines-external.cnf"
 RESTART_OUTAGE = "outage: API requests fail until the database is back"
 
 
-class MariaDB(Stateful):
-    """Facts: writer (the host that clients reach); refuses (enabled options that reject writes or all queries)."""
+class DatabaseFacts(Facts):
+    writer: str = ""
+    """The host that clients reach."""
+    refuses: Sequence[str] = ()
+    """Enabled options that make the member reject writes or all queries."""
+    status: str = ""
+    """This and the following: a Galera member's wsrep status."""
+    uuid: str = ""
+    conf_id: int | None = None
+    ready: bool = False
 
+
+class MariaDB(Stateful):
     strategies = (QUORUM_PROXIED, EXTERNAL, SHARED_DISK)
     external_options = ("address", "user", "password_file")
     needs = (Needs("corosync", soft=True),)
@@ -71,8 +82,8 @@ class MariaDB(Stateful):
         yield from group.preflight_checks(cloud, vault, self.name, CNF, "^datadir")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        for host, member in facts[self.name].items():
-            for option in member.get("refuses", ()):
+        for host, member in DatabaseFacts.by_host(facts[self.name]).items():
+            for option in member.refuses:
                 name, default = option.partition("=")[0], "NONE" if "queries" in option else "OFF"
                 remedy = f'nines ssh {host} -- mariadb -e "SET GLOBAL {name} = {default}"'
                 text = f"the database on {host} rejects clients: {option}: {remedy}"

@@ -23,7 +23,7 @@ from fournines.model.timers import Timers
 from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, Service, SplitBrainCheck, StatusLine
 from fournines.services.galera import standalone
-from fournines.services.galera.base import CNF, HEALTH_PORT, RESTART_OUTAGE, MariaDB, settings
+from fournines.services.galera.base import CNF, HEALTH_PORT, RESTART_OUTAGE, DatabaseFacts, MariaDB, settings
 from fournines.services.galera.external import ExternalDatabase
 from fournines.services.galera.onhost import galera_peers
 from fournines.services.galera.options import GaleraOptions
@@ -49,8 +49,6 @@ TRIAL_TABLE = (
 
 
 class GaleraCluster(MariaDB, QuorumBased):
-    """Further facts: status, uuid, conf_id, size, state, ready (the member's wsrep status)."""
-
     name = "galera"
 
     def implementation(self, placement: Placement) -> type[Service]:
@@ -126,14 +124,14 @@ class GaleraCluster(MariaDB, QuorumBased):
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the ready members of the primary component, or none if there are several (split-brain)."""
         views: dict[tuple[Any, Any], int] = {}
-        for facts in said.values():
-            if facts.get("status") == "Primary" and facts.get("ready") is True:
-                view = facts.get("uuid"), facts.get("conf_id")
+        for facts in map(DatabaseFacts, said.values()):
+            if facts.status == "Primary" and facts.ready is True:
+                view = facts.uuid, facts.conf_id
                 views[view] = views.get(view, 0) + 1
         if len(views) > 1:
             return 0, f"{len(views)} primary components"
         ready = max(views.values(), default=0)
-        writers = sorted({str(facts["writer"]) for facts in said.values() if facts.get("writer")})
+        writers = sorted({facts.writer for facts in map(DatabaseFacts, said.values()) if facts.writer})
         return ready, f"{ready} of {len(said)} ready" + (f", writer {', '.join(writers)}" if writers else "")
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
@@ -166,10 +164,10 @@ class GaleraCluster(MariaDB, QuorumBased):
         return Command(awaits="", argv=("tee", galera_peers.LOST), stdin="\n".join(lost) + "\n")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        members = facts[self.name]
+        members = DatabaseFacts.by_host(facts[self.name])
         yield from super().status_lines(cloud, facts)
         down = [host for host, member in members.items() if not member]
-        if 0 < 2 * len(down) < len(members) and not any(each.get("status") == "Primary" for each in members.values()):
+        if 0 < 2 * len(down) < len(members) and not any(each.status == "Primary" for each in members.values()):
             yield StatusLine(
                 f"{self.name} has no primary component and may be waiting for {', '.join(down)}, which may have the "
                 f"latest commits: power it on, or if it is dead: nines lost {' '.join(down)}",

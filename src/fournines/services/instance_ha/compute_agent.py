@@ -4,7 +4,7 @@ holds back nova-compute after a boot until no guest of the host is being evacuat
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Spread
@@ -14,6 +14,7 @@ from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
+from fournines.services.facts import Facts
 from fournines.services.protocols import Monitored, Networked, Replicated, Supervised
 from fournines.services.render import unit
 from fournines.state import Vault
@@ -27,10 +28,18 @@ _PROGRAM = "/usr/local/lib/fournines/compute_agent.py"
 _CONF = "/etc/fournines/compute-agent.json"
 
 
-class ComputeAgent(FailsOver, Networked, Supervised, Monitored, Replicated):
-    """Facts: boot, admitted, running (guest ids, once for each QEMU process), crashed and off (guest ids), nova
-    (uptime of nova-compute in seconds)."""
+class ComputeFacts(Facts):
+    boot: str = ""
+    admitted: bool = False
+    running: Sequence[str] = ()
+    """Guests' IDs, once for each QEMU process."""
+    crashed: Sequence[str] = ()
+    off: Sequence[str] = ()
+    nova: float | None = None
+    """The uptime of nova-compute in seconds."""
 
+
+class ComputeAgent(FailsOver, Networked, Supervised, Monitored, Replicated):
     name = "compute-agent"
     part_of = "nova"
     roles = ("compute",)

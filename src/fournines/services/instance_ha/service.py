@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any
 
 from pydantic import Field, field_validator
 
@@ -24,6 +25,7 @@ from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import external as external_ceph
 from fournines.services.ceph.options import is_external
+from fournines.services.facts import EMPTY, Facts
 from fournines.services.galera import base as galera
 from fournines.services.instance_ha.compute_agent import SECRET
 from fournines.services.openstack.common import database, oslo
@@ -59,11 +61,22 @@ class InstanceHaOptions(Options):
         return value
 
 
-class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
-    """Facts: runs (whether it is active on this controller). The active copy adds hosts (a list of `Compute`), problem,
-    waits (host -> why recovery is deferred), outages (unresponsive host -> outage id), fence_errors (unresponsive
-    host -> why fencing failed) and stranded (failed host -> id, name and reason of guests that are not evacuated)."""
+class InstanceHaFacts(Facts):
+    runs: bool = False
+    """It is active on this controller. Only then does it report the rest."""
+    hosts: Sequence[Mapping[str, Any]] = ()
+    """The fields of each `Compute`."""
+    problem: str = ""
+    waits: Mapping[str, str] = EMPTY
+    """Host -> why its recovery is deferred."""
+    outages: Mapping[str, str] = EMPTY
+    """Unresponsive host -> the ID of its outage."""
+    fence_errors: Mapping[str, str] = EMPTY
+    stranded: Mapping[str, Sequence[Mapping[str, str]]] = EMPTY
+    """Failed host -> id, name and reason of each guest that is not evacuated."""
 
+
+class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
     name = "instance-ha"
     part_of = _NOVA
     strategies = (ACTIVE_BACKUP,)
@@ -120,15 +133,15 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
         return Command(awaits="instance HA's status", argv=("python3", _PROGRAM, "check"), timeout=12)
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        for status in facts[self.name].values():
-            for host, why in status.get("fence_errors", {}).items():
+        for status in InstanceHaFacts.by_host(facts[self.name]).values():
+            for host, why in status.fence_errors.items():
                 yield StatusLine(
                     f"guests: fencing {host} failed ({' '.join(why.split())}), so its guests stay down. "
                     f"Once you have verified that it is powered off: nines lost {host}",
                     trouble=True,
                     code="INSTANCE-HA-FENCE-FAILED",
                 )
-            for compute in status.get("hosts", ()):
+            for compute in status.hosts:
                 if compute["barred"]:
                     # Until an upgrade is applied, the installed program may not report every key.
                     left = sum(len(compute.get(kind, ())) for kind in ("waiting", "tried", "moving", "unclear"))
@@ -138,13 +151,13 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
                     yield StatusLine(
                         f"guests: {compute['name']} {how}; {guests}{off}", trouble=True, code="INSTANCE-HA-HOST-DOWN"
                     )
-            for host, stranded in status.get("stranded", {}).items():
+            for host, stranded in status.stranded.items():
                 for each in stranded:
                     reason = " ".join(each["reason"].split())
                     text = f"guests: {each['name']!r} ({each['id']}) stays down on {host}: {reason}"
                     # The host's own line is the problem.
                     yield StatusLine(text, code="INSTANCE-HA-GUEST-STRANDED", subject=each["id"], hosts=(host,))
-            for host, why in status.get("waits", {}).items():
+            for host, why in status.waits.items():
                 yield StatusLine(
                     f"guests: recovery of {host} is deferred: {why}", trouble=True, code="INSTANCE-HA-DEFERRED"
                 )

@@ -22,6 +22,7 @@ from fournines.model.strategies import LOCAL, SPREAD
 from fournines.model.visible import Visible
 from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, StatusLine
+from fournines.services.facts import EMPTY, Facts
 from fournines.services.metering import credentials
 from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import OpenStack, Worker
@@ -65,9 +66,12 @@ def central_kinds(cloud: Cloud) -> tuple[str, ...]:
     return tuple(kind for api, kinds in _CENTRAL_KINDS.items() if api in cloud.endpoints for kind in kinds)
 
 
-class _Agent(OpenStack, Scheduled, Monitored, Networked):
-    """Facts: failing (kind of resource -> why its polls fail)."""
+class MeterFacts(Facts):
+    failing: Mapping[str, str] = EMPTY
+    """Kind of resource -> why its polls fail."""
 
+
+class _Agent(OpenStack, Scheduled, Monitored, Networked):
     user = "ceilometer"
     by_default = False
     config_format = None
@@ -116,7 +120,11 @@ class _Agent(OpenStack, Scheduled, Monitored, Networked):
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         for kind in self.kinds(cloud):
-            failing = {host: why for host, its in facts[self.name].items() if (why := its.get("failing", {}).get(kind))}
+            failing = {
+                host: why
+                for host, its in MeterFacts.by_host(facts[self.name]).items()
+                if (why := its.failing.get(kind))
+            }
             if failing:
                 text = f"Ceilometer cannot poll {kind} on {', '.join(failing)}: {next(iter(failing.values()))}"
                 yield StatusLine(text, trouble=True, code="METERING-POLL-FAILED")

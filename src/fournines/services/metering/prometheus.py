@@ -6,7 +6,7 @@ It has no authentication, so it listens only on 127.0.0.1. Aodh asks the local r
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from pydantic import Field
 
@@ -18,6 +18,7 @@ from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, StatusLine
+from fournines.services.facts import Facts
 from fournines.services.metering import ceilometer
 from fournines.services.protocols import Monitored, Networked, Supervised
 from fournines.services.render import unit
@@ -38,9 +39,12 @@ class PrometheusOptions(Options):
     """Size on each controller's system disk above which the oldest samples are deleted early."""
 
 
-class Prometheus(Scheduled, Networked, Supervised, Monitored):
-    """Facts: unscraped (the compute hosts whose last scrape failed)."""
+class PrometheusFacts(Facts):
+    unscraped: Sequence[str] = ()
+    """The compute hosts whose last scrape failed."""
 
+
+class Prometheus(Scheduled, Networked, Supervised, Monitored):
     name = "prometheus"
     by_default = False
     strategies = (LOCAL,)
@@ -76,8 +80,8 @@ class Prometheus(Scheduled, Networked, Supervised, Monitored):
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Only about agents that run: one that does not fails its own health check."""
         agents = facts.get("ceilometer-compute", {})
-        for replica, its in facts[self.name].items():
-            if hosts := [host for host in its.get("unscraped", ()) if agents.get(host)]:
+        for replica, its in PrometheusFacts.by_host(facts[self.name]).items():
+            if hosts := [host for host in its.unscraped if agents.get(host)]:
                 yield StatusLine(
                     f"Prometheus on {replica} cannot scrape {', '.join(hosts)}", code="METERING-SCRAPE-FAILED"
                 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from fournines.model.cloud import Cloud, Failover, Host
 from fournines.model.columns import Letter
@@ -15,6 +15,7 @@ from fournines.model.steps import Command, Disruption, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, SplitBrainCheck
+from fournines.services.facts import Facts
 from fournines.services.ovn import common
 from fournines.services.ovn.common import CENTRAL_PEM, CHASSIS_PORT, NORTH_PORT, SOUTH_PORT, USER, OvnService
 from fournines.services.ovn.onhost.ovn_cluster import CONFIG, DATABASES, RUN, STORE
@@ -30,9 +31,15 @@ _CHASSIS_IDLE_MS = 60_000
 """A chassis holds no lock, so its dead connection can wait."""
 
 
-class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Monitored, QuorumBased, Drainable):
-    """Facts: `nb` and `sb` (the leader's host, or null without quorum), `drained` (gateways in maintenance)."""
+class OvnFacts(Facts):
+    nb: str = ""
+    """As `sb`: the leader's host; empty without quorum."""
+    sb: str = ""
+    drained: Sequence[str] = ()
+    """Gateways in maintenance."""
 
+
+class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Monitored, QuorumBased, Drainable):
     name = common.DATABASE
     strategies = (QUORUM,)
     failover = Failover("ovn_failover", killed="ovn_elected")
@@ -77,7 +84,7 @@ class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Mon
 
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the largest group of members that follow the same two leaders."""
-        groups = Counter((each["nb"], each["sb"]) for each in said.values() if each.get("nb") and each.get("sb"))
+        groups = Counter((each.nb, each.sb) for each in map(OvnFacts, said.values()) if each.nb and each.sb)
         if not groups:
             return 0, "no leader"
         (north, south), count = groups.most_common(1)[0]

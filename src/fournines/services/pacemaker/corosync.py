@@ -11,7 +11,7 @@ therefore retransmitted sooner and pings sent twice as often; the failure timeou
 from __future__ import annotations
 
 import base64
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from fournines.model.cloud import Cloud, Host, Spread
 from fournines.model.columns import Letter
@@ -21,6 +21,7 @@ from fournines.model.steps import Check, Command, Disruption, OkToStop, Step
 from fournines.model.strategies import QUORUM
 from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, StatusLine, VoterOptions
+from fournines.services.facts import Facts
 from fournines.services.failover import drbd
 from fournines.services.pacemaker import restart, tie_breaker
 from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, Replicated, Supervised
@@ -35,10 +36,13 @@ _RETRANSMIT_MS = 75
 """Minimum interval between token retransmits. An idle token circulates at this rate; Corosync rejects under 50."""
 
 
-class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Drainable):
-    """Uses up to two knet links, on networks that all members share, so that losing one network loses no member.
+class CorosyncFacts(Facts):
+    lost: Sequence[tuple[str, int]] = ()
+    """(member, link) of each down link to a member that is still reachable by another."""
 
-    Facts: lost (down links to members that are still reachable by another link: list of [member, link])."""
+
+class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Drainable):
+    """Uses up to two knet links, on networks that all members share, so that losing one network loses no member."""
 
     name = "corosync"
     strategies = (QUORUM,)
@@ -135,8 +139,8 @@ class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Draina
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         networks = knet_networks(cloud, cloud.services[self.name].hosts)
         down: dict[int, set[str]] = {}
-        for host, member in facts[self.name].items():
-            for other, link in member.get("lost", ()):
+        for host, member in CorosyncFacts.by_host(facts[self.name]).items():
+            for other, link in member.lost:
                 down.setdefault(link, set()).add(" and ".join(sorted((host, other))))
         for link, pairs in sorted(down.items()):
             yield StatusLine(

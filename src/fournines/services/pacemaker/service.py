@@ -7,7 +7,7 @@ supervisor over them tends to cause outages rather than fix them.
 from __future__ import annotations
 
 import shlex
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Literal
 from xml.etree.ElementTree import Element
@@ -29,6 +29,7 @@ from fournines.services import (
     service_as,
     services_in,
 )
+from fournines.services.facts import Facts
 from fournines.services.failover import drbd
 from fournines.services.pacemaker import cib, ipmi, managed, restart
 from fournines.services.protocols import (
@@ -73,11 +74,24 @@ class PacemakerOptions(Options):
     """Active-active OpenStack services whose daemons Pacemaker runs as clones, with a deep monitor."""
 
 
-class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, QuorumBased, Drainable):
-    """Facts: vip (this host holds it), public_vips (those that it holds), quorate, dc; online, unclean, standby (lists
-    of hosts; standby is null if unknown); unfenced (hosts whose fence device is not running); idle (cluster options
-    that disable recovery); runs (the resources on this host)."""
+class PacemakerFacts(Facts):
+    vip: bool | None = None
+    """This host holds it."""
+    public_vips: Sequence[str] = ()
+    quorate: bool = False
+    dc: str = ""
+    online: Sequence[str] = ()
+    unclean: Sequence[str] = ()
+    standby: Sequence[str] | None = None
+    unfenced: Sequence[str] = ()
+    """Hosts whose fence device is not running."""
+    idle: Sequence[str] = ()
+    """Cluster options that disable recovery."""
+    runs: Sequence[str] = ()
+    """The resources on this host."""
 
+
+class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, QuorumBased, Drainable):
     name = "pacemaker"
     strategies = (QUORUM,)
     voters = "corosync"
@@ -168,14 +182,14 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
 
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the members of the quorate partition."""
-        quorate = [facts for facts in said.values() if facts.get("quorate") is True]
-        online = max([len(facts.get("online") or []) for facts in quorate], default=0)
+        quorate = [facts for facts in map(PacemakerFacts, said.values()) if facts.quorate is True]
+        online = max([len(facts.online) for facts in quorate], default=0)
         return online, f"{online} of {len(said)} online"
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Conditions that would prevent recovery from the next host failure."""
-        members = facts[self.name].values()
-        if unfenced := sorted({host for member in members for host in member.get("unfenced", ())}):
+        members = PacemakerFacts.by_host(facts[self.name]).values()
+        if unfenced := sorted({host for member in members for host in member.unfenced}):
             yield StatusLine(
                 f"pacemaker cannot fence {', '.join(unfenced)}: the BMC is unreachable, or its account may not reset "
                 f"the host; if such a host dies, its guests stay down. See nines power status {unfenced[0]}",
@@ -183,7 +197,7 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
                 code="PACEMAKER-CANNOT-FENCE",
                 hosts=tuple(unfenced),
             )
-        for option in sorted({option for member in members for option in member.get("idle", ())}):
+        for option in sorted({option for member in members for option in member.idle}):
             remedy = f"run on a controller: crm_attribute --name {option.partition('=')[0]} --delete"
             text = f"pacemaker has {option} and will not recover from failures; {remedy}"
             yield StatusLine(text, trouble=True, code="PACEMAKER-RECOVERY-DISABLED", subject=option)

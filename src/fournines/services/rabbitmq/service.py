@@ -6,7 +6,7 @@ With `strategy: active-backup` there is one broker, which fails over with its di
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from fournines.model import cells
@@ -20,6 +20,7 @@ from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, Service, SplitBrainCheck, StatusLine
 from fournines.services.external import stray_options, switch_obstacles
+from fournines.services.facts import Facts
 from fournines.services.failover import drbd, group
 from fournines.services.failover import options as disk_options
 from fournines.services.failover.disk import FailoverDisk
@@ -123,9 +124,14 @@ class ExternalBroker(Broker, External):
         return (*super().preflight_checks(cloud, vault), *external.preflight_checks(cloud))
 
 
-class _Server(Broker):
-    """Facts: running, partitions (lists of hosts); alarms (of all brokers: list of [host, `memory` or `disk`])."""
+class BrokerFacts(Facts):
+    running: Sequence[str] = ()
+    partitions: Sequence[str] = ()
+    alarms: Sequence[tuple[str, str]] = ()
+    """Of all brokers: the host, and `memory` or `disk`."""
 
+
+class _Server(Broker):
     def _node(self, cloud: Cloud, host: Host, vault: Vault, disk: FailoverDisk | None) -> Iterable[Resource]:
         placement = self.placement
         address, members = (disk.address, []) if disk else (host.management, [each.name for each in placement.hosts])
@@ -215,8 +221,8 @@ class _Server(Broker):
         """Names the broker whose alarm blocks the cluster; the health checks only show that publishing fails."""
         alarms = {
             (reporter if host == node.MOVING else host, kind)
-            for reporter, member in facts[self.name].items()
-            for host, kind in member.get("alarms", ())
+            for reporter, member in BrokerFacts.by_host(facts[self.name]).items()
+            for host, kind in member.alarms
         }
         for host, kind in sorted(alarms):
             remedy = "free up disk space there" if kind == "disk" else "raise services.rabbitmq.memory_megabytes"
@@ -311,12 +317,12 @@ class RabbitMQCluster(_Server, QuorumBased):
 
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the most running brokers that any member sees, or none after a partition or split-brain."""
-        if any(facts.get("partitions") for facts in said.values()):
+        if any(facts.partitions for facts in map(BrokerFacts, said.values())):
             return 0, "network partition"
-        clusters = {tuple(facts["running"]) for facts in said.values() if facts.get("running")}
+        clusters = {tuple(facts.running) for facts in map(BrokerFacts, said.values()) if facts.running}
         if any(set(one).isdisjoint(other) for one in clusters for other in clusters):
             return 0, f"{len(clusters)} clusters: {' and '.join(', '.join(each) for each in sorted(clusters))}"
-        running = max([len(facts.get("running") or []) for facts in said.values()], default=0)
+        running = max([len(facts.running) for facts in map(BrokerFacts, said.values())], default=0)
         return running, f"{running} of {len(said)} running"
 
 

@@ -21,6 +21,7 @@ from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, Service, StatusLine, services_in
+from fournines.services.facts import EMPTY, Facts
 from fournines.services.haproxy import service as haproxy
 from fournines.services.openstack.common.uwsgi import DRAIN
 from fournines.services.protocols import Monitored, Networked, Supervised
@@ -49,11 +50,18 @@ class OutlierOptions(Options):
     """Time with almost no loss after which it returns to service. Doubles with repeated ejections."""
 
 
-class Outlier(Scheduled, Networked, Supervised, Monitored):
-    """Facts: out (this host has ejected itself), unfit (why Pacemaker should avoid the host: `loss`, `disk`, `cpu`,
-    `alone`, `certificate`, or empty), lost (peer -> fraction of pings lost; null: unresponsive), full (a folder whose
-    disk is nearly full, or empty)."""
+class OutlierFacts(Facts):
+    out: bool = False
+    """This host has ejected itself."""
+    unfit: str = ""
+    """Why Pacemaker should avoid the host: `loss`, `disk`, `cpu`, `alone` or `certificate`."""
+    lost: Mapping[str, float | None] = EMPTY
+    """Peer -> the fraction of pings lost; None if it is unresponsive."""
+    full: str = ""
+    """A folder whose disk is nearly full."""
 
+
+class Outlier(Scheduled, Networked, Supervised, Monitored):
     name = "outlier"
     strategies = (LOCAL,)
     needs = (Needs("pacemaker", "local", soft=True), Needs("haproxy", "local", soft=True))
@@ -85,38 +93,38 @@ class Outlier(Scheduled, Networked, Supervised, Monitored):
         return Command(awaits="the outlier detector's status", argv=("python3", "-IS", _PROGRAM, "check"))
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        for host, status in facts[self.name].items():
-            if status.get("full"):
-                effect = "out of service until space is freed" if status["out"] else "a full disk may stop the cloud"
+        for host, status in OutlierFacts.by_host(facts[self.name]).items():
+            if status.full:
+                effect = "out of service until space is freed" if status.out else "a full disk may stop the cloud"
                 yield StatusLine(
-                    f"{host} is low on disk space under {status['full']}: {effect}",
+                    f"{host} is low on disk space under {status.full}: {effect}",
                     trouble=True,
-                    code="OUTLIER-DISK-FULL" if status["out"] else "OUTLIER-DISK-LOW",
+                    code="OUTLIER-DISK-FULL" if status.out else "OUTLIER-DISK-LOW",
                 )
-            elif status.get("out") and status["unfit"] == "disk":
+            elif status.out and status.unfit == "disk":
                 yield StatusLine(
                     f"{host} has disk space again and is returning to service", trouble=True, code="OUTLIER-RETURNING"
                 )
-            elif status.get("out"):
-                lost = ", ".join(f"{share:.0%} to {peer}" for peer, share in status["lost"].items() if share)
+            elif status.out:
+                lost = ", ".join(f"{share:.0%} to {peer}" for peer, share in status.lost.items() if share)
                 yield StatusLine(
                     f"{host} is out of service after packet loss: {lost or 'none now'}",
                     trouble=True,
                     code="OUTLIER-PACKET-LOSS",
                 )
-            elif status.get("unfit") == "cpu":
+            elif status.unfit == "cpu":
                 yield StatusLine(
                     f"{host} is starved of CPU: other controllers serve its API clients",
                     trouble=True,
                     code="OUTLIER-CPU-STARVED",
                 )
-            elif status.get("unfit") == "alone":
+            elif status.unfit == "alone":
                 yield StatusLine(
                     f"{host} gives up the VIP: it reaches no other controller on the management network",
                     trouble=True,
                     code="OUTLIER-ISOLATED",
                 )
-            elif status.get("unfit") == "certificate":
+            elif status.unfit == "certificate":
                 yield StatusLine(
                     f"{host} gives up the VIP: its TLS certificate fails verification",
                     trouble=True,

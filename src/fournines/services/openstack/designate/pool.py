@@ -11,7 +11,7 @@ from fournines.model.cloud import Cloud
 from fournines.model.steps import Command, Step
 from fournines.programs import on_host
 from fournines.services.bind import service as bind
-from fournines.services.bind.onhost.dns_query import PORT
+from fournines.services.bind.service import PORT
 from fournines.services.openstack.common import admin_steps, database
 from fournines.services.openstack.designate.options import NAME, options_of
 from fournines.state import Vault

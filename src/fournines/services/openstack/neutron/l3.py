@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Resource, Sysctl
@@ -10,6 +10,7 @@ from fournines.model.steps import Command
 from fournines.model.strategies import ROUTED
 from fournines.programs import on_host
 from fournines.services import Options
+from fournines.services.facts import Facts
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.neutron.agent import METADATA_RATE_LIMIT, METADATA_RATE_LIMIT_OSLO, OSLO, NeutronAgent
 from fournines.services.protocols import Monitored
@@ -26,10 +27,17 @@ class L3Options(Options):
     Otherwise a router is active on the host that configures it first, which may be the same for all."""
 
 
-class NeutronL3(NeutronAgent, Monitored):
-    """Facts: `ready` (IDs of the routers on this host), `active` (those that are active here), `vrrp` (those
-    whose keepalived runs, so that they can take over)."""
+class RouterFacts(Facts):
+    ready: Sequence[str] = ()
+    """The IDs of the routers on this host."""
+    active: Sequence[str] = ()
+    vrrp: Sequence[str] = ()
+    """Those whose keepalived runs, so that they can take over."""
+    offered: bool = False
+    """With OVN: Neutron may schedule routers here."""
 
+
+class NeutronL3(NeutronAgent, Monitored):
     name = "neutron-l3"
     roles = ("network",)
     strategies = (ROUTED,)

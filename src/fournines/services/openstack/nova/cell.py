@@ -19,6 +19,7 @@ from fournines.model.steps import Check, Command, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, StatusLine
+from fournines.services.galera.base import DatabaseFacts
 from fournines.services.openstack.common import cell_access, database, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.database import Database
@@ -116,8 +117,8 @@ class NovaCell(OpenStack, PerCell, Validated, Monitored):
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         yield from cell_status.status_lines(cloud, self.name, facts)
-        members = facts[cells.name_in("galera", self.cell)].values()
-        if not any(facts[self.name].values()) and not any(each.get("status") == "Primary" for each in members):
+        members = map(DatabaseFacts, facts[cells.name_in("galera", self.cell)].values())
+        if not any(facts[self.name].values()) and not any(each.status == "Primary" for each in members):
             text = f"the cell {self.cell} is down: its guests cannot be changed or evacuated, and lists are partial"
             yield StatusLine(text, trouble=True, code="NOVA-CELL-DOWN")
 

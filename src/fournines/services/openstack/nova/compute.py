@@ -12,6 +12,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine, memory
 from fournines.services.ceph import cluster as ceph
+from fournines.services.facts import Facts
 from fournines.services.instance_ha import compute_agent
 from fournines.services.openstack import barbican, cinder_backends
 from fournines.services.openstack.common import database, long_jobs, oslo
@@ -56,9 +57,13 @@ def reserved_memory(cloud: Cloud, host: Host) -> int:
     return min(4096, total // 4 or 4096) + total // 20 + memory.used_megabytes(cloud, host)
 
 
-class NovaCompute(OpenStack, Validated, Monitored):
-    """Facts: `kvm` (whether KVM works; null if not probed since boot), `why` (the reason if it does not)."""
+class KvmFacts(Facts):
+    kvm: bool | None = None
+    """Whether KVM works; None if not probed since boot."""
+    why: str = ""
 
+
+class NovaCompute(OpenStack, Validated, Monitored):
     name = "nova-compute"
     part_of = user = _USER
     roles = ("compute",)
@@ -193,14 +198,14 @@ class NovaCompute(OpenStack, Validated, Monitored):
         return _kvm("facts")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
-        for host, probe in facts[self.name].items():
-            if probe.get("kvm") is not False:
+        for host, probe in KvmFacts.by_host(facts[self.name]).items():
+            if probe.kvm is not False:
                 continue
             if may_emulate(cloud):
-                text = f"{self.name}: {host} runs guests by emulation, without KVM: {probe['why']}"
+                text = f"{self.name}: {host} runs guests by emulation, without KVM: {probe.why}"
                 yield StatusLine(text, code="KVM-EMULATED")
             else:
-                text = f"{self.name}: {host} has no usable KVM: {probe['why']}. Remedy: {REMEDY}"
+                text = f"{self.name}: {host} has no usable KVM: {probe.why}. Remedy: {REMEDY}"
                 yield StatusLine(text, trouble=True, code="KVM-UNAVAILABLE")
 
 

@@ -64,9 +64,6 @@ class NovaOptions(Options):
 
 
 class Nova(OpenStack, Validated, Upgradable, Monitored):
-    """Facts: `disabled` (compute host -> the reason given), `silent` (see `stale_heartbeats.query`), and three guest
-    counts by host: `errors` (in ERROR), `paused` (by the hypervisor), `stranded` (host not in the cloud file)."""
-
     name = user = "nova"
     needs = (
         *NEEDS,
