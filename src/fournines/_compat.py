@@ -12,7 +12,7 @@ from functools import partial, wraps
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
-from inspect import isfunction, signature
+from inspect import getmembers, isfunction, signature
 from operator import attrgetter
 from pkgutil import resolve_name
 from types import ModuleType
@@ -188,7 +188,7 @@ class _Forwarded(partial[object]):
 
 
 def _forward(service: Any, method: str, /, cloud: Any, *arguments: object, **named: object) -> object:
-    own = service.bind(cloud.services[service.name]) if service.name in cloud.services else service
+    own = service.bind(cloud.services[service.name]) if cloud and service.name in cloud.services else service
     return getattr(own.__class__, method)(own, cloud, *arguments, **named)
 
 
@@ -202,8 +202,9 @@ def _restore_service(module: Any) -> None:
     instances, in_cell = module.instances, module.PerCell.in_cell
 
     def forwarding(service: object) -> object:
-        vars(service).update({name: _Forwarded(_forward, service, name) for name in with_cloud})
-        vars(service).update({old: vars(service)[new] for old, new in renamed.items() if new in with_cloud})
+        for name, method in getmembers(type(service), isfunction):
+            if not name.startswith("_") and method.__code__.co_varnames[1:2] == ("cloud",):
+                setattr(service, name, _Forwarded(_forward, service, name))
         return service
 
     def state(service: object) -> dict[str, object]:
@@ -221,8 +222,6 @@ def _restore_service(module: Any) -> None:
     for protocol, members in found.items():
         for name in members:
             setattr(base, name, _nearest(protocol, name))
-    with_cloud = [name for name, it in base.__dict__.items() if isfunction(it) and "cloud" in signature(it).parameters]
-    renamed = MEMBERS["services"]["Service"]
 
 
 def _accept_offers(function: Any) -> Any:

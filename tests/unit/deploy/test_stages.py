@@ -79,7 +79,8 @@ def vault(tmp_path: Path) -> Vault:
 def small(lab: Cloud, monkeypatch: pytest.MonkeyPatch, *offered: Service, **needs: tuple[Needs, ...]) -> Cloud:
     """The lab's hosts with only these services."""
     offers: Mapping[str, Service] = MappingProxyType({service.name: service for service in offered})
-    monkeypatch.setattr("fournines.services.catalogue", lambda: offers)
+    for module in ("services", "deploy.stages"):
+        monkeypatch.setattr(f"fournines.{module}.catalogue", lambda: offers)
     placed = {
         name: Placement(name, QUORUM, lab.hosts, needs.get(name, ()), endpoints=(), options={}) for name in offers
     }

@@ -8,7 +8,7 @@ from edited_cloud import edited, refused
 
 from fournines.deploy import firewall, stages
 from fournines.model.resources import File, Unit
-from fournines.services import catalogue
+from fournines.services import catalogue, services_in
 from fournines.services.pacemaker import managed
 
 CLOUDS = Path(__file__).parents[4] / "clouds"
@@ -67,7 +67,7 @@ def test_a_tie_breaker_replaces_two_node_and_the_fence_delay(vault):
 def test_only_pacemaker_starts_the_daemons_that_it_runs(vault):
     cloud = edited(file=PAIR)
     files, units = on_host(cloud, vault, "c2")
-    daemons = [unit for name in cloud.services for unit in managed.daemons(cloud, catalogue()[name])]
+    daemons = [unit for name in cloud.services for unit in managed.daemons(cloud, services_in(cloud)[name])]
     assert {"mariadb", "rabbitmq-server", "cinder-api", "cinder-volume", "keystone", "horizon"} <= {*daemons}
     assert {f"{name}.service" for name in daemons} == {name for name, unit in units.items() if unit.managed}
     assert all((unit.enabled, unit.running) == (False, None) for unit in units.values() if unit.managed)
