@@ -9,7 +9,7 @@ from pair_support import runs, writer
 from running_lab import error_codes, wait_until
 
 from fournines.programs import on_host
-from fournines.services import catalogue
+from fournines.services import services_in
 from fournines.services.pacemaker import agents, managed
 
 pytestmark = [
@@ -28,7 +28,10 @@ def backup_host(lab):
 def daemons(lab, *without):
     cloud = lab.cloud
     return [
-        unit for name in cloud.services if name not in without for unit in managed.daemons(cloud, catalogue()[name])
+        unit
+        for name in cloud.services
+        if name not in without
+        for unit in managed.daemons(cloud, services_in(cloud)[name])
     ]
 
 

@@ -7,7 +7,7 @@ from drill_support import conclusive_drill, failed_audits
 from pair_support import runs
 from running_lab import wait_until
 
-from fournines.services import catalogue
+from fournines.services import services_in
 from fournines.services.pacemaker import managed
 
 pytestmark = [
@@ -34,7 +34,7 @@ def test_both_clusters_have_three_votes_and_each_daemon_runs_once(lab):
         lab.on("s3", "corosync-qnetd-tool", "-lv").split()
     )
     cloud, one, other = lab.cloud, runs(lab, "c1"), runs(lab, "c2")
-    units = {unit for name in cloud.services for unit in managed.daemons(cloud, catalogue()[name])}
+    units = {unit for name in cloud.services for unit in managed.daemons(cloud, services_in(cloud)[name])}
     assert {"keystone", "nova-conductor", "neutron-api", "heat-engine", "barbican-api"} <= units <= one ^ other
     assert lab.json("plan")["empty"]
 
