@@ -35,7 +35,7 @@ def by_ssh(lab: RunningLab, tmp_path: Path) -> Path:
     return lab.edited_file(
         tmp_path,
         ("provider: {kind: lab}\n", f"provider: {{kind: ssh, user: root, key: {ssh_key(lab.state)}}}\n"),
-        ("disks: {a: {}, b: {}}", "disks: {a: {device: /srv/disks/a}, b: {device: /srv/disks/b}}"),
+        *((f"{it.name}: {{}}", f"{it.name}: {{device: /srv/disks/{it.name}}}") for it in lab.cloud.host("s1").disks),
         ("    roles: [control]\n", "    roles: [control]\n" + bmc),
     )
 
