@@ -188,10 +188,8 @@ class HostPart:
     disruptions: tuple[Disruption, ...] = ()
 
     def interrupted(self, actions: Mapping[str, str]) -> tuple[str, ...]:
-        """The units whose work these actions end. A unit that only Pacemaker starts replaces its workers on reload."""
-        units = (each for each in self.resources if isinstance(each, Unit))
-        moved = {it.name for it in units if (it.enabled, it.running) == (False, None) and not it.reads}
-        return tuple(unit for unit, it in actions.items() if it == "restart" or (it == "reload" and unit in moved))
+        """The units whose work these actions end."""
+        return tuple(unit for unit, action in actions.items() if action == "restart")
 
     def disrupted_by(self, units: Collection[str]) -> list[Disruption]:
         """The cost of restarting these units."""

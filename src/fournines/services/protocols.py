@@ -161,8 +161,7 @@ class PacemakerManaged(Capability):
     """Has Pacemaker resources, under some strategies."""
 
     moved: ClassVar[tuple[str, ...]] = ()
-    """Units that Pacemaker runs on one host at a time with its class `systemd`, under a strategy that it supervises,
-    unless the service is `supervised`."""
+    """Units that Pacemaker runs on one host at a time under active/backup, unless the service is `supervised`."""
 
     def serving(self, cloud: Cloud) -> Iterable[Serving]:
         """The daemons that have an OCF resource agent, the main one first."""

@@ -10,7 +10,7 @@ from fournines.deploy.driver import StageDriver
 from fournines.events import silent
 from fournines.model.resources import File
 from fournines.ops.maintain.site import Site
-from fournines.ops.moved import Daemons
+from fournines.ops.upgrade.daemons import Daemons
 from fournines.ops.upgrade.phases import warnings
 from fournines.ops.upgrade.projects import chosen, projects
 from fournines.services.openstack.common import database

@@ -10,9 +10,9 @@ from simulated_upgrade import Hosts, Topology
 
 from fournines.deploy.driver import StageDriver
 from fournines.deploy.rolling.checkpoint import PATH
+from fournines.deploy.rolling.phase import Phase
 from fournines.deploy.stages import stages
 from fournines.errors import NinesError
-from fournines.ops.moved import restart_moved
 from fournines.ops.rolling import runner_for
 from fournines.ops.secrets import run as secrets
 from fournines.ops.update.onhost import package_updates
@@ -152,11 +152,6 @@ def test_a_pair_keeps_its_last_old_host_if_the_new_release_does_not_serve(cloud)
     assert (installations(hosts, "cinder"), hosts.bans) == (["c1"], set())
 
 
-def test_a_rotation_restarts_only_the_active_unit_of_the_class_systemd(cloud):
-    restart_moved(hosts := cloud("active-backup"), runner_for(hosts, "secrets"))
-    assert [each for each in hosts.log if each != ("checkpoint",)] == [("restart", "c1", "cinder-volume.service")]
-
-
 def test_status_finds_an_unfinished_upgrade_in_the_checkpoint(cloud, tmp_path, monkeypatch):
     monkeypatch.setattr(package_updates, "ROOT", str(tmp_path))
     hosts, file = cloud(), tmp_path / PATH[1:]
@@ -184,7 +179,7 @@ def test_no_heat_engine_stops_before_its_stacks_were_awaited(monkeypatch, tmp_pa
 def test_a_new_rotation_ignores_the_checkpoint_of_a_finished_one(cloud, monkeypatch, tmp_path):
     hosts = cloud("active-backup")
     hosts.vault = Vault(tmp_path)
-    restart_moved(hosts, runner_for(hosts, "secrets"))
+    runner_for(hosts, "secrets").run(Phase(name="restart", hosts=["c1"], work=lambda host: None))
     assert runner_for(hosts, "secrets").unfinished
     monkeypatch.setattr(secrets, "require_applied", lambda *_: None)
     secrets.Rotator(hosts, None, None, None)._begun(())

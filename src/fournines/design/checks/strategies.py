@@ -10,7 +10,7 @@ from fournines.design.checks._parts import affected
 from fournines.model.cloud import Failover, Placement, Strategy
 from fournines.model.protocols import FailsOver, Scheduled
 from fournines.services import Service, service_as
-from fournines.services.pacemaker.service import moved_units
+from fournines.services.pacemaker.managed import moved_units
 
 _BETTER = ("quorum", "active-active")
 """Strategies in which several members serve concurrently, in order of preference."""

@@ -12,7 +12,7 @@ from fournines.ops.maintain import REASON, Duty
 from fournines.ops.maintain.site import Site
 from fournines.services import service_as, services_in
 from fournines.services.openstack.common.base import OpenStack
-from fournines.services.pacemaker.service import moved_units
+from fournines.services.pacemaker.managed import moved_units
 from fournines.services.protocols import PacemakerManaged
 
 

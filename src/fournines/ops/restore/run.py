@@ -41,7 +41,7 @@ from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.openstack.common import cell_access, database
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.pacemaker import managed
-from fournines.services.pacemaker.service import moved_units
+from fournines.services.pacemaker.managed import moved_units
 from fournines.services.protocols import PacemakerManaged, Supervised
 
 _STAGE = "restore"
@@ -206,7 +206,7 @@ def _save(site: Site, hosts: Sequence[str], users: Sequence[str], readers: Itera
 
 
 def _stop_daemons(site: Site, services: Iterable[str]) -> None:
-    """They cache rows. Units of Pacemaker's class `systemd` are left to it."""
+    """They cache rows. Pacemaker would restart the `moved_units`."""
     supervised: dict[str, list[str]] = {}
     units: dict[str, list[str]] = {}
     for name in services:

@@ -20,7 +20,6 @@ from fournines.model.cloud import Cloud
 from fournines.model.names import some
 from fournines.ops.guard import Probes, require_applied
 from fournines.ops.maintain.site import Site
-from fournines.ops.moved import restart_moved
 from fournines.ops.regions import require_trusted
 from fournines.ops.rolling import Converge, Tolerance, guarded, runner_for
 from fournines.ops.secrets.held import holders
@@ -77,7 +76,6 @@ class Rotator:
                 rotation = rotation.switched()
             if rotation.phase == "switch":
                 self._enter(rotation, runner)
-                restart_moved(self.site, runner)
             return self._retire(rotation, runner, probes)
 
     def retire(self) -> Rotated:

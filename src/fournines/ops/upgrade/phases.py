@@ -29,7 +29,7 @@ from fournines.model import cells
 from fournines.model.steps import Stage
 from fournines.ops.maintain.plan import related
 from fournines.ops.maintain.site import Site
-from fournines.ops.moved import Daemons, failover_restart
+from fournines.ops.upgrade.daemons import Daemons, failover_restart
 from fournines.ops.upgrade.projects import Project
 from fournines.ops.upgrade.survey import Plans, plans
 from fournines.services.openstack.common import database

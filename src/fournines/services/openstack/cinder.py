@@ -154,9 +154,7 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
         # cinder-volume forks one process per backend, and exits at once without any.
         if backends := self._backends(cloud):
             arguments = f"--config-file={_CONF}"
-            # Under Pacemaker it needs its parent process, which restarts the children on a reload.
-            moved = self._under_pacemaker(cloud, "cinder-volume.service")
-            if cloud.profile.resource_patches and len(backends) == 1 and not moved:
+            if cloud.profile.resource_patches and len(backends) == 1:
                 yield single_process_worker("cinder-volume", "cinder_volume.py", arguments, _CONVERSION)
             else:
                 command = f"/usr/bin/cinder-volume {arguments}"

@@ -5,11 +5,9 @@ Pacemaker's own class `systemd` has no deep monitor, and takes a restart by `nin
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from fournines.model.managed import Operation, Primitive
 from fournines.model.ports import Serving
-from fournines.model.resources import Directory, File, Resource
+from fournines.model.resources import File
 from fournines.programs import on_host
 
 PROVIDER = "fournines"
@@ -42,9 +40,8 @@ def source(daemon: Serving, address: str = "HOSTNAME") -> str:
     return f"{_HEAD.format(name=daemon.name)}{on_host('unit_agent.py')}sys.exit(main({daemon.name!r}, {defaults!r}))\n"
 
 
-def files(daemon: Serving, address: str) -> Iterable[Resource]:
-    yield Directory(path=FOLDER)
-    yield File(path=f"{FOLDER}/{daemon.name}", content=source(daemon, address), mode=0o755)
+def file(daemon: Serving, address: str) -> File:
+    return File(path=f"{FOLDER}/{daemon.name}", content=source(daemon, address), mode=0o755)
 
 
 def primitive(name: str) -> Primitive:

@@ -14,7 +14,7 @@ from fournines.model.cloud import Cloud, Host
 from fournines.model.managed import Managed, Primitive
 from fournines.model.networks import PublicVip
 from fournines.services import services_in
-from fournines.services.pacemaker import ipmi, managed
+from fournines.services.pacemaker import agents, ipmi, managed
 
 PROPERTY_SET = "fournines"
 VIP_AGENT = "/usr/lib/ocf/resource.d/fournines/vip"
@@ -197,14 +197,8 @@ def configuration(
         together = {"id": f"{name}-with-vip", "rsc": name, "with-rsc": "vip", "score": "INFINITY"}
         SubElement(constraints, "rsc_colocation", together)
 
-    every = f"{cloud.timers.monitor_interval:g}s"
-    for name in moved:
-        unit = name.removesuffix(".service")
-        operations = SubElement(_primitive(resources, unit, {"class": "systemd", "type": unit}, {}), "operations")
-        _operation(operations, unit, "monitor", every, "30s")
-        # The daemon itself waits for its database and broker.
-        _operation(operations, unit, "start", "0s", "300s")
-        _operation(operations, unit, "stop", "0s", "60s")
+    for unit in (name.removesuffix(".service") for name in moved):
+        _member(resources, agents.primitive(unit))
         _avoid_unfit(constraints, unit)
 
     for service in sorted(cloud.services):

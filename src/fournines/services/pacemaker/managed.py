@@ -12,7 +12,8 @@ from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.managed import Managed
-from fournines.model.resources import Resource, Unit
+from fournines.model.ports import Serving
+from fournines.model.resources import Directory, Resource, Unit
 from fournines.model.steps import Check, Command, Http, Step
 from fournines.programs import on_host
 from fournines.services import Service, service_as
@@ -23,12 +24,20 @@ _ADMITTED = 'crm_attribute --quiet --node "$1" --name "$2" --query'
 
 
 def daemons(cloud: Cloud, service: Service) -> tuple[str, ...]:
-    """The service's units that Pacemaker runs through our agents, without `.service`."""
-    return (
-        tuple(each.name for each in PacemakerManaged.of(service).serving(cloud))
-        if PacemakerManaged.of(service).supervised(cloud)
-        else ()
-    )
+    """The service's units that Pacemaker runs, without `.service`."""
+    moved = (unit.removesuffix(".service") for unit in moved_units(cloud, service.name))
+    return (*(each.name for each in _supervised(cloud, service)), *moved)
+
+
+def moved_units(cloud: Cloud, name: str) -> tuple[str, ...]:
+    """The active/backup units of a service that Pacemaker does not run as a whole."""
+    service = service_as(cloud, name, PacemakerManaged)
+    return service.moved if cloud.services[name].strategy.moves and not service.supervised(cloud) else ()
+
+
+def _supervised(cloud: Cloud, service: Service) -> Iterable[Serving]:
+    own = PacemakerManaged.of(service)
+    return own.serving(cloud) if own.supervised(cloud) else ()
 
 
 def moves(cloud: Cloud, service: str) -> bool:
@@ -45,7 +54,7 @@ def resources(cloud: Cloud, service: Service) -> tuple[Managed, ...]:
     """The service's Pacemaker resources."""
     if own := tuple(PacemakerManaged.of(service).managed(cloud)):
         return own
-    members = [agents.primitive(name) for name in daemons(cloud, service)]
+    members = [agents.primitive(each.name) for each in _supervised(cloud, service)]
     needs = (need.target for need in cloud.services[service.name].needs if need.target in cloud.services)
     after = tuple(name for name in needs if members and cloud.services[name].strategy.disk)
     if not cloud.services[service.name].strategy.moves:
@@ -61,8 +70,6 @@ def resources(cloud: Cloud, service: Service) -> tuple[Managed, ...]:
 
 def applied(cloud: Cloud, service: Service, host: Host, declared: Iterable[Resource]) -> list[Resource]:
     """A member's resources, with its daemons handed to Pacemaker. Where one runs, a change restarts it in place."""
-    if not PacemakerManaged.of(service).supervised(cloud):
-        return list(declared)
     units = {f"{name}.service" for name in daemons(cloud, service)}
     changed = [
         replace(each, enabled=False, running=None, managed=True)
@@ -70,10 +77,8 @@ def applied(cloud: Cloud, service: Service, host: Host, declared: Iterable[Resou
         else each
         for each in declared
     ]
-    return [
-        *changed,
-        *(file for each in PacemakerManaged.of(service).serving(cloud) for file in agents.files(each, host.management)),
-    ]
+    own = [agents.file(each, host.management) for each in _supervised(cloud, service)]
+    return [*changed, Directory(path=agents.FOLDER), *own] if own else changed
 
 
 def health(cloud: Cloud, service: Service, host: Host) -> Check | None:

@@ -14,6 +14,7 @@ from xml.etree.ElementTree import Element
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Bmc, Cloud, Host, Needs
+from fournines.model.ports import Serving
 from fournines.model.protocols import ConfigError, Validated
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, OkToStop, Step
@@ -26,12 +27,11 @@ from fournines.services import (
     StatusLine,
     catalogue,
     implementing,
-    service_as,
     services_in,
 )
 from fournines.services.facts import Facts
 from fournines.services.failover import drbd
-from fournines.services.pacemaker import cib, ipmi, managed, restart
+from fournines.services.pacemaker import agents, cib, ipmi, managed, restart
 from fournines.services.protocols import (
     Drainable,
     Monitored,
@@ -137,8 +137,10 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
         yield File(path=_FENCE_CHECKED, content=on_host("fence_checked.py"))
         yield File(path=_FENCE_AGENT, content=on_host("fence_bmc.sh"), mode=0o755)
         yield from ipmi.resources(cloud)
-        yield Directory(path=str(Path(cib.VIP_AGENT).parent))
+        yield Directory(path=agents.FOLDER)
         yield File(path=cib.VIP_AGENT, content=on_host("vip.sh"), mode=0o755)
+        # These need no admission, so Pacemaker probes them before their services' stages.
+        yield from (agents.file(Serving(unit.removesuffix(".service")), "") for unit in _managed_units(cloud))
         yield File(
             path="/var/lib/pacemaker/cib/cib.xml",
             content=cib.cib(self._configuration(cloud)),
@@ -249,9 +251,10 @@ def _fenced_non_members(cloud: Cloud) -> tuple[Host, ...]:
 
 
 def start_step(cloud: Cloud, unit: str) -> Step:
-    """Clears the start failures that Pacemaker recorded before the unit was installed; it does not retry by itself."""
+    """Clears the failures that Pacemaker recorded before the unit or its agent was installed, which ban the host."""
     name = unit.removesuffix(".service")
-    found = f"crm_resource --locate --resource {name} 2>&1 | grep 'is running on'"
+    no_agent = f"//node_state[@join='member']//lrm_resource[@id='{name}']/*[@operation='monitor' and @rc-code=5]"
+    found = f"! cibadmin -Q --xpath \"{no_agent}\" 2>/dev/null && crm_resource -W -r {name} 2>&1 | grep 'is running on'"
     return Step(
         name=f"add the Pacemaker resource {name}",
         host=cloud.services["pacemaker"].hosts[0].name,
@@ -274,13 +277,7 @@ def standby(on: bool) -> Command:
 
 
 def _managed_units(cloud: Cloud) -> tuple[str, ...]:
-    return tuple(unit for name in sorted(cloud.services) for unit in moved_units(cloud, name))
-
-
-def moved_units(cloud: Cloud, name: str) -> tuple[str, ...]:
-    """The service's units that Pacemaker runs with its class `systemd`."""
-    service = service_as(cloud, name, PacemakerManaged)
-    return service.moved if cloud.services[name].strategy.moves and not service.supervised(cloud) else ()
+    return tuple(unit for name in sorted(cloud.services) for unit in managed.moved_units(cloud, name))
 
 
 def _drop_in(cloud: Cloud) -> str:

@@ -1,13 +1,12 @@
-"""Stops, starts and restarts units that Pacemaker runs on this host. Idempotent.
+"""Stops and starts units that Pacemaker runs on this host. Idempotent.
 
-    pacemaker_units.py ban|clear|restart HOST TIMEOUT RESOURCE...
+    pacemaker_units.py ban|clear HOST TIMEOUT RESOURCE...
 
 A ban is a location constraint, so it outlasts a killed run and a reboot. A failed stop does not get the host fenced
 at once; see `cib_transition.py`. Each resource has the name of its unit.
 """
 
 import copy
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -90,17 +89,6 @@ def clear(host: str, timeout: float, names: Sequence[str]) -> None:
     wait(timeout, lambda: not_in_state([name for name in names if clone_of(cib, name)], "active"))
 
 
-def restart(host: str, timeout: float, names: Sequence[str]) -> None:
-    """For the class `systemd`, which takes any other restart for a failure."""
-    for name in names:
-        begin(cib := query(), cib)
-        argv = ("crm_resource", "--restart", "--resource", name, "--timeout", f"{timeout:.0f}s")
-        done = subprocess.run(argv, capture_output=True, text=True, check=False)
-        finish()
-        if done.returncode:
-            sys.exit(f"cannot restart {name} on {host}: {(done.stderr or done.stdout).strip()[-500:]}")
-
-
 if __name__ == "__main__":
     print(f"progress: Pacemaker to {sys.argv[1]} {', '.join(sys.argv[4:])}", file=sys.stderr, flush=True)
-    {"ban": ban, "clear": clear, "restart": restart}[sys.argv[1]](sys.argv[2], float(sys.argv[3]), sys.argv[4:])
+    {"ban": ban, "clear": clear}[sys.argv[1]](sys.argv[2], float(sys.argv[3]), sys.argv[4:])

@@ -14,8 +14,6 @@ confirmation is lost with the process, because a successor cannot know whether t
 
 import json
 import math
-import os
-import signal
 import subprocess
 import sys
 import threading
@@ -432,17 +430,11 @@ def _run(argv: list[str], timeout: float, *, ignore: str = "") -> None:
         raise RuntimeError(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-300:]}")
 
 
-def _reexec(signum: int, frame: object) -> None:
-    os.execv(sys.executable, [sys.executable, *sys.argv])  # noqa: S606 - this program
-
-
 if __name__ == "__main__":
     if sys.argv[1] == "check":
         sys.exit(check())
     if sys.argv[1] == "confirm":
         confirm(sys.argv[2], sys.argv[3])
         sys.exit(0)
-    # Reload by re-executing. Pacemaker would count an exit as a failure.
-    signal.signal(signal.SIGHUP, _reexec)
     with open(CONFIG, encoding="utf-8") as file:
         Program(json.load(file)).forever()

@@ -26,6 +26,7 @@ from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.common.uwsgi import ARENAS, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches.startup import startup_hook, startup_module
 from fournines.services.pacemaker import service as pacemaker
+from fournines.services.pacemaker.managed import moved_units
 from fournines.services.protocols import Drainable, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.render import START_TIMEOUT, IniValue, ini, unit
 from fournines.state import Vault
@@ -178,19 +179,13 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
             yield Unit(name=f"{api.unit}.service", reads=(*reads, ini_path, path))
         for worker in self.workers(cloud):
             path = f"{_UNITS}/{worker.unit}.service"
-            name = f"{worker.unit}.service"
-            moved = self._under_pacemaker(cloud, name)
             own_files = (path,)
             if worker.program:
                 yield Directory(path=posixpath.dirname(worker.program.path))
                 yield worker.program
                 own_files = (path, worker.program.path)
-            yield File(path=path, content=worker_unit(worker, self.user, reloads=moved))
-            if moved:
-                # Pacemaker starts and stops it; where it runs, a change reloads it.
-                yield Unit(name=name, enabled=False, running=None, reload_reads=(*reads, *own_files))
-            else:
-                yield Unit(name=name, reads=(*reads, *own_files))
+            yield File(path=path, content=worker_unit(worker, self.user))
+            yield Unit(name=f"{worker.unit}.service", reads=(*reads, *own_files))
 
     def fault_class(self, unit: str) -> Letter:
         """Daemons that serve clients are load-balanced (A); the others take their work from queues (E)."""
@@ -218,7 +213,7 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
         units = [f"{daemon.unit}.service" for daemon in (*self.apis(cloud), *self.workers(cloud))]
         return Http(
             awaits=f"{self.name} to respond",
-            units=tuple(unit for unit in units if not self._under_pacemaker(cloud, unit)),
+            units=tuple(unit for unit in units if unit not in moved_units(cloud, self.name)),
             url=f"http://{host.management}:{self.endpoints[0].port}/",
             status=(200, 300),
             timeout=5,
@@ -231,7 +226,7 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
             pools = [pool for client in clients for pool in client.pools]
             users = {f"client.{client.user}": client.caps for client in clients}
             yield ceph.provide(cloud, vault, self.name, pools=pools, users=users)
-        yield from (pacemaker.start_step(cloud, unit) for unit in self.moved if self._under_pacemaker(cloud, unit))
+        yield from (pacemaker.start_step(cloud, unit) for unit in moved_units(cloud, self.name))
 
     def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
         """How customers' jobs finish before a restart or maintenance. `reason` marks what is disabled meanwhile."""
@@ -240,15 +235,11 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         return self.long_jobs(cloud, host, "nines restart")
 
-    def _under_pacemaker(self, cloud: Cloud, unit: str) -> bool:
-        return unit in pacemaker.moved_units(cloud, self.name)
-
     def _ceph_clients(self, cloud: Cloud) -> tuple[ceph.Client, ...]:
         return self.ceph_clients if ceph.used(cloud) else ()
 
 
-def worker_unit(worker: Worker, user: str, *, reloads: bool = False) -> str:
-    """The systemd unit of a worker. With `reloads`, SIGHUP restarts its children with the new configuration."""
+def worker_unit(worker: Worker, user: str) -> str:
     return unit(
         worker.unit,
         unit=[
@@ -272,7 +263,6 @@ def worker_unit(worker: Worker, user: str, *, reloads: bool = False) -> str:
             # These are whole disk images, and upstream removes few of them: the system disk would fill over months.
             *([("ExecStartPre", f"-/usr/bin/find {worker.scratch} -mindepth 1 -delete")] if worker.scratch else []),
             ("ExecStart", worker.command),
-            *([("ExecReload", "/bin/kill -HUP $MAINPID")] if reloads else []),
             START_TIMEOUT,
             ("TimeoutStopSec", "30"),
             ("KillMode", "process" if worker.leaves_children else "mixed"),

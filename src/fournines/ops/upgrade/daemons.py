@@ -6,17 +6,14 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from fournines.deploy.driver import StageDriver, drivers
+from fournines.deploy.driver import StageDriver
 from fournines.deploy.rolling.phase import Phase, Restart
-from fournines.deploy.rolling.runner import Runner
 from fournines.model.resources import Unit
 from fournines.model.steps import Command, HostPart
 from fournines.ops.maintain.site import ANSWER_S, Site
 from fournines.programs import on_host
 from fournines.services import catalogue
-from fournines.services.openstack.common.base import OpenStack
 from fournines.services.pacemaker import managed
-from fournines.services.pacemaker.service import moved_units
 
 
 @dataclass(frozen=True)
@@ -59,10 +56,9 @@ class Daemons:
     def restart(self, units: Collection[str]) -> None:
         """Also if their files are unchanged. Our agents do not take a restart in place for a failure."""
         script = 'echo "progress: $1" >&2; exec systemctl "$0" -- "$@"'
-        for action, own in (("restart", self._of_systemd), ("try-restart", self._of_agents)):
+        for action, own in (("restart", self._of_systemd), ("try-restart", self._of_pacemaker)):
             if chosen := [unit for unit in own if unit in units]:
                 self._stream("restart", chosen, ("sh", "-c", script, action, *chosen))
-        self._pacemaker("restart", [unit for unit in moved_units(self.site.cloud, self._service) if unit in units])
 
     def is_active(self) -> bool:
         """Whether `moving` run on this host."""
@@ -80,12 +76,8 @@ class Daemons:
         return [name for name in declared if name in catalogue()[self._service].log_units]
 
     @cached_property
-    def _of_agents(self) -> list[str]:
-        return [each.name for each in self.part.resources if isinstance(each, Unit) and each.managed]
-
-    @cached_property
     def _of_pacemaker(self) -> list[str]:
-        return [*self._of_agents, *moved_units(self.site.cloud, self._service)]
+        return [each.name for each in self.part.resources if isinstance(each, Unit) and each.managed]
 
     def _systemd(self, action: str, units: Collection[str]) -> None:
         if actions := {unit: action for unit in self._of_systemd if unit in units}:
@@ -116,14 +108,3 @@ def failover_restart(site: Site, driver: StageDriver, name: str) -> Iterable[Pha
             work=lambda host: members[host].restart(members[host].moving),
             outage=members if managed.moves(site.cloud, driver.stage.name) else (),
         )
-
-
-def restart_moved(site: Site, runner: Runner) -> None:
-    """Restart the daemons of Pacemaker's class `systemd`. `apply` only reloads them, which keeps their parent process.
-
-    `runner`: that of the operation of which this is a part. Raises NinesError.
-    """
-    for name in site.cloud.services:
-        if isinstance(catalogue()[name], OpenStack) and moved_units(site.cloud, name):
-            for phase in failover_restart(site, drivers(site.stages(), site.fleet, site.observer)[name], "restart"):
-                runner.run(phase)
