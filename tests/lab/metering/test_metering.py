@@ -121,7 +121,7 @@ def test_an_alarm_sees_its_own_project_only(lab: RunningLab, customer: Any, sdk:
             undo.callback(client.session.delete, f"{url}/{created}")
             return created
 
-        own = [alarm(customer, query, 3), alarm(customer, "count(ceilometer_project_info)", 1)]
+        own = [alarm(customer, query, 3), alarm(customer, 'count(count by (project) ({__name__=~".+"}))', 1)]
 
         def fired() -> bool:
             time.sleep(2)
@@ -138,7 +138,7 @@ def test_an_alarm_sees_its_own_project_only(lab: RunningLab, customer: Any, sdk:
         wait_until(notified, "the action of an alarm that sees none of the customer's volumes")
         assert {each["alarm_id"] for each in customer.session.get(url).json()} == set(own)
         with pytest.raises(BadRequest):
-            alarm(customer, '{project!=""}', 2)
+            alarm(customer, "sum(", 2)
 
 
 def test_a_controllers_loss_neither_loses_nor_doubles_usage(lab: RunningLab, customer: Any, sdk: Any):

@@ -58,7 +58,7 @@ class Aodh(OpenStack, Scheduled, Predicted):
     )
     visible = (Visible("alarms", "alarms", "create", (Needs("aodh"),), changes=True),)
     database_connections = 15
-    packages = ("aodh-api",)
+    packages = ("aodh-api", "promtool")
     options = AodhOptions
     database = Database(
         service="aodh",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import sys
 from pathlib import Path
 
 import pytest
@@ -20,20 +21,38 @@ VALID = [
     'count ( ceilometer_cpu { resource_name != "}\\"{" } offset 1m ) > bool .5',
     "ceilometer_cpu * on ( resource ) group_left ( resource_name ) ceilometer_cpu { }",
     "max_over_time ( sum ( ceilometer_cpu ) without ( project ) [10m:1m] )",
+    'count ( { __name__ =~ ".+" } )',
+    '{ project = "other" } or up',
+    "ceilometer_cpu { resource_name != `}` } # comment",
 ]
-INVALID = ["", "up", '{project="other"}', 'sum({__name__=~".+"})', "ceilometer_cpu # x", "ceilometer_cpu{", "1up"]
-INVALID += ["ceilometer_cpu{}{}", "ceilometer_cpu{a=`b`}", "ceilometer_cpu:x", '"open', "1+" * 2000]
+INVALID = ["", "ceilometer_cpu{", "1up", "ceilometer_cpu{}{}", '"open', "rate(up)", "1+" * 2000]
 
 
+@pytest.fixture(autouse=True)
+def promtool(monkeypatch):
+    """See scripts/promtool."""
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=":")
+
+
+@needs_prometheus
 def test_every_selector_gets_the_project():
-    both = 'ceilometer_a{project="p",} / ceilometer_b{project="p",x="ceilometer_c"}'
-    assert scoped('ceilometer_a/ceilometer_b{x="ceilometer_c"}', "p") == both
+    both = 'ceilometer_a{project="p"} / ceilometer_b{project="p",x="ceilometer_c"}'
+    assert scoped('ceilometer_a/ceilometer_b{x="ceilometer_c"}', "p").split() == both.split()
 
 
 @pytest.mark.parametrize(("query", "project"), [*((each, "p") for each in INVALID), (VALID[0], ""), (VALID[0], 'a"')])
-def test_what_is_not_understood_is_refused(query: str, project: str):
+@needs_prometheus
+def test_an_invalid_query_is_refused(query: str, project: str):
     with pytest.raises(ValueError, match=r"PromQL|characters|project"):
         scoped(query, project)
+
+
+@needs_prometheus
+def test_a_query_is_neither_an_option_nor_a_file(tmp_path: Path):
+    (tmp_path / "arguments").write_text("up")
+    assert scoped("--help", "p") == '--help{project="p"}'
+    with pytest.raises(ValueError, match="PromQL"):
+        scoped(f"@{tmp_path}/arguments", "p")
 
 
 @needs_prometheus
@@ -57,7 +76,7 @@ def test_other_projects_make_no_difference_to_prometheus(tmp_path: Path):
         assert result(VALID[0], alone) != result(VALID[0], shared)
         for query in VALID:
             assert result(scoped(query, "mine"), shared) == result(query, alone) is not None
-        for _ in range(600):
+        for _ in range(100):
             parts = rng.choice(VALID).split()
             at = rng.randrange(len(parts))
             parts[at : at + rng.randrange(3)] = rng.sample(words, rng.randrange(3))

@@ -1,50 +1,50 @@
 """What a tenant's alarm may read, and where it may send."""
 
 import re
+import secrets
+import subprocess
 from collections.abc import Iterable
+from functools import lru_cache
 from ipaddress import ip_address, ip_network
 
 TYPES = ("prometheus", "composite")
 MAX_QUERY = 2000
-_NAME = r"[A-Za-z_][A-Za-z0-9_]*"
-_STRING = r""""(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'"""
-_MATCHER = rf"{_NAME}\s*(?:=~|!~|!=|=)\s*(?:{_STRING})\s*"
-_DURATION = r"(?:\d+(?:ms|[smhdwy]))+"
-_KEYWORDS = (
-    "and|or|unless|atan2|bool|offset|group_left|group_right|project|resource|resource_name"
-    "|sum|min|max|avg|group|stddev|stdvar|count|count_values|bottomk|topk|quantile"
-)
-_TOKEN = re.compile(
-    rf"(?:(?P<metric>ceilometer_\w+)(?:\s*\{{\s*(?P<matchers>(?:{_MATCHER},\s*)*(?:{_MATCHER})?)\}})?"
-    rf"|(?:{_KEYWORDS})\b|{_NAME}\s*\(|{_STRING}|\[{_DURATION}(?::(?:{_DURATION})?)?\]|{_DURATION}\b"
-    r"|(?:\d+(?:\.\d+)?|\.\d+)(?:[eE][-+]?\d+)?\b|[=!<>]=|[-+*/%^<>(),])\s*",
-    re.ASCII,
-)
+_MARK = f"scope_{secrets.token_hex()}"
+"""Stands for `project`, since promtool would replace a query's own matchers of that label."""
+
+
+def _with_mark(query: str) -> "subprocess.CompletedProcess[str]":
+    # The space keeps promtool from reading `@NAME` as a file of arguments.
+    argv = ["promtool", "--experimental", "promql", "label-matchers", "set", "--", f" {query}", _MARK, _MARK]
+    return subprocess.run(argv, capture_output=True, text=True, errors="replace", timeout=30, check=False)
+
+
+@lru_cache(20_000)
+def _parsed(query: str) -> tuple[str, str]:
+    """The marked query, or else the error. Raises OSError if promtool is to blame."""
+    first = _with_mark(query)
+    if first.returncode == 1 and "parse error" in first.stderr:
+        return "", first.stderr.strip()
+    second = _with_mark(first.stdout)
+    if first.returncode or second.returncode not in (0, 1):
+        raise OSError(f"promtool: {first.stderr or second.stderr}")
+    return (first.stdout.strip(), "") if second.stdout == first.stdout else ("", "it changes when it is formatted")
 
 
 def scoped(query: str, project: str) -> str:
-    """The PromQL query, limited to one project's series. Raises ValueError for anything that is not understood.
+    """The PromQL query, limited to one project's series. Raises ValueError for an invalid one.
 
-    Invariant: each selector that can match a stored series has the matcher `project="PROJECT"`. Only whole, known
-    tokens pass, with spaces between them. Braces pass only after a metric's name, and any other name only as a keyword,
-    a label or a call. Matchers are ANDed, so the query's own can only narrow the result.
+    Invariant: Prometheus' own parser has found the added matcher in each selector of the result. Matchers are ANDed,
+    so the query's own can only narrow it.
     """
     if not re.fullmatch(r"[\w-]+", project, re.ASCII):
         raise ValueError("the alarm belongs to no project")
-    query = query.strip()
-    if not 0 < len(query) <= MAX_QUERY:
+    if not 0 < len(query := query.strip()) <= MAX_QUERY:
         raise ValueError(f"a query has 1 to {MAX_QUERY} characters")
-    tokens: list[str] = []
-    at = 0
-    while at < len(query):
-        if not (token := _TOKEN.match(query, at)):
-            raise ValueError(
-                f"unsupported PromQL at {query[at : at + 30]!r}: select metrics by a name that starts with ceilometer_,"
-                " and group by project, resource or resource_name"
-            )
-        metric, at = token["metric"], token.end()
-        tokens.append(f'{metric}{{project="{project}",{token["matchers"] or ""}}}' if metric else token[0].strip())
-    return " ".join(tokens)
+    marked, error = _parsed(query)
+    if error:
+        raise ValueError(f"invalid PromQL: {error}")
+    return marked.replace(f'{_MARK}="{_MARK}"', f'project="{project}"')
 
 
 def may_call(address: str, port: int, rules: Iterable[tuple[str, int, bool]]) -> bool:

@@ -1,4 +1,7 @@
-"""A minimal client for OVSDB (RFC 7047) and for the control sockets of its daemons."""
+"""A minimal client for OVSDB (RFC 7047) and for the control sockets of its daemons.
+
+Open vSwitch's Python binding (3.5) does not verify the server's name, and its blocking requests have no timeout.
+"""
 
 import json
 import socket
