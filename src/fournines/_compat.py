@@ -111,6 +111,7 @@ NAMES = {
     "model.steps": {"DEFAULT_STEP_BOUND": "DEFAULT_STEP_TIMEOUT", "Obstacle": "PreflightCheck", "Spared": "OkToStop"},
     "services": {"Remark": "StatusLine", "Said": "FactsByHost", "Trial": "SplitBrainCheck"},
     "services.openstack.common.base": {"Api": "WsgiApp"},
+    "services.openstack.placement": {"PlacementOptions": "ApiOptions"},
 }
 """Module -> old name -> new name, as `MODULE:NAME` if it has moved."""
 

@@ -82,3 +82,7 @@ class DrillError(NinesError):
 
     exit_code = 7
     default_code = "DRILL-FAILED"
+
+
+def one_line(error: Exception) -> str:
+    return " ".join(str(error).split())[:400]

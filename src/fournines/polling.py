@@ -5,10 +5,11 @@ from __future__ import annotations
 import fcntl
 import time
 from collections.abc import Callable, Iterator
-from typing import IO, Any
+from typing import IO, Any, TypeVar
 
 _PAUSE_FACTOR = 3
 _MAX_PAUSE_S = 5.0
+T = TypeVar("T")
 
 
 def attempts(timeout: float, interval: float) -> Iterator[float]:
@@ -24,6 +25,16 @@ def attempts(timeout: float, interval: float) -> Iterator[float]:
 def wait_until(done: Callable[[], object], timeout: float, interval: float) -> bool:
     """False: timed out."""
     return any(done() for _ in attempts(timeout, interval))
+
+
+def wait_empty(left: Callable[[], T], timeout: float, interval: float, report: Callable[[T], object] = id) -> T | None:
+    """Returns what was left at the timeout."""
+    found = None
+    for _ in attempts(timeout, interval):
+        if not (found := left()):
+            break
+        report(found)
+    return found
 
 
 def try_lock(file: IO[Any]) -> bool:

@@ -40,6 +40,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
         *(Package(name=name) for name in PACKAGES),
         Directory(path="/etc/fournines"),
         Directory(path="/var/lib/fournines"),
+        Directory(path="/usr/local/lib/fournines"),
         File(path="/etc/hosts", content=hosts_file(cloud), before_packages=True),
         # With the default of 15, a connection to a VIP that has moved hangs for 15 minutes. With 5, it fails at the
         # first retransmission after 12.6 s, which comes within 26 s.

@@ -6,18 +6,17 @@ thread copies the samples. Its delays do not matter, because all timestamps are 
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import queue
-import subprocess
 import threading
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
+from fournines.clients.prober.processes import ProberProcess
 from fournines.clients.prober.run import Beat
 from fournines.clients.prober.samples import Sample
 from fournines.clients.probes import HostProbe
@@ -53,7 +52,7 @@ class WriteLedger:
     """(slot, acknowledged, issued)"""
 
 
-class HostProber:
+class HostProber(ProberProcess):
     """A probe's program running on a host."""
 
     def __init__(self, assignment: Assignment, samples: Path, errors: Path, first: float) -> None:
@@ -61,29 +60,16 @@ class HostProber:
         beat = assignment.beat
         self._assignment = assignment
         self._first = first
-        self._errors = errors
         self._offset = Offset(0.0, 0.0)
         self._messages: queue.SimpleQueue[dict[str, Any] | None] = queue.SimpleQueue()
         schedule = {"interval_s": beat.interval_s, "deadline_s": beat.deadline_s, "drain_s": beat.deadline_s + DRAIN_S}
         self.request: Mapping[str, Any] = {**assignment.probe.request(), **schedule}
         self.uncertain_s = 0.0
-        with errors.open("ab") as file:
-            self._process = subprocess.Popen(
-                assignment.host.argv(COMMAND),
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=file,
-                # Shield it from Ctrl-C, so that the drill heals first.
-                start_new_session=True,
-            )
+        name = f"{assignment.probe.name} on {assignment.host.name}"
+        super().__init__(assignment.host.argv(COMMAND), errors, name, code="DRILL-HOST-PROBE-FAILED")
         self._pump = threading.Thread(target=self._follow, args=(samples,), daemon=True)
         self._pump.start()
         self._write(stdin_for(assignment.probe.program, self.request))
-
-    @property
-    def pid(self) -> int:
-        """The PID of the local end of the connection."""
-        return self._process.pid
 
     def synchronise(self) -> None:
         """Measure the host's clock offset. Raises DrillError when the program does not respond."""
@@ -91,16 +77,11 @@ class HostProber:
         self.uncertain_s = self._offset.uncertain_s
 
     def begin(self, t0: float) -> None:
-        self._send(t0=t0 + self._first + self._offset.seconds)
+        self.send(t0=t0 + self._first + self._offset.seconds)
 
     def no_more(self) -> None:
         self.uncertain_s = self._offset.against(self._measure())
-        with contextlib.suppress(BrokenPipeError):
-            _pipe(self._process.stdin).close()
-
-    def check(self) -> None:
-        if self._process.poll() is not None:
-            raise self._died()
+        super().no_more()
 
     def receive(self, key: str, timeout: float) -> Any:
         """The value of `key` in the program's next message other than a sample. Waits at most `timeout` seconds."""
@@ -110,15 +91,13 @@ class HostProber:
             raise DrillError(
                 f"{self._name} timed out after {timeout:g} s waiting for '{key}'",
                 f"see nines status and {self._errors}",
-                code="DRILL-HOST-PROBE-FAILED",
+                code=self._code,
             ) from None
         if data is None:
             raise self._died()
         if key not in data:
             raise DrillError(
-                f"{self._name} could not start: {data.get('failed', data)}",
-                "see nines status",
-                code="DRILL-HOST-PROBE-FAILED",
+                f"{self._name} could not start: {data.get('failed', data)}", "see nines status", code=self._code
             )
         return data[key]
 
@@ -129,24 +108,15 @@ class HostProber:
             probe=self._assignment.probe.name, host=self._assignment.host.name, request=self.request, entries=entries
         )
 
-    def end(self) -> None:
-        if self._process.poll() is None:
-            self._process.kill()
-        self._process.wait()
+    def _kill(self) -> None:
+        super()._kill()
         self._pump.join(5)
-        for pipe in (self._process.stdin, self._process.stdout):
-            with contextlib.suppress(BrokenPipeError):
-                _pipe(pipe).close()
-
-    @property
-    def _name(self) -> str:
-        return f"{self._assignment.probe.name} on {self._assignment.host.name}"
 
     def _measure(self) -> Offset:
         readings: list[Reading] = []
         for number in range(_READINGS):
             sent_at = time.monotonic()
-            self._send(clock=number)
+            self.send(clock=number)
             answer = self.receive("clock", _READING_S)
             readings.append(Reading(sent_at, float(answer["here"]), float(answer["heard"])))
         return Offset.of(readings)
@@ -155,7 +125,7 @@ class HostProber:
         """Copy samples and queue other messages, until the program's output ends."""
         file = os.open(samples, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         try:
-            for line in _pipe(self._process.stdout):
+            for line in self._stdout:
                 now = time.monotonic()
                 try:
                     message: dict[str, Any] = json.loads(line)
@@ -177,28 +147,3 @@ class HostProber:
         ours: dict[str, Any] = {"probe": self._assignment.probe.name}
         ours |= {key: sample[key] - self._offset.seconds for key in _TIMES if key in sample}
         return Sample(**(sample | ours))
-
-    def _send(self, **data: Any) -> None:
-        self._write(json.dumps(data) + "\n")
-
-    def _write(self, text: str) -> None:
-        with contextlib.suppress(BrokenPipeError):  # receive() reports the cause
-            pipe = _pipe(self._process.stdin)
-            pipe.write(text.encode())
-            pipe.flush()
-
-    def _died(self) -> DrillError:
-        code = self._process.wait(5)
-        text = self._errors.read_text(errors="replace").strip()
-        last = text.splitlines()[-1] if text else "no output"
-        return DrillError(
-            f"{self._name} exited unexpectedly (exit {code}): {last}",
-            f"see {self._errors}",
-            code="DRILL-HOST-PROBE-FAILED",
-        )
-
-
-def _pipe(stream: IO[bytes] | None) -> IO[bytes]:
-    if stream is None:
-        raise TypeError("started without a pipe")
-    return stream

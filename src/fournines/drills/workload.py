@@ -11,7 +11,6 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.clients.populate.access import one_line
 from fournines.clients.verify.client import TripError, failures
 from fournines.clients.workload.cycles import cycles
 from fournines.clients.workload.history import History
@@ -20,10 +19,11 @@ from fournines.clients.workload.run import Members
 from fournines.drills.audits import Verdict
 from fournines.drills.faults import Fault
 from fournines.drills.faults.power_loss import PowerLoss
-from fournines.errors import DrillError, NinesError
+from fournines.errors import DrillError, NinesError, one_line
 from fournines.events import Event, Observer
 from fournines.ops.maintain.site import Site
 from fournines.ops.repair import scan
+from fournines.polling import attempts
 from fournines.services.recovery.findings import Scan
 
 TIMEOUT_S = 420.0
@@ -128,24 +128,22 @@ class WorkloadRun:
 
     def _await_members(self) -> bool:
         """Returns whether it timed out."""
-        began = time.monotonic()
-        while self.members.busy() and (passed := time.monotonic() - began) < TIMEOUT_S:
+        for passed in attempts(TIMEOUT_S, _POLL_S):
+            if not self.members.busy():
+                return False
             running = ", ".join(each.operation for each in self._history.entries("running"))
             self._observer(Event("wait", _STAGE, running, seconds=passed))
-            time.sleep(_POLL_S)
-        return self.members.busy()
+        return True
 
     def _until_empty(self, what: str, find: Callable[[], list[str]], timeout: float = TIMEOUT_S) -> list[str]:
         """Returns or raises as the last attempt does."""
-        began = time.monotonic()
-        while (passed := time.monotonic() - began) < timeout:
+        for passed in attempts(timeout, _POLL_S):
             try:
                 if not (found := find()):
                     return []
             except (NinesError, *failures()) as error:
                 found = [one_line(error)]
             self._observer(Event("wait", _STAGE, f"{what}: {found[0]}", seconds=passed))
-            time.sleep(_POLL_S)
         return find()
 
 

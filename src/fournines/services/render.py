@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import TYPE_CHECKING
 
+from fournines.model.resources import File, Unit
 from fournines.programs import files_in
 
 if TYPE_CHECKING:
@@ -87,3 +88,17 @@ def unit(
     if wanted_by:
         lines += ["", "[Install]", f"WantedBy={wanted_by}"]
     return "\n".join(lines) + "\n"
+
+
+def restart_after(delay: str) -> list[tuple[str, str]]:
+    return [("Restart", "always"), ("RestartSec", delay)]
+
+
+def run_as(user: str) -> list[tuple[str, str]]:
+    return [("User", user), ("Group", user)]
+
+
+def daemon(name: str, content: str, *reads: str) -> tuple[File, Unit]:
+    """A unit file and its running unit, which restarts when that file or one of `reads` changes."""
+    path = f"/etc/systemd/system/{name}"
+    return File(path=path, content=content), Unit(name=name, reads=(*reads, path))

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from fournines import polling
 from fournines.deploy.inspect import HostView, inspect
 from fournines.errors import NinesError
 from fournines.hosts import Fleet, Power, run
@@ -31,10 +32,7 @@ NUMBER = 75
 
 def wait_until(condition: Callable[[], bool], what: str, timeout: float = 120, interval: float = 0.2) -> None:
     """Poll until the condition holds; fail after `timeout` seconds."""
-    end = time.monotonic() + timeout
-    while not condition():
-        assert time.monotonic() < end, f"timed out after {timeout:g} s waiting for {what}"
-        time.sleep(interval)
+    assert polling.wait_until(condition, timeout, interval), f"timed out after {timeout:g} s waiting for {what}"
 
 
 def wait_available(find: Callable[[str], Any], id_: str) -> None:

@@ -62,6 +62,7 @@ def test_each_violation_fails_its_audit(tmp_path, monkeypatch, fault, verdicts):
     clock = [0]
     fake = SimpleNamespace(monotonic=lambda: sum(clock), sleep=clock.append)
     monkeypatch.setattr(workload, "time", fake)
+    monkeypatch.setattr("fournines.polling.time", fake)
     api = Glance()
     run = workload.WorkloadRun(workload.Workload(1), Project("p", api, api), tmp_path, lambda: api.scan, silent)
     member = run.members.add("test")

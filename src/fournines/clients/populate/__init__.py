@@ -27,13 +27,13 @@ from pydantic import TypeAdapter
 
 from fournines.clients.demo.retry import Retry
 from fournines.clients.populate import inventory
-from fournines.clients.populate.access import Access, ledger, one_line
+from fournines.clients.populate.access import Access, ledger
 from fournines.clients.populate.build import Customer, build
 from fournines.clients.populate.compare import Difference, Inventory, Unreadable, compare, with_changes
 from fournines.clients.populate.layout import Guest, Volume
 from fournines.clients.tempest.cleanup import clean
 from fournines.clients.verify.client import failures
-from fournines.errors import NinesError, WaitError
+from fournines.errors import NinesError, WaitError, one_line
 from fournines.events import Event, Observer, silent
 from fournines.model.cloud import Cloud
 from fournines.state import State, write_private

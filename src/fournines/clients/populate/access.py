@@ -13,7 +13,7 @@ from fournines.clients.populate.layout import PROJECTS
 from fournines.clients.tempest.api import Api
 from fournines.clients.tempest.ledger import Ledger
 from fournines.clients.verify.client import Client, TripError, clients
-from fournines.errors import NinesError
+from fournines.errors import NinesError, one_line
 from fournines.hosts import run
 from fournines.hosts.fleet import fleet
 from fournines.model.cloud import Cloud
@@ -34,10 +34,6 @@ def ledger(cloud: Cloud, state: State) -> Ledger:
     """The population's folder. Its name is the prefix of projects, users, flavors and volume types."""
     # Regions share Keystone.
     return Ledger(state.folder / (f"region-{cloud.name}-nines-population" if cloud.identity else "nines-population"))
-
-
-def one_line(error: Exception) -> str:
-    return " ".join(str(error).split())[:400]
 
 
 class Access:

@@ -10,11 +10,11 @@ from typing import Any
 from urllib.parse import quote
 
 from fournines.clients.populate import domains, layout
-from fournines.clients.populate.access import Access, RbdImage, one_line
+from fournines.clients.populate.access import Access, RbdImage
 from fournines.clients.populate.compare import Inventory, Unreadable
 from fournines.clients.tempest.api import Api
 from fournines.clients.verify.client import failures
-from fournines.errors import NinesError
+from fournines.errors import NinesError, one_line
 from fournines.events import Event, Observer
 from fournines.parallel import parallel
 from fournines.services.ceph import cluster as ceph

@@ -12,7 +12,9 @@ import sys
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import IO, Any
+from pathlib import Path
+from subprocess import PIPE
+from typing import IO, Any, cast
 
 from fournines.clients.prober.run import Plan
 from fournines.clients.probes import Connections
@@ -48,7 +50,7 @@ class Processes:
         """Start probing shortly, and return the time of the first request."""
         t0 = round(time.monotonic() + LEAD_S, 6)
         for process in self._all:
-            process.send({"t0": t0})
+            process.send(t0=t0)
         return t0
 
     def check(self) -> None:
@@ -77,41 +79,62 @@ def _shards(plan: Plan) -> list[Plan]:
     return [replace(plan, shard=shard, shards=shards) for shard in range(shards)]
 
 
-class _Process:
-    """One shard: a running `fournines.clients.prober.run`."""
+class ProberProcess:
+    """A prober that exchanges JSON lines. Its standard error goes to `errors`; `code` is that of its death."""
 
-    def __init__(self, plan: Plan) -> None:
-        """Start the process. Its standard error goes to `prober.err`, next to the samples."""
-        self._errors = plan.samples.with_name("prober.err")
-        self._buffer = b""
-        with self._errors.open("ab") as errors:
-            self._process = subprocess.Popen(
-                [sys.executable, "-m", "fournines.clients.prober.run"],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=errors,
-                # Keep Ctrl-C away from the prober: the drill must heal its fault first.
-                start_new_session=True,
-            )
-        self._write(plan.as_line())
+    def __init__(self, argv: Sequence[str], errors: Path, name: str, *, code: str) -> None:
+        self._errors, self._name, self._code = errors, name, code
+        with errors.open("ab") as file:
+            # In a session of its own, away from Ctrl-C: the drill must heal its fault first.
+            self._process = subprocess.Popen(argv, stdin=PIPE, stdout=PIPE, stderr=file, start_new_session=True)
+        self._stdin, self._stdout = cast("IO[bytes]", self._process.stdin), cast("IO[bytes]", self._process.stdout)
+        self.pid = self._process.pid
 
-    @property
-    def pid(self) -> int:
-        return self._process.pid
-
-    def send(self, data: dict[str, Any]) -> None:
+    def send(self, **data: object) -> None:
         self._write(json.dumps(data) + "\n")
 
     def no_more(self) -> None:
-        _pipe(self._process.stdin).close()
+        with contextlib.suppress(BrokenPipeError):
+            self._stdin.close()
 
     def check(self) -> None:
         if self._process.poll() is not None:
             raise self._died()
 
+    def end(self) -> None:
+        self._kill()
+        for pipe in (self._stdin, self._stdout):
+            with contextlib.suppress(BrokenPipeError):
+                pipe.close()
+
+    def _kill(self) -> None:
+        self._process.kill()
+        self._process.wait()
+
+    def _write(self, text: str) -> None:
+        with contextlib.suppress(BrokenPipeError):  # The next read reports the cause.
+            self._stdin.write(text.encode())
+            self._stdin.flush()
+
+    def _died(self) -> DrillError:
+        died = f"{self._name} exited unexpectedly (exit {self._process.wait(5)})"
+        last = self._errors.read_text(errors="replace").strip().rpartition("\n")[2] or "no error output"
+        return DrillError(f"{died}: {last}", f"see {self._errors}", code=self._code)
+
+
+class _Process(ProberProcess):
+    """One shard: a running `fournines.clients.prober.run`."""
+
+    def __init__(self, plan: Plan) -> None:
+        """Start the process. Its standard error goes to `prober.err`, next to the samples."""
+        argv = [sys.executable, "-m", "fournines.clients.prober.run"]
+        super().__init__(argv, plan.samples.with_name("prober.err"), "the prober", code="PROBER-DIED")
+        self._buffer = b""
+        self._write(plan.as_line())
+
     def receive(self, key: str, bound: float) -> Any:
         """The value of `key` in the process's next output line, within `bound` seconds."""
-        until, out = time.monotonic() + bound, _pipe(self._process.stdout).fileno()
+        until, out = time.monotonic() + bound, self._stdout.fileno()
         while b"\n" not in self._buffer:
             left = until - time.monotonic()
             if left <= 0 or not select.select([out], [], [], left)[0]:
@@ -131,31 +154,3 @@ class _Process:
                 code="PROBER-START-FAILED",
             )
         return data[key]
-
-    def end(self) -> None:
-        if self._process.poll() is None:
-            self._process.kill()
-        self._process.wait()
-        for pipe in (self._process.stdin, self._process.stdout):
-            with contextlib.suppress(BrokenPipeError):
-                _pipe(pipe).close()
-
-    def _write(self, line: str) -> None:
-        with contextlib.suppress(BrokenPipeError):  # receive() reports the cause
-            pipe = _pipe(self._process.stdin)
-            pipe.write(line.encode())
-            pipe.flush()
-
-    def _died(self) -> DrillError:
-        code = self._process.wait(5)
-        text = self._errors.read_text(errors="replace").strip()
-        last = text.splitlines()[-1] if text else "no error output"
-        return DrillError(
-            f"the prober exited unexpectedly (exit {code}): {last}", f"see {self._errors}", code="PROBER-DIED"
-        )
-
-
-def _pipe(stream: IO[bytes] | None) -> IO[bytes]:
-    if stream is None:
-        raise TypeError("started without a pipe")
-    return stream

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, cast
+from typing import Any, ClassVar, cast
 
+from fournines.clients.probes import ApiProbe
 from fournines.clients.probes._http import ProbeError, Session
 
 
@@ -35,3 +36,15 @@ async def create(
     if not got.get("id") or got.get("name") != wanted["name"]:
         raise ProbeError("body", "the response does not match the request")
     return str(got["id"])
+
+
+class ListProbe(ApiProbe):
+    column = "read"
+    interval_s = 1
+    deadline_s = 5
+    path: ClassVar[str]
+    """Its last segment is also the key of the list. `{project}` stands for the project's ID."""
+
+    async def once(self, session: Session, seq: int) -> str | None:
+        path = self.path.format(project=session.token.project) if "{" in self.path else self.path
+        await listed(session, self.service, path, path.partition("?")[0].rpartition("/")[2])

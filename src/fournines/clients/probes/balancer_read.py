@@ -2,17 +2,11 @@
 
 from __future__ import annotations
 
-from fournines.clients.probes import ApiProbe, Session
-from fournines.clients.probes._rest import listed
+from fournines.clients.probes._rest import ListProbe
 
 
-class BalancerRead(ApiProbe):
+class BalancerRead(ListProbe):
     name = "balancer-read"
     service = "octavia"
-    column = "read"
     interval_s = 2
-    deadline_s = 5
-
-    async def once(self, session: Session, seq: int) -> str | None:
-        await listed(session, self.service, "/v2/lbaas/loadbalancers?limit=1", "loadbalancers")
-        return None
+    path = "/v2/lbaas/loadbalancers?limit=1"

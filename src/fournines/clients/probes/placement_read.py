@@ -2,17 +2,10 @@
 
 from __future__ import annotations
 
-from fournines.clients.probes import ApiProbe, Session
-from fournines.clients.probes._rest import listed
+from fournines.clients.probes._rest import ListProbe
 
 
-class PlacementRead(ApiProbe):
+class PlacementRead(ListProbe):
     name = "placement-read"
     service = "placement"
-    column = "read"
-    interval_s = 1
-    deadline_s = 5
-
-    async def once(self, session: Session, seq: int) -> str | None:
-        await listed(session, self.service, "/resource_providers?name=fournines-probe", "resource_providers")
-        return None
+    path = "/resource_providers?name=fournines-probe"

@@ -2,17 +2,10 @@
 
 from __future__ import annotations
 
-from fournines.clients.probes import ApiProbe, Session
-from fournines.clients.probes._rest import listed
+from fournines.clients.probes._rest import ListProbe
 
 
-class SecretRead(ApiProbe):
+class SecretRead(ListProbe):
     name = "secret-read"
     service = "barbican"
-    column = "read"
-    interval_s = 1
-    deadline_s = 5
-
-    async def once(self, session: Session, seq: int) -> str | None:
-        await listed(session, self.service, "/v1/secrets?limit=1", "secrets")
-        return None
+    path = "/v1/secrets?limit=1"

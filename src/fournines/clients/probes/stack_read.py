@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from fournines.clients.probes import ApiProbe, Session
-from fournines.clients.probes._rest import listed
+from fournines.clients.probes._rest import ListProbe
 
 
-class StackRead(ApiProbe):
+class StackRead(ListProbe):
     name = "stack-read"
     service = "heat"
     # This is an RPC call, which is lost if its queue's broker dies, so the `create` budgets apply.
@@ -14,7 +13,4 @@ class StackRead(ApiProbe):
     title = "listing stacks"
     interval_s = 2
     deadline_s = 10
-
-    async def once(self, session: Session, seq: int) -> str | None:
-        await listed(session, self.service, f"/v1/{session.token.project}/stacks?limit=1", "stacks")
-        return None
+    path = "/v1/{project}/stacks?limit=1"

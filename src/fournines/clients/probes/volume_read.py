@@ -2,17 +2,10 @@
 
 from __future__ import annotations
 
-from fournines.clients.probes import ApiProbe, Session
-from fournines.clients.probes._rest import listed
+from fournines.clients.probes._rest import ListProbe
 
 
-class VolumeRead(ApiProbe):
+class VolumeRead(ListProbe):
     name = "volume-read"
     service = "cinder"
-    column = "read"
-    interval_s = 1
-    deadline_s = 5
-
-    async def once(self, session: Session, seq: int) -> str | None:
-        await listed(session, self.service, "/v3/volumes?limit=1", "volumes")
-        return None
+    path = "/v3/volumes?limit=1"

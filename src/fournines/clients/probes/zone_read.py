@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from fournines.clients.probes import ApiProbe, Session
-from fournines.clients.probes._rest import listed
+from fournines.clients.probes._rest import ListProbe
 
 
-class ZoneRead(ApiProbe):
+class ZoneRead(ListProbe):
     name = "zone-read"
     service = "designate"
     # This is an RPC call, which is lost if its queue's broker dies, so the `create` budgets apply.
@@ -14,7 +13,4 @@ class ZoneRead(ApiProbe):
     title = "listing DNS zones"
     interval_s = 4
     deadline_s = 10
-
-    async def once(self, session: Session, seq: int) -> str | None:
-        await listed(session, self.service, "/v2/zones?limit=1", "zones")
-        return None
+    path = "/v2/zones?limit=1"

@@ -14,6 +14,7 @@ from fournines.clients.tempest.api import Api, StatusError
 from fournines.clients.tempest.kinds import Item, Kind
 from fournines.clients.tempest.ledger import Ledger
 from fournines.clients.verify.client import failures
+from fournines.errors import one_line
 from fournines.events import Event, Observer
 
 STAGE = "cleanup"
@@ -33,7 +34,7 @@ def clean(api: Api, ledger: Ledger, observer: Observer, patience: float = PATIEN
     try:
         left = _Cleanup(api, ledger, observer, patience).all()
     except failures() as error:
-        left = [f"all resources of {ledger.prefix}: {_line(error)}"]
+        left = [f"all resources of {ledger.prefix}: {one_line(error)}"]
     seconds = time.monotonic() - began
     if left:
         observer(Event("fail", STAGE, f"{len(left)} left, such as {left[0]}", seconds=seconds))
@@ -89,13 +90,13 @@ class _Cleanup:
         try:
             delete()
         except self._failures as error:
-            found[name] = _line(error)
+            found[name] = one_line(error)
 
     def _settings(self, found: _Found) -> None:
         try:
             settings.restore(self._api, self._ledger.settings())
         except self._failures as error:
-            found["changed settings"] = _line(error)
+            found["changed settings"] = one_line(error)
         else:
             # A later cleanup must not undo what the operator has set since.
             self._ledger.save_settings({})
@@ -121,7 +122,7 @@ class _Cleanup:
             try:
                 items = self._list(kind)
             except self._failures as error:
-                found[f"{kind.service} {kind.path}"] = _line(error)
+                found[f"{kind.service} {kind.path}"] = one_line(error)
                 continue
             for item in items:
                 path = f"{kind.path}/{quote(str(item[kind.id]), safe='')}"
@@ -152,7 +153,7 @@ class _Cleanup:
                     inside = self._inside[project]
                     paths = stores[service](inside)
                 except self._failures as error:
-                    found[f"{service} {project}"] = _line(error)
+                    found[f"{service} {project}"] = one_line(error)
                     continue
                 for path in paths:
                     self._attempt(found, f"{service} {project}{path}", partial(inside.call, "DELETE", service, path))
@@ -174,7 +175,3 @@ def _barbican_paths(api: Api) -> list[str]:
         for name in ("order", "secret")
         for each in api.all("barbican", f"/{name}s?limit=100", f"{name}s")
     ]
-
-
-def _line(error: Exception) -> str:
-    return " ".join(str(error).split())[:400]

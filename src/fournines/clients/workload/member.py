@@ -10,11 +10,11 @@ from dataclasses import dataclass, field
 from hashlib import sha512
 from typing import Any
 
-from fournines.clients.populate.access import one_line
 from fournines.clients.tempest.api import Api, StatusError
 from fournines.clients.verify.client import TripError, failures
 from fournines.clients.workload.history import Entry, History, Result
 from fournines.clients.workload.resources import GONE, IMAGE, Item, Kind, Resource
+from fournines.errors import one_line
 
 POLL_S = 3.0
 

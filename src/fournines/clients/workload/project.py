@@ -8,12 +8,12 @@ from collections.abc import Generator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 
-from fournines.clients.populate.access import one_line
 from fournines.clients.populate.build import BOOT_SECTOR, IMAGE_PROPERTIES, ensure, ensure_flavor
 from fournines.clients.tempest.api import Api, StatusError
 from fournines.clients.verify.client import clients, failures, regional
 from fournines.clients.workload.member import Member
 from fournines.clients.workload.resources import GONE, IMAGE, KINDS, NETWORK, SERVER, Item, Resource
+from fournines.errors import one_line
 from fournines.model.cloud import Cloud
 from fournines.state import Vault
 

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import errno
-import fcntl
 import functools
 import os
-import time
 from collections.abc import Callable, Generator
 from typing import Any
 
 from fournines.deploy.agent import programs
 from fournines.deploy.agent.channel import Channel
+from fournines.polling import try_lock, wait_until
 
 Data = dict[str, Any]
 Changes = list[Data]
@@ -142,19 +141,10 @@ class Machine:
         folder = self.at(LOCKS)
         os.makedirs(folder, 0o700, exist_ok=True)
         with open(os.path.join(folder, name.replace("/", "-") + ".lock"), "a+") as file:
-            began = time.monotonic()
             with channel.heartbeat(lambda: progress() or f"a lock held by another run ({name})"):
-                while True:
-                    try:
-                        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                        break
-                    except BlockingIOError:
-                        if time.monotonic() - began > timeout:
-                            raise Refusal(
-                                f"timed out after {timeout:g} s waiting for a lock held by another run ({name})",
-                                code="AGENT-BUSY",
-                            ) from None
-                        time.sleep(0.1)
+                if not wait_until(lambda: try_lock(file), timeout, 0.1):
+                    message = f"timed out after {timeout:g} s waiting for a lock held by another run ({name})"
+                    raise Refusal(message, code="AGENT-BUSY")
             yield
 
 

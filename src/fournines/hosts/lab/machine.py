@@ -36,7 +36,7 @@ from fournines.hosts.lab import links, luns, network, throttle, weights
 from fournines.hosts.lab.cgroups import BOOT, EXEC, JOIN, Group
 from fournines.hosts.lab.names import Names
 from fournines.hosts.lab.wiring import PHYSICAL, Nic
-from fournines.polling import try_lock, wait_until
+from fournines.polling import attempts, try_lock, wait_until
 from fournines.state import State
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -389,14 +389,12 @@ class Machine:
                 raise HostError(self.name, f"power on: {error}{self._console()}", code="LAB-BOOT-FAILED") from error
 
     def _await_leader(self, bound: float = 120) -> None:
-        end = time.monotonic() + bound
-        while self.group.leader() is None:
+        for _ in attempts(bound, 0.01):
+            if self.group.leader() is not None:
+                return
             if not self.group.populated():
                 raise HostError(self.name, f"power on: the container exited{self._console()}", code="LAB-BOOT-FAILED")
-            if time.monotonic() > end:
-                message = f"power on: no init after {bound:g} s{self._console()}"
-                raise HostError(self.name, message, code="LAB-BOOT-FAILED")
-            time.sleep(0.01)
+        raise HostError(self.name, f"power on: no init after {bound:g} s{self._console()}", code="LAB-BOOT-FAILED")
 
     def _console(self) -> str:
         """The tail of the console log, for an error message."""

@@ -13,14 +13,14 @@ from fournines.deploy.inspect import HostView, inspect
 from fournines.deploy.skip_hosts import require_skippable, stages_without
 from fournines.deploy.stages import stages
 from fournines.deploy.transport import call, get_host
-from fournines.errors import HostError, NinesError, WaitError
+from fournines.errors import HostError, NinesError, WaitError, one_line
 from fournines.events import Event, Observer
 from fournines.hosts import Fleet, run
 from fournines.hosts.streams import stream
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command, Stage
 from fournines.ops.facts import HealthProblem, health_problems
-from fournines.polling import Pacer
+from fournines.polling import Pacer, attempts
 from fournines.state import Vault
 
 ANSWER_S = 600.0
@@ -140,16 +140,13 @@ class Site:
 
 def api_read(request: Callable[[], T]) -> T:
     """Make a read-only API call, and retry failures for a minute. Raises WaitError."""
-    end = time.monotonic() + _RETRY_S
-    while True:
+    last = ""
+    for _ in attempts(_RETRY_S, _POLL_S):
         try:
             return request()
         except failures() as error:
-            if time.monotonic() > end:
-                raise WaitError(
-                    _message(error), "nines status; then run it again", code="MAINTAIN-API-FAILED"
-                ) from error
-            time.sleep(_POLL_S)
+            last = one_line(error)
+    raise WaitError(last, "nines status; then run it again", code="MAINTAIN-API-FAILED")
 
 
 def api_write(request: Callable[[], object]) -> None:
@@ -157,8 +154,4 @@ def api_write(request: Callable[[], object]) -> None:
     try:
         request()
     except failures() as error:
-        raise NinesError(_message(error), "nines status; then run it again", code="MAINTAIN-API-FAILED") from error
-
-
-def _message(error: Exception) -> str:
-    return " ".join(str(error).split())[:400]
+        raise NinesError(one_line(error), "nines status; then run it again", code="MAINTAIN-API-FAILED") from error

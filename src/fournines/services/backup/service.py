@@ -13,7 +13,7 @@ from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import ConfigError, Scheduled, Validated
-from fournines.model.resources import Absent, Directory, File, Resource, Unit
+from fournines.model.resources import Absent, File, Resource, Unit
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -76,8 +76,6 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
                 "secret_key": read_password(bucket.key_file, "services.backup.s3.key_file"),
                 "authority": _BUCKET_CA if authority else "/etc/ssl/certs/ca-certificates.crt",
             }
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("database_backup.py"))
         yield File(path=_CONF, content=json.dumps(own, indent=1) + "\n", mode=0o600, secret=bucket is not None)
         yield File(path=_BUCKET_CA, content=authority) if authority else Absent(path=_BUCKET_CA)

@@ -23,7 +23,7 @@ from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.facts import EMPTY, Facts
 from fournines.services.protocols import Drainable, Monitored, Networked, Predicted, Supervised
-from fournines.services.render import REQUEST_PATH_PRIORITY, template, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, template, unit
 from fournines.state import Vault
 
 MDNS_PORT = 5354
@@ -156,7 +156,6 @@ def _unit() -> str:
             ("ExecStart", f"/usr/sbin/named -f -4 -n 2 -u bind -c {_CONF}"),
             REQUEST_PATH_PRIORITY,
             ("TimeoutStopSec", "20"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
         ],
     )

@@ -28,7 +28,7 @@ from fournines.services.ceph.options import CephOptions as CephOptions
 from fournines.services.ceph.options import options as options
 from fournines.services.ceph.options import used as used
 from fournines.services.ceph.pgs import Pool as Pool
-from fournines.services.render import IniValue, ini, unit
+from fournines.services.render import IniValue, ini, restart_after, unit
 from fournines.state import Vault
 
 NEEDS = (Needs("ceph-osd", "all-but-one", optional=True, changes=True),)
@@ -346,8 +346,7 @@ def daemon_unit(
             ("ProtectSystem", "full"),
             ("TimeoutStartSec", "300"),
             ("TimeoutStopSec", "60"),
-            ("Restart", "always"),
-            ("RestartSec", str(pause)),
+            *restart_after(str(pause)),
             ("OOMScoreAdjust", "-500"),
         ],
     )

@@ -25,7 +25,7 @@ from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common.oslo import account, regional
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
 from fournines.services.protocols import Drainable, Monitored, Overridable, Provisioned
-from fournines.services.render import ini, unit
+from fournines.services.render import ini, restart_after, unit
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
@@ -209,8 +209,7 @@ def _unit(cloud: Cloud, host: Host, login: str) -> str:
             # Applies separately to the drain, which has its own timeout, and to the shutdown.
             ("TimeoutStopSec", "40"),
             ("KillMode", "mixed"),
-            ("Restart", "always"),
-            ("RestartSec", "500ms"),
+            *restart_after("500ms"),
         ],
     )
 

@@ -28,7 +28,7 @@ from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, Options, SplitBrainCheck
 from fournines.services.facts import Facts
 from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, QuorumBased, Replicated
-from fournines.services.render import QUORUM_PRIORITY, unit
+from fournines.services.render import QUORUM_PRIORITY, restart_after, run_as, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -86,11 +86,9 @@ class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable)
         # This alias of Debian's unit would prevent ours from being enabled.
         yield Absent(path="/etc/systemd/system/etcd2.service")
         yield File(path=_UNIT, content=_unit())
-        yield Directory(path="/etc/fournines")
         yield pem_file(vault, client, readers=GROUP)
         # Read only at a member's first start. The cluster stores the member list, so a change restarts nothing.
         yield File(path=_MEMBER, content=_member(cloud, host))
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("etcd_member.py"))
         # etcd and its clients reload their certificates for each connection, but etcd not the CA.
         yield Unit(name="etcd.service", reads=(_ENV, _UNIT, authority_file(cloud)))
@@ -230,8 +228,7 @@ def _unit() -> str:
         unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
         service=[
             ("Type", "notify"),
-            ("User", "etcd"),
-            ("Group", "etcd"),
+            *run_as("etcd"),
             ("ExecStartPre", f"/usr/bin/python3 -IS {_PROGRAM} start {_MEMBER}"),
             # One core is ample for locks. With more, Go wakes a second thread at every heartbeat.
             ("Environment", "GOMAXPROCS=1"),
@@ -242,8 +239,7 @@ def _unit() -> str:
             ("TimeoutStartSec", "infinity"),
             ("TimeoutStopSec", "20"),
             QUORUM_PRIORITY,
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
             ("LimitNOFILE", "65536"),
             ("OOMScoreAdjust", "-600"),
         ],

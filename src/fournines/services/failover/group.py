@@ -18,7 +18,7 @@ from fournines.programs import on_host
 from fournines.services.failover import drbd
 from fournines.services.failover.disk import FailoverDisk, disk_of
 from fournines.services.pacemaker import agents
-from fournines.services.render import unit
+from fournines.services.render import restart_after, unit
 from fournines.state import Vault
 
 _MOUNT_LOG = "/usr/local/lib/fournines/mount_log.py"
@@ -66,14 +66,12 @@ def unit_settings(disk: FailoverDisk, user: str) -> list[tuple[str, str]]:
 
 def resources(disk: FailoverDisk, vault: Vault) -> Iterable[Resource]:
     yield Directory(path="/srv/fournines")
-    yield Directory(path="/usr/local/lib/fournines")
     yield File(path=_MOUNT_LOG, content=on_host("mount_log.py"))
     path = f"/etc/systemd/system/{disk.log_unit}"
     service = [
         ("ExecStartPre", f"/usr/bin/mkdir -p {disk.mount_point}"),
         ("ExecStart", f"/usr/bin/python3 -IS {_MOUNT_LOG} {disk.device} {disk.log}"),
-        ("Restart", "always"),
-        ("RestartSec", "1"),
+        *restart_after("1"),
     ]
     order = [("Before", "pacemaker.service"), ("StartLimitIntervalSec", "0")]
     yield File(

@@ -8,14 +8,14 @@ from collections.abc import Iterable
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
 from fournines.model.protocols import Scheduled
-from fournines.model.resources import Directory, File, Resource, Unit, User
+from fournines.model.resources import File, Resource, Unit, User
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Certificate
 from fournines.services.galera import service as galera
 from fournines.services.protocols import Networked, Provisioned
-from fournines.services.render import QUORUM_PRIORITY, unit
+from fournines.services.render import QUORUM_PRIORITY, restart_after, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -44,8 +44,6 @@ class Garbd(Scheduled, Provisioned, Networked):
         argv = ["/usr/bin/garbd", "--name", host.name, "--group", cloud.name]
         argv += ["--address", f"gcomm://{','.join(members)}", "--options", ";".join(options)]
         yield User(name="garbd")
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         for certificate in self.certificates(cloud, host):
             yield pem_file(vault, certificate, owner="garbd")
         yield File(path=_PROGRAM, content=on_host("galera_arbitrator.py"))
@@ -72,7 +70,6 @@ def _unit() -> str:
             ("ExecReload", "/bin/kill -HUP $MAINPID"),
             QUORUM_PRIORITY,
             ("TimeoutStopSec", "15"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
         ],
     )

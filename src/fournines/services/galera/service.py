@@ -29,7 +29,7 @@ from fournines.services.galera.onhost import galera_peers
 from fournines.services.galera.options import GaleraOptions
 from fournines.services.openstack.common import database
 from fournines.services.protocols import QuorumBased
-from fournines.services.render import FD_STORE, QUORUM_PRIORITY, template, unit
+from fournines.services.render import FD_STORE, QUORUM_PRIORITY, restart_after, run_as, template, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -83,8 +83,6 @@ class GaleraCluster(MariaDB, QuorumBased):
         yield Directory(path="/etc/mysql/tls", owner="mysql", group="mysql", mode=0o700)
         for certificate in self.certificates(cloud, host):
             yield pem_file(vault, certificate, owner="mysql")
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_MEMBER, content=on_host("galera_member.py"))
         members = {other.name: other.management for other in hosts}
         yield File(path=_MEMBER_CONF, content=json.dumps({"name": host.name, "members": members}, indent=1) + "\n")
@@ -239,8 +237,7 @@ def _mariadb_unit(cloud: Cloud) -> str:
         ],
         service=[
             ("Type", "notify"),
-            ("User", "mysql"),
-            ("Group", "mysql"),
+            *run_as("mysql"),
             ("RuntimeDirectory", "mysqld"),
             ("RuntimeDirectoryMode", "0755"),
             ("RuntimeDirectoryPreserve", "yes"),
@@ -261,8 +258,7 @@ def _mariadb_unit(cloud: Cloud) -> str:
             # An SST may take arbitrarily long. Callers apply their own timeout.
             ("TimeoutStartSec", "infinity"),
             ("TimeoutStopSec", "30"),
-            ("Restart", "always"),
-            ("RestartSec", "2"),
+            *restart_after("2"),
             *standalone.PROCESS,
         ],
     )

@@ -17,7 +17,7 @@ from fournines.services.failover import drbd, group
 from fournines.services.failover.disk import FailoverDisk
 from fournines.services.failover.service import DiskFailover
 from fournines.services.galera.base import CNF, PORT, RESTART_OUTAGE, MariaDB, settings
-from fournines.services.render import QUORUM_PRIORITY, template, unit
+from fournines.services.render import QUORUM_PRIORITY, restart_after, run_as, template, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -127,8 +127,7 @@ def _unit(disk: FailoverDisk) -> str:
         unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
         service=[
             ("Type", "notify"),
-            ("User", "mysql"),
-            ("Group", "mysql"),
+            *run_as("mysql"),
             ("RuntimeDirectory", "mysqld"),
             *group.unit_settings(disk, "mysql"),
             # mariadbd skips an unreadable include file, and would open Debian's empty data directory.
@@ -139,8 +138,7 @@ def _unit(disk: FailoverDisk) -> str:
             # Crash recovery may take long.
             ("TimeoutStartSec", "infinity"),
             ("TimeoutStopSec", "120"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
             *PROCESS,
         ],
         wanted_by=None,

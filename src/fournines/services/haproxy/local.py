@@ -25,7 +25,7 @@ from fournines.services import Certificate, implementing, service_as
 from fournines.services.galera.connections import proxy_limit
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
 from fournines.services.protocols import Monitored, Networked, Supervised
-from fournines.services.render import REQUEST_PATH_PRIORITY, template, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, template, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -143,8 +143,7 @@ def _unit() -> str:
             ("ExecStopPost", f"{_GATE} close"),
             ("KillMode", "mixed"),
             ("SuccessExitStatus", "143"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
             REQUEST_PATH_PRIORITY,
         ],
     )

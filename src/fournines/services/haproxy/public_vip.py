@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.programs import on_host
 from fournines.services import Certificate
 from fournines.services.render import unit
@@ -38,7 +38,6 @@ def certificate(cloud: Cloud) -> Certificate:
 
 def resources(cloud: Cloud) -> Iterable[Resource]:
     path = f"/etc/systemd/system/{_UNIT}"
-    yield Directory(path="/usr/local/lib/fournines")
     yield File(path=_PROGRAM, content=on_host("public_loopback.sh"), mode=0o755)
     text = unit(
         "Public VIPs on the loopback",

@@ -10,13 +10,13 @@ from dataclasses import replace
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Spread
 from fournines.model.ports import LivenessProbe, Port
 from fournines.model.protocols import FailsOver
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services.facts import Facts
 from fournines.services.protocols import Monitored, Networked, Replicated, Supervised
-from fournines.services.render import unit
+from fournines.services.render import daemon, restart_after, unit
 from fournines.state import Vault
 
 PORT = 9201
@@ -54,14 +54,10 @@ class ComputeAgent(FailsOver, Networked, Supervised, Monitored, Replicated):
     failover = Failover("guest_failover", of="each", killed="", fenced=True)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("compute_agent.py"))
         config = {"address": str(host.management), "secret": vault.password(SECRET)}
         yield File(path=_CONF, content=json.dumps(config) + "\n", mode=0o600, secret=True)
-        path = f"/etc/systemd/system/{_UNIT}"
-        yield File(path=path, content=_agent_unit())
-        yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
+        yield from daemon(_UNIT, _agent_unit(), _PROGRAM, _CONF)
         yield File(path=f"/etc/systemd/system/{ADMISSION}", content=_admission_unit())
 
     def spread(self, cloud: Cloud) -> Spread:
@@ -87,8 +83,7 @@ def _agent_unit() -> str:
         unit=[("After", "network.target libvirtd.service"), ("StartLimitIntervalSec", "0")],
         service=[
             ("ExecStart", f"/usr/bin/python3 {_PROGRAM} serve"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
             # A host whose agent does not respond is fenced.
             ("OOMScoreAdjust", "-900"),
             ("Nice", "-5"),

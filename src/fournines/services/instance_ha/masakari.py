@@ -62,10 +62,8 @@ class Masakari(OpenStack, Scheduled, Validated, Upgradable):
     packages = ("masakari-api", "masakari-engine")
     options = MasakariOptions
     settings: MasakariOptions
-    database = Database(
-        service="masakari",
-        schemas=("masakari",),
-        package="masakari-common",
+    database = Database.of(
+        "masakari",
         conf=_CONF,
         migrate="masakari-manage db sync",
         purge=f"masakari-manage db purge --age_in_days {RETENTION_DAYS} && "

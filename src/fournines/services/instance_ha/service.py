@@ -17,7 +17,7 @@ from pydantic import Field, field_validator
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import Scheduled
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Command, Step
 from fournines.model.strategies import ACTIVE_BACKUP
 from fournines.programs import on_host
@@ -31,7 +31,7 @@ from fournines.services.instance_ha.compute_agent import SECRET
 from fournines.services.openstack.common import database, oslo
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.protocols import Monitored, PacemakerManaged, Provisioned
-from fournines.services.render import unit
+from fournines.services.render import restart_after, unit
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
@@ -110,8 +110,6 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
         return cloud.having("compute")
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("instance_ha_cells.py" if cloud.cells else "instance_ha.py"))
         yield File(path=_CONF, content=self._config(cloud, vault), mode=0o600, secret=True)
         if blocklists(cloud):
@@ -228,8 +226,7 @@ def _unit() -> str:
         service=[
             ("ExecStart", f"/usr/bin/python3 {_PROGRAM} run"),
             ("RuntimeDirectory", "instance-ha"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
         ],
         wanted_by=None,
     )

@@ -16,14 +16,12 @@ from fournines.model.resources import File, Resource
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.model.visible import Visible
 from fournines.programs import on_host
-from fournines.services import Options
 from fournines.services.metering import ceilometer, credentials, prometheus
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import BUS, NEEDS, OpenStack, Worker, WsgiApp
+from fournines.services.openstack.common.base import BUS, NEEDS, LightApiOptions, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.protocols import Predicted
-from fournines.services.sizing import sizes
 from fournines.state import Vault
 
 _CONF = "/etc/aodh/aodh.conf"
@@ -33,11 +31,7 @@ _EVALUATOR = "/usr/local/lib/fournines/aodh_evaluator.py"
 _EVALUATION_S = 15
 
 
-class AodhOptions(Options):
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 or 2, by the controllers' cores and memory; 1 in a lab."""
-    threads: PositiveInt = 8
-    """Threads of each API process."""
+class AodhOptions(LightApiOptions):
     project_alarms: PositiveInt = 100
     """Default quota of a project for alarms."""
     webhook_networks: tuple[IPvAnyNetwork, ...] = ()
@@ -60,26 +54,12 @@ class Aodh(OpenStack, Scheduled, Predicted):
     database_connections = 15
     packages = ("aodh-api", "promtool")
     options = AodhOptions
-    database = Database(
-        service="aodh",
-        schemas=("aodh",),
-        package="aodh-common",
-        conf=_CONF,
-        migrate="aodh-dbsync",
-        purge="aodh-expirer",
-    )
+    database = Database.of("aodh", conf=_CONF, migrate="aodh-dbsync", purge="aodh-expirer")
     log_units = ("aodh-api.service", "aodh-evaluator.service", "aodh-purge.service")
     jobs = ("aodh-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = _options(cloud)
-        yield WsgiApp(
-            unit="aodh-api",
-            endpoint=self.name,
-            application=_APPLICATION,
-            processes=options.processes or min(2, sizes(cloud).workers),
-            threads=options.threads,
-        )
+        yield self.api(cloud, _APPLICATION)
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         kinds, interval = ceilometer.central_kinds(cloud), ceilometer.interval(cloud)

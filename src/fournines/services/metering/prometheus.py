@@ -21,7 +21,7 @@ from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.facts import Facts
 from fournines.services.metering import ceilometer
 from fournines.services.protocols import Monitored, Networked, Supervised
-from fournines.services.render import unit
+from fournines.services.render import restart_after, run_as, unit
 from fournines.state import Vault
 
 PORT = 9090
@@ -116,11 +116,9 @@ def _unit(cloud: Cloud) -> str:
         "Prometheus",
         unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
         service=[
-            ("User", "prometheus"),
-            ("Group", "prometheus"),
+            *run_as("prometheus"),
             ("ExecStart", " ".join(["/usr/bin/prometheus", *(f"--{name}={value}" for name, value in flags.items())])),
-            ("Restart", "always"),
-            ("RestartSec", "2"),
+            *restart_after("2"),
             ("LimitNOFILE", "65536"),
             # A large query must cost a replica, not the database.
             ("OOMScoreAdjust", "500"),

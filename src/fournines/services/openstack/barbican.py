@@ -14,12 +14,11 @@ from pydantic import PositiveInt
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.protocols import Upgradable
 from fournines.model.resources import File, Resource
-from fournines.services import Options, Upgrade
+from fournines.services import Upgrade
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, OpenStack, WsgiApp
+from fournines.services.openstack.common.base import NEEDS, LightApiOptions, OpenStack, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
-from fournines.services.sizing import sizes
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
@@ -38,11 +37,7 @@ default neither an evacuation nor a migration could open it. The term also requi
 administrator's own requests still cannot read another project's secrets."""
 
 
-class BarbicanOptions(Options):
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 or 2, by the controllers' cores and memory; 1 in a lab."""
-    threads: PositiveInt = 8
-    """Threads of each API process."""
+class BarbicanOptions(LightApiOptions):
     project_secrets: PositiveInt = 10_000
     """Default quota of a project for secrets, and again for containers."""
 
@@ -56,10 +51,8 @@ class Barbican(OpenStack, Upgradable):
     packages = ("barbican-api",)
     options = BarbicanOptions
     settings: BarbicanOptions
-    database = Database(
-        service="barbican",
-        schemas=("barbican",),
-        package="barbican-common",
+    database = Database.of(
+        "barbican",
         conf=_CONF,
         migrate="barbican-manage db upgrade",
         purge=f"barbican-manage db clean --min-days {RETENTION_DAYS}",
@@ -69,15 +62,7 @@ class Barbican(OpenStack, Upgradable):
     jobs = ("barbican-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = self.settings
-        yield WsgiApp(
-            unit="barbican-api",
-            endpoint=self.name,
-            application="/usr/bin/barbican-wsgi-api",
-            processes=options.processes or min(2, sizes(cloud).workers),
-            threads=options.threads,
-            warm_up="GET /v1/secrets",
-        )
+        yield self.api(cloud, "/usr/bin/barbican-wsgi-api", warm_up="GET /v1/secrets")
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield File(path=_POLICY, content=_DECRYPT_POLICY)

@@ -23,7 +23,7 @@ from fournines.model.protocols import ConfigError, FailsOver, Upgradable, Valida
 from fournines.model.resources import Resource, User
 from fournines.model.steps import Command, Disruption, PreflightCheck, Step
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Options, StatusLine, Upgrade
+from fournines.services import FactsByHost, StatusLine, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
@@ -32,6 +32,7 @@ from fournines.services.openstack.common import admin_steps, database, oslo, rem
 from fournines.services.openstack.common.base import (
     BUS,
     NEEDS,
+    ApiOptions,
     OpenStack,
     Worker,
     WsgiApp,
@@ -44,7 +45,6 @@ from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.nova import guest_keys
 from fournines.services.pacemaker import managed
 from fournines.services.protocols import Monitored
-from fournines.services.sizing import sizes
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
 
@@ -55,9 +55,7 @@ _LOCK_FILES = "file:///run/lock/cinder"
 _CACHE_OWNER = "cinder-image-cache"
 
 
-class CinderOptions(Options):
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+class CinderOptions(ApiOptions):
     threads: PositiveInt = 16
     """Threads of each API process. Enough that some stay free while others wait for an unresponsive scheduler."""
     moves: Literal["volume", "all"] = "volume"
@@ -91,10 +89,8 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
     masked = ("tgt.service",)
     options = CinderOptions
     settings: CinderOptions
-    database = Database(
-        service="cinder",
-        schemas=("cinder",),
-        package="cinder-common",
+    database = Database.of(
+        "cinder",
         conf=_CONF,
         migrate="cinder-manage db sync",
         purge=f"cinder-manage db purge {RETENTION_DAYS}",
@@ -138,15 +134,7 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
         yield from stale_heartbeats.status_lines(self.name, facts, cloud.name)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = self.settings
-        yield WsgiApp(
-            unit="cinder-api",
-            endpoint="cinder",
-            application=wsgi_module("cinder.wsgi.api"),
-            processes=options.processes or sizes(cloud).workers,
-            threads=options.threads,
-            warm_up="GET /v3/volumes/detail",
-        )
+        yield self.api(cloud, wsgi_module("cinder.wsgi.api"), warm_up="GET /v3/volumes/detail")
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         for unit in ("cinder-scheduler", *(["cinder-backup"] if ceph.used(cloud) else [])):

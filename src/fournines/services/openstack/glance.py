@@ -17,19 +17,18 @@ from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.protocols import Upgradable
 from fournines.model.resources import Directory, File, Resource
 from fournines.model.steps import Command, Disruption, Step
-from fournines.services import Options, Upgrade
+from fournines.services import Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
 from fournines.services.openstack import barbican
 from fournines.services.openstack.common import database, long_jobs, oslo
-from fournines.services.openstack.common.base import NEEDS, OpenStack, WsgiApp
+from fournines.services.openstack.common.base import NEEDS, ApiOptions, OpenStack, WsgiApp
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.onhost.drain import TABLE
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.openstack.common.uwsgi import DRAIN, out_of_service
 from fournines.services.openstack.horizon.uploads import glance_cors
-from fournines.services.sizing import sizes
 from fournines.state import Vault
 
 _CONF = "/etc/glance/glance-api.conf"
@@ -56,9 +55,7 @@ _NO_TRANSFERS = (
 """Passes unless a connection to the server has carried a megabyte."""
 
 
-class GlanceOptions(Options):
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+class GlanceOptions(ApiOptions):
     threads: PositiveInt = 16
     """Threads of each API process."""
     project_gigabytes: PositiveInt = ceph.PROJECT_GIGABYTES
@@ -79,10 +76,8 @@ class Glance(OpenStack, Upgradable):
     ceph_clients = (ceph.Client("glance", ceph.rbd_caps("images"), (pools.IMAGES,)),)
     options = GlanceOptions
     settings: GlanceOptions
-    database = Database(
-        service="glance",
-        schemas=("glance",),
-        package="glance-common",
+    database = Database.of(
+        "glance",
         conf=_CONF,
         migrate="glance-manage db_sync && glance-manage db_load_metadefs",
         # Not the images table: an image ID must never be reused (OSSN-0075).
@@ -99,13 +94,9 @@ class Glance(OpenStack, Upgradable):
     jobs = ("glance-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = self.settings
-        yield WsgiApp(
-            unit="glance-api",
-            endpoint="glance",
-            application="/usr/bin/glance-wsgi-api",
-            processes=options.processes or sizes(cloud).workers,
-            threads=options.threads,
+        yield self.api(
+            cloud,
+            "/usr/bin/glance-wsgi-api",
             # An image that does not exist: the service user may not list images.
             warm_up=f"GET /v2/images/{UUID(int=0)}",
             # Cinder and Nova upload in chunks of 1 MiB, just over uWSGI's default limit.

@@ -12,9 +12,9 @@ from fournines.model.protocols import Scheduled, Upgradable
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Disruption, Step
 from fournines.programs import on_host
-from fournines.services import Options, Upgrade
+from fournines.services import Upgrade
 from fournines.services.openstack.common import admin_steps, database, long_jobs, oslo
-from fournines.services.openstack.common.base import OpenStack, Worker, WsgiApp
+from fournines.services.openstack.common.base import ApiOptions, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.sizing import sizes
@@ -29,11 +29,7 @@ _STACK_ROLE = "heat_stack_user"
 _DOMAIN_PASSWORD = "heat domain admin"  # noqa: S105 - its name in the vault
 
 
-class HeatOptions(Options):
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
-    threads: PositiveInt = 8
-    """Threads of each API process."""
+class HeatOptions(ApiOptions):
     engine_workers: PositiveInt | None = None
     """heat-engine processes. Default: as for `processes`."""
 
@@ -54,13 +50,8 @@ class Heat(OpenStack, Scheduled, Upgradable):
     packages = ("heat-api", "heat-api-cfn", "heat-engine")
     options = HeatOptions
     settings: HeatOptions
-    database = Database(
-        service="heat",
-        schemas=("heat",),
-        package="heat-common",
-        conf=_CONF,
-        migrate="heat-manage db_sync",
-        purge=f"heat-manage purge_deleted {RETENTION_DAYS}",
+    database = Database.of(
+        "heat", conf=_CONF, migrate="heat-manage db_sync", purge=f"heat-manage purge_deleted {RETENTION_DAYS}"
     )
     upgrade = Upgrade(
         packages=("heat-",), major=24, check="heat-status upgrade check", together=("heat-engine.service",)
@@ -69,18 +60,8 @@ class Heat(OpenStack, Scheduled, Upgradable):
     jobs = ("heat-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = self.settings
-        for unit, endpoint, script in (
-            ("heat-api", "heat", "/usr/bin/heat-wsgi-api"),
-            ("heat-api-cfn", "heat-cfn", _CFN_APPLICATION),
-        ):
-            yield WsgiApp(
-                unit=unit,
-                endpoint=endpoint,
-                application=script,
-                processes=options.processes or sizes(cloud).workers,
-                threads=options.threads,
-            )
+        yield self.api(cloud, "/usr/bin/heat-wsgi-api")
+        yield replace(self.api(cloud, _CFN_APPLICATION), unit="heat-api-cfn", endpoint="heat-cfn")
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         yield Worker(

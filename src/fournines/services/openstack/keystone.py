@@ -176,7 +176,6 @@ class Keystone(
             ),
         )
         yield File(path=_TIMER, content=_timer())
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_APPLICATION, content=on_host("keystone_public.py"))
         yield File(
             path=_UWSGI,

@@ -19,16 +19,15 @@ from fournines.model.steps import Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.model.visible import Visible
 from fournines.programs import on_host
-from fournines.services import Options, Upgrade
+from fournines.services import Upgrade
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, OpenStack, Worker, WsgiApp
+from fournines.services.openstack.common.base import NEEDS, LightApiOptions, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.ovn import common as ovn
 from fournines.services.ovn import sync
 from fournines.services.protocols import Predicted, TempestPlugin, TempestSections
-from fournines.services.sizing import sizes
 from fournines.state import Vault
 
 _CONF = "/etc/octavia/octavia.conf"
@@ -47,11 +46,7 @@ _PURGE = (
 """The only task of octavia-housekeeping that does not concern amphorae."""
 
 
-class OctaviaOptions(Options):
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 or 2, by the controllers' cores and memory; 1 in a lab."""
-    threads: PositiveInt = 8
-    """Threads of each API process."""
+class OctaviaOptions(LightApiOptions):
     project_load_balancers: PositiveInt = 20
     """Default quota of a project."""
 
@@ -77,10 +72,8 @@ class Octavia(OpenStack, Scheduled, Validated, Upgradable, Predicted, TempestPlu
     packages = ("octavia-api", _AGENT, "python3-ovn-octavia-provider")
     options = OctaviaOptions
     settings: OctaviaOptions
-    database = Database(
-        service="octavia",
-        schemas=("octavia",),
-        package="octavia-common",
+    database = Database.of(
+        "octavia",
         conf=_CONF,
         migrate="octavia-db-manage upgrade head",
         purge=f'python3 -c "{_PURGE}"',
@@ -137,15 +130,7 @@ class Octavia(OpenStack, Scheduled, Validated, Upgradable, Predicted, TempestPlu
         return found
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = self.settings
-        yield WsgiApp(
-            unit="octavia-api",
-            endpoint=self.name,
-            application="/usr/bin/octavia-wsgi",
-            processes=options.processes or min(2, sizes(cloud).workers),
-            threads=options.threads,
-            warm_up="GET /v2/lbaas/providers",
-        )
+        yield self.api(cloud, "/usr/bin/octavia-wsgi", warm_up="GET /v2/lbaas/providers")
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         yield Worker(unit=_AGENT, command=f"/usr/bin/{_AGENT} --config-file={_CONF}", notifies=False, listens=False)

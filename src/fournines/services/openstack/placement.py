@@ -4,26 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from pydantic import PositiveInt
-
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.protocols import Upgradable
-from fournines.services import Options, Upgrade
+from fournines.services import Upgrade
 from fournines.services.openstack.common import database, oslo
-from fournines.services.openstack.common.base import NEEDS, OpenStack, WsgiApp, wsgi_module
+from fournines.services.openstack.common.base import NEEDS, ApiOptions, OpenStack, WsgiApp, wsgi_module
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import LIBRARIES, Sections
-from fournines.services.sizing import sizes
 from fournines.state import Vault
 
 _CONF = "/etc/placement/placement.conf"
-
-
-class PlacementOptions(Options):
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
-    threads: PositiveInt = 8
-    """Threads of each API process."""
 
 
 class Placement(OpenStack, Upgradable):
@@ -33,15 +23,8 @@ class Placement(OpenStack, Upgradable):
     endpoints = (Endpoint("placement", 8778, "", "placement"),)
     oslo = ("placement.conf", *LIBRARIES)
     packages = ("placement-api",)
-    options = PlacementOptions
-    settings: PlacementOptions
-    database = Database(
-        service="placement",
-        schemas=("placement",),
-        package="placement-common",
-        conf=_CONF,
-        migrate="placement-manage db sync",
-    )
+    options = ApiOptions
+    database = Database.of("placement", conf=_CONF, migrate="placement-manage db sync")
     upgrade = Upgrade(
         packages=("placement-",),
         major=13,
@@ -52,14 +35,7 @@ class Placement(OpenStack, Upgradable):
     log_units = ("placement-api.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = self.settings
-        yield WsgiApp(
-            unit="placement-api",
-            endpoint="placement",
-            application=wsgi_module("placement.wsgi.api"),
-            processes=options.processes or sizes(cloud).workers,
-            threads=options.threads,
-        )
+        yield self.api(cloud, wsgi_module("placement.wsgi.api"))
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         return {

@@ -8,7 +8,7 @@ from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import Scheduled
 from fournines.model.resources import User
 from fournines.services.openstack.neutron.backend import chooses_ovn
-from fournines.services.render import IniValue, unit
+from fournines.services.render import IniValue, restart_after, unit
 from fournines.services.tls import authority_file
 
 DATABASE = "ovn-db"
@@ -88,8 +88,7 @@ def daemon_unit(description: str, settings: Iterable[tuple[str, str]], after: st
         unit=[("After", f"network.target {after}".strip()), ("StartLimitIntervalSec", "0")],
         service=[
             *settings,
-            ("Restart", "always"),
-            ("RestartSec", "0.5"),
+            *restart_after("0.5"),
             ("LimitNOFILE", "65536"),
             ("OOMScoreAdjust", "-600"),
         ],

@@ -63,7 +63,6 @@ class OvnController(OvnService, Validated, Provisioned, Networked, Supervised, D
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield User(name=common.USER)
         yield Directory(path=common.FOLDER)
-        yield Directory(path="/usr/local/lib/fournines")
         yield pem_file(vault, *self.certificates(cloud, host), readers=common.USER)
         yield File(path=_CONFIG, content=json.dumps(_settings(cloud, host), indent=1) + "\n")
         yield File(path=_PROGRAM, content=on_host("ovn_chassis.py"))

@@ -57,7 +57,6 @@ class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Mon
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield User(name=USER)
         yield Directory(path=common.FOLDER)
-        yield Directory(path="/usr/local/lib/fournines")
         yield Directory(path=STORE, owner=USER, group=USER, mode=0o700)
         yield pem_file(vault, *self.certificates(cloud, host), readers=USER)
         # The clusters store their membership, so a change restarts nothing.

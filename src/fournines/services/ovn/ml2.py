@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud
-from fournines.model.resources import Directory, File, Resource
+from fournines.model.resources import File, Resource
 from fournines.model.steps import PreflightCheck
 from fournines.programs import on_host
 from fournines.services.openstack.common import database
@@ -19,7 +19,6 @@ _IPV4_HEADER = 20
 
 def resources() -> Iterable[Resource]:
     yield common.client_user("neutron")
-    yield Directory(path="/usr/local/lib/fournines")
     yield File(path=APPLICATION, content=on_host("neutron_ovn_api.py"))
 
 

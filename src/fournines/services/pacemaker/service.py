@@ -117,7 +117,6 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         hosts = cloud.services[self.name].hosts
-        yield Directory(path="/etc/fournines")
         for other in (*hosts, *_fenced_non_members(cloud)):
             if other.bmc:
                 yield File(
@@ -127,7 +126,6 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
                     secret=True,
                 )
         yield File(path=_DEFAULTS, content="PCMK_logfile=none\nPCMK_logpriority=notice\nPCMK_logfacility=daemon\n")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_CIB_PROGRAM, content=on_host("cib.py"))
         yield Directory(path="/etc/systemd/system/pacemaker.service.d")
         yield File(path=_DROP_IN, content=_drop_in(cloud))

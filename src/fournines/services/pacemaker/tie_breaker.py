@@ -11,13 +11,13 @@ from collections.abc import Iterable
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
 from fournines.model.protocols import Scheduled
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Certificate
 from fournines.services.protocols import Networked
-from fournines.services.render import QUORUM_PRIORITY, unit
+from fournines.services.render import QUORUM_PRIORITY, restart_after, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -83,12 +83,9 @@ def _daemon(
             # Neither rereads its certificate.
             ("ExecReload", f"+/usr/bin/systemctl --no-block restart {name}.service"),
             QUORUM_PRIORITY,
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
         ],
     )
-    yield Directory(path="/etc/fournines")
-    yield Directory(path="/usr/local/lib/fournines")
     yield pem_file(vault, certificate, owner=user)
     yield File(path=_NSS_PROGRAM, content=on_host("nss_database.sh"), mode=0o755)
     yield File(path=path, content=content)

@@ -9,7 +9,7 @@ from fournines.services.failover import group
 from fournines.services.failover.disk import FailoverDisk, disk_of
 from fournines.services.rabbitmq import streams
 from fournines.services.rabbitmq.options import RabbitmqOptions
-from fournines.services.render import QUORUM_PRIORITY, unit
+from fournines.services.render import QUORUM_PRIORITY, restart_after, run_as, unit
 
 DAEMON = "rabbitmq-server"
 PEM = "/etc/rabbitmq/tls/member.pem"
@@ -69,8 +69,7 @@ def broker_unit(host: Host, hosts: Iterable[Host], disk: FailoverDisk | None) ->
         service=[
             ("Type", "notify"),
             ("NotifyAccess", "all"),
-            ("User", "rabbitmq"),
-            ("Group", "rabbitmq"),
+            *run_as("rabbitmq"),
             ("UMask", "0027"),
             ("WorkingDirectory", "/var/lib/rabbitmq"),
             *(group.unit_settings(disk, "rabbitmq") if disk else enter),
@@ -82,8 +81,7 @@ def broker_unit(host: Host, hosts: Iterable[Host], disk: FailoverDisk | None) ->
             # The Erlang VM shuts down gracefully on SIGTERM, which saves starting a second VM for rabbitmqctl.
             ("SuccessExitStatus", "143 69"),
             QUORUM_PRIORITY,
-            ("Restart", "always"),
-            ("RestartSec", "2"),
+            *restart_after("2"),
             ("LimitNOFILE", "65536"),
             ("OOMScoreAdjust", "-500"),
         ],

@@ -174,8 +174,6 @@ class _Server(Broker):
             mode=0o400,
             secret=True,
         )
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(
             path=_CHECK,
             content=json.dumps(

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.ports import Port
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -32,7 +32,6 @@ class RecoveryAgent(Networked, Supervised):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         path = f"/etc/systemd/system/{_NAME}"
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("recovery_agent.py"))
         service = [
             ("ExecStart", f"-/usr/bin/python3 -IS {_PROGRAM}"),

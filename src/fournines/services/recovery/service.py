@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -21,7 +21,7 @@ from fournines.services.recovery.findings import Scan
 from fournines.services.recovery.onhost.recovery import CONFIG, STATE
 from fournines.services.recovery.onhost.recovery_cinder import QUOTA_SYNC
 from fournines.services.recovery.onhost.recovery_nova import FAIL_BUILD
-from fournines.services.render import unit
+from fournines.services.render import restart_after, unit
 from fournines.state import Vault
 
 _UNIT = "fournines-recovery.service"
@@ -50,8 +50,6 @@ class Recovery(Supervised, Monitored):
     leaves = ()
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("recovery.py"))
         yield File(path=FAIL_BUILD, content=on_host("nova_fail_build.py"))
         yield File(path=QUOTA_SYNC, content=on_host("cinder_quota_sync.py"))
@@ -61,8 +59,7 @@ class Recovery(Supervised, Monitored):
         service = [
             ("ExecStart", f"/usr/bin/python3 {_PROGRAM} run"),
             ("RuntimeDirectory", "fournines-recovery"),
-            ("Restart", "always"),
-            ("RestartSec", "5"),
+            *restart_after("5"),
         ]
         after = [("After", "network.target")]
         yield File(path=path, content=unit("Recovery of interrupted operations", unit=after, service=service))

@@ -11,14 +11,14 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine, implementing
 from fournines.services.openstack.patches import digests
 from fournines.services.protocols import Monitored, Supervised
-from fournines.services.render import REQUEST_PATH_PRIORITY, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, unit
 from fournines.state import Vault
 
 _UNIT = "liveness.service"
@@ -41,8 +41,6 @@ class Liveness(Monitored):
         for pulse in pulses.values():
             pulse["address"] = pulse["address"].replace("{management}", str(host.management))
         path = f"/etc/systemd/system/{_UNIT}"
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("liveness.py"))
         yield File(path=_CONF, content=json.dumps(pulses, indent=1) + "\n")
         yield File(path=path, content=_unit())
@@ -65,8 +63,7 @@ def _unit() -> str:
         service=[
             ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM}"),
             ("StandardInput", f"file:{_CONF}"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
             REQUEST_PATH_PRIORITY,
         ],
     )

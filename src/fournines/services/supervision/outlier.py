@@ -16,7 +16,7 @@ from pydantic import Field
 from fournines.model.cloud import Cloud, Host, Needs, Placement
 from fournines.model.ports import Port
 from fournines.model.protocols import LoadBalanced, Scheduled
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -26,7 +26,7 @@ from fournines.services.haproxy import service as haproxy
 from fournines.services.openstack.common.uwsgi import DRAIN
 from fournines.services.protocols import Monitored, Networked, Supervised
 from fournines.services.rabbitmq import service as rabbitmq
-from fournines.services.render import template, unit
+from fournines.services.render import daemon, restart_after, template, unit
 from fournines.state import Vault
 
 PORT = 9202
@@ -76,15 +76,11 @@ class Outlier(Scheduled, Networked, Supervised, Monitored):
         return found if len(found := super().placed(hosts)) > 2 else ()
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("outlier.py"))
         gate = template("gate.sh.j2", table="outlier", address=host.management, ports=_ports(cloud, host), drain=DRAIN)
         yield File(path=_GATE, content=gate, mode=0o755)
         yield File(path=_CONF, content=self._config(cloud, host))
-        path = f"/etc/systemd/system/{_UNIT}"
-        yield File(path=path, content=_unit())
-        yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
+        yield from daemon(_UNIT, _unit(), _PROGRAM, _CONF)
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         return Command(awaits="the host to be in service", argv=("python3", "-IS", _PROGRAM, "check"))
@@ -189,8 +185,7 @@ def _unit() -> str:
             ("ExecStart", f"/usr/bin/python3 {_PROGRAM} run"),
             # The next process assumes that the gate is open.
             ("ExecStopPost", f"-{_GATE} open"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
             ("OOMScoreAdjust", "-900"),
             ("Nice", "-10"),
         ],

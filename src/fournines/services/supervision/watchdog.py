@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import Scheduled
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -60,8 +60,6 @@ class Watchdog(Scheduled, Supervised):
             if service.cell == host.cell
         }
         down = cloud.timers.service_down
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host(f"{_NAME}.py"))
         yield File(path=_CONF, content=json.dumps(watched, indent=1) + "\n")
         description = "Starts daemons again that hang"

@@ -120,7 +120,8 @@ def test_leave_waits_for_clients_with_a_shorter_timeout_when_ejected(
     monkeypatch.setattr(galera_drain, "configuration", lambda: ("c1", "10.0.0.1", {"c2": "10.0.0.2"}))
     monkeypatch.setattr(galera_drain, "connected_clients", fake_count)
     monkeypatch.setattr(galera_drain, "fetch_states", fake_fetch)
-    monkeypatch.setattr(galera_drain, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept)))
+    monkeypatch.setattr("fournines.polling.time", SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept)))
+    monkeypatch.setattr(galera_drain, "time", SimpleNamespace(sleep=slept.append))
     assert galera_drain.leave() == 0
     assert waited <= sum(slept) < waited + 0.2
 

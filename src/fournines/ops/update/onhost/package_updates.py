@@ -22,6 +22,8 @@ from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
 from typing import Any
 
+from fournines.services.onhost.commands import output_of
+
 ROOT = os.environ.get("NINES_ROOT", "")
 RECORD = Path(f"{ROOT}/var/lib/fournines/update.json")
 UPGRADE_MARKS = "/var/lib/fournines/upgrade"
@@ -41,10 +43,7 @@ _DELETED = " (deleted)"
 
 def program(*argv: str, timeout: "float | None" = None) -> str:
     env = {**os.environ, "LC_ALL": "C", "DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1"}
-    done = subprocess.run(argv, capture_output=True, text=True, check=False, env=env, timeout=timeout)
-    if done.returncode:
-        sys.exit(f"{' '.join(argv[:3])}: {(done.stderr or done.stdout).strip()[-600:]}")
-    return done.stdout
+    return output_of(*argv, env=env, timeout=timeout)
 
 
 def parse(simulation: str) -> "list[dict[str, Any]]":

@@ -8,10 +8,10 @@ at once; see `cib_transition.py`. Each resource has the name of its unit.
 
 import copy
 import sys
-import time
 from collections.abc import Callable, Sequence
 from xml.etree.ElementTree import Element, SubElement
 
+from fournines.polling import wait_empty
 from fournines.services.pacemaker.onhost.cib_transition import begin, child, finish, parse, program, query
 
 
@@ -66,12 +66,8 @@ def not_in_state(names: Sequence[str], *states: str) -> str:
 
 
 def wait(timeout: float, left: "Callable[[], str]") -> None:
-    end = time.monotonic() + timeout
-    while text := left():
-        if time.monotonic() > end:
-            sys.exit(f"timed out after {timeout:g} s waiting for {text}")
-        print(f"progress: {text}", file=sys.stderr, flush=True)
-        time.sleep(2)
+    if text := wait_empty(left, timeout, 2, lambda text: print(f"progress: {text}", file=sys.stderr, flush=True)):
+        sys.exit(f"timed out after {timeout:g} s waiting for {text}")
 
 
 def ban(host: str, timeout: float, names: Sequence[str]) -> None:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import IO
 
 from fournines.services.backup.onhost.backup_space import TEMPORARY, require_space
+from fournines.services.onhost.commands import output_of
 
 _HEADING = re.compile(rb"(USE|CREATE TABLE) `([^`]+)`")
 _PACKET = "--max-allowed-packet=1G"
@@ -89,8 +90,4 @@ def summary(lines: Iterable[bytes]) -> "dict[str, tuple[int, int]]":
 
 def query(statements: str, server: Sequence[str] = ()) -> "list[str]":
     """The result's lines. Exits if a statement fails."""
-    argv = ["mariadb", *server, "-N", "-B"]
-    done = subprocess.run(argv, input=statements, capture_output=True, text=True, check=False)
-    if done.returncode:
-        sys.exit(f"mariadb: {done.stderr.strip()[-500:]}")
-    return done.stdout.splitlines()
+    return output_of("mariadb", *server, "-N", "-B", stdin=statements).splitlines()

@@ -27,6 +27,7 @@ import time
 from pathlib import Path
 from typing import IO, Any
 
+from fournines.polling import attempts
 from fournines.services.backup.onhost.backup_dump import dump, progress, query
 from fournines.services.backup.onhost.backup_lease import lease, other_holder
 from fournines.services.backup.onhost.backup_retention import DAY_S, STAMP, UNVERIFIED, archives, discard, prune
@@ -34,6 +35,7 @@ from fournines.services.backup.onhost.backup_space import HOME, TEMPORARY, NoSpa
 from fournines.services.backup.onhost.backup_stores import Folder, Store, store_of
 from fournines.services.backup.onhost.backup_verify import SCRATCH, MismatchError, verify
 from fournines.services.backup.onhost.database_restore import MARKER
+from fournines.services.onhost.commands import capture
 
 FORMAT = 1
 MANIFEST, DUMP, STATE = "manifest.json", "databases.sql.gz", "state.tar.age"
@@ -48,13 +50,12 @@ class TerminatedError(Exception):
 
 def await_database(seconds: float) -> str:
     """The server's version. Reads a table, which a Galera member refuses unless it is in the primary component."""
-    end = time.monotonic() + seconds
-    argv = ["mariadb", "-N", "-B", "-e", "SELECT @@version FROM mysql.db LIMIT 1"]
-    while (done := subprocess.run(argv, capture_output=True, text=True, check=False)).returncode:
-        if time.monotonic() >= end:
-            sys.exit(f"the database is not available: {done.stderr.strip()}")
-        time.sleep(10)
-    return done.stdout.strip()
+    error = ""
+    for _ in attempts(seconds, 10):
+        if not (done := capture("mariadb", "-N", "-B", "-e", "SELECT @@version FROM mysql.db LIMIT 1")).returncode:
+            return done.stdout.strip()
+        error = done.stderr.strip()
+    sys.exit(f"the database is not available: {error}")
 
 
 def encrypt(members: "dict[str, IO[bytes]]", recipients: "list[str]", began: int, output: "IO[bytes]") -> None:

@@ -6,11 +6,11 @@ bind_check.py facts ADDRESS              compares the server with Designate's da
 """
 
 import json
-import subprocess
 import sys
 from collections.abc import Callable, Iterable, Sequence
 
 from fournines.services.bind.onhost.dns_query import SOA, ask
+from fournines.services.onhost.commands import output_of
 
 LISTED = 20
 _ZONES = (
@@ -35,10 +35,7 @@ def behind(zones: "Iterable[Sequence[str]]", served: "Callable[[str], int]") -> 
 
 
 def facts(address: str) -> None:
-    done = subprocess.run(["mariadb", "-N", "-B"], input=_ZONES, capture_output=True, text=True, check=False)
-    if done.returncode:
-        sys.exit(done.stderr.strip())
-    zones = [line.split("\t") for line in done.stdout.splitlines()]
+    zones = [line.split("\t") for line in output_of("mariadb", "-N", "-B", stdin=_ZONES).splitlines()]
     late = behind(zones, lambda name: int(next(iter(ask(address, name, SOA).values), 0)))
     print(json.dumps({"zones": len(zones), "behind": late}))
 

@@ -17,6 +17,8 @@ import sys
 from collections.abc import Generator
 from typing import Any, NamedTuple
 
+from fournines.services.onhost.commands import output_of
+
 SIGNATURE = "fournines block.db shares\n"
 MIB = 1 << 20
 _TYPE = "30CD0809-C2B2-499C-8879-2D6B78529876"
@@ -50,7 +52,7 @@ def shares(device: str) -> "dict[str, Share]":
     """OSD UUID -> its share. Exits if there is a table that cannot be read."""
     if not head(device)[len(SIGNATURE) + 256 :].strip(b"\0"):
         return {}
-    table = json.loads(_run("sfdisk", "--json", device))["partitiontable"]
+    table = json.loads(output_of("sfdisk", "--json", device))["partitiontable"]
     if table["label"] != "gpt":
         sys.exit(f"the partition table of {device} is damaged: not touched")
     sector = table["sectorsize"]
@@ -93,8 +95,8 @@ def allocate(device: str, plan: "dict[str, Any]") -> None:
             _write(device, share.start, bytes(MIB))
             line = f"start={share.start >> 10}KiB, size={share.size >> 10}KiB, type={_TYPE}, uuid={uuid}\n"
             if not shares(device):
-                _run(*_SFDISK, device, stdin="label: gpt\n")
-            _run(*_SFDISK, "--wipe-partitions=never", "-N", str(share.number), device, stdin=line)
+                output_of(*_SFDISK, device, stdin="label: gpt\n")
+            output_of(*_SFDISK, "--wipe-partitions=never", "-N", str(share.number), device, stdin=line)
 
 
 def node(device: str, uuid: str) -> "str | None":
@@ -105,7 +107,7 @@ def node(device: str, uuid: str) -> "str | None":
         if (share := shares(device).get(uuid)) is None:
             return None
         if not _kernel_node(device, share):
-            _run("partx", "--update", "--nr", str(share.number), device)
+            output_of("partx", "--update", "--nr", str(share.number), device)
         return _kernel_node(device, share) or sys.exit(f"the kernel does not show partition {share.number} of {device}")
 
 
@@ -116,10 +118,10 @@ def release(device: str, uuid: str) -> None:
         if (share := taken.pop(uuid, None)) is None:
             return
         if _kernel_node(device, share):
-            _run("partx", "--delete", "--nr", str(share.number), device)
+            output_of("partx", "--delete", "--nr", str(share.number), device)
         _write(device, share.start, bytes(MIB))
         if taken:
-            _run(*_SFDISK, "--delete", device, str(share.number))
+            output_of(*_SFDISK, "--delete", device, str(share.number))
         else:
             _write(device, device_size(device) - MIB, bytes(MIB))
             _write(device, 0, bytes(MIB))
@@ -165,10 +167,3 @@ def _write(device: str, offset: int, data: bytes) -> None:
         disk.write(data)
         disk.flush()
         os.fsync(disk.fileno())
-
-
-def _run(*command: str, stdin: str = "") -> str:
-    result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
-    if result.returncode:
-        sys.exit(f"{' '.join(command)}: {result.stderr.strip() or f'exit {result.returncode}'}")
-    return result.stdout

@@ -12,9 +12,10 @@ blank disk is refused on a host that has seen the file system, since the daemon 
 import json
 import os
 import stat
-import subprocess
 import sys
-import time
+
+from fournines.polling import wait_until
+from fournines.services.onhost.commands import capture, output_of
 
 request: "dict[str, str]" = json.load(sys.stdin)
 service, backing, device, uuid = (request[key] for key in ("service", "backing", "device", "uuid"))
@@ -25,10 +26,7 @@ MINIMUM = 1 << 30
 
 
 def program(*argv: str, check: bool = True) -> str:
-    done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    if check and done.returncode:
-        sys.exit(f"{' '.join(argv)}: {(done.stderr or done.stdout).strip()[-500:]}")
-    return done.stdout.strip()
+    return (output_of(*argv) if check else capture(*argv).stdout).strip()
 
 
 def mark(path: str) -> None:
@@ -124,11 +122,8 @@ def formatted() -> bool:
 
 
 def connect() -> None:
-    end = time.monotonic() + 120
-    while (state := disks()).endswith("/DUnknown") or "/" not in state:
-        if time.monotonic() > end:
-            sys.exit(f"DRBD did not reach its peer within 120 s; disk states: {state}")
-        time.sleep(1)
+    if not wait_until(lambda: "/" in (state := disks()) and not state.endswith("/DUnknown"), 120, 1):
+        sys.exit(f"DRBD did not reach its peer within 120 s; disk states: {disks()}")
 
 
 def format_() -> None:

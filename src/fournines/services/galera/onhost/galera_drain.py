@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
+from fournines.polling import wait_empty
 from fournines.services.galera.onhost.galera_peers import configuration, fetch_states
 from fournines.services.galera.onhost.galera_rule import State, other_serving
 
@@ -69,12 +70,8 @@ def leave() -> int:
         return 0
     time.sleep(PROXY_SWITCH_S)
     timeout = EJECTED_DRAIN_S if ejected else DRAIN_S
-    end = time.monotonic() + timeout
-    while remaining := connected_clients(address):
-        if time.monotonic() >= end:
-            print(f"drain timed out after {timeout:g} s with {remaining} clients connected", flush=True)
-            break
-        time.sleep(0.1)
+    if remaining := wait_empty(lambda: connected_clients(address), timeout, 0.1):
+        print(f"drain timed out after {timeout:g} s with {remaining} clients connected", flush=True)
     return 0
 
 

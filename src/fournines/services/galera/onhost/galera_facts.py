@@ -6,6 +6,8 @@ Run as root, which MariaDB authenticates by unix_socket.
 import json
 import subprocess
 
+from fournines.services.onhost.commands import capture
+
 NAMES = {
     "wsrep_cluster_status": "status",
     "wsrep_cluster_state_uuid": "uuid",
@@ -18,14 +20,8 @@ NAMES = {
 
 def query(sql: str, *options: str) -> list[list[str]]:
     """Rows of a query through the mariadb client; raises CalledProcessError or TimeoutExpired."""
-    done = subprocess.run(
-        ["mariadb", *options, "-N", "-B", "--connect-timeout=2"],
-        input=sql,
-        capture_output=True,
-        text=True,
-        timeout=4,
-        check=True,
-    )
+    done = capture("mariadb", *options, "-N", "-B", "--connect-timeout=2", stdin=sql, timeout=4)
+    done.check_returncode()
     return [line.split("\t") for line in done.stdout.splitlines()]
 
 

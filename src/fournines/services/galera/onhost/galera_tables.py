@@ -7,8 +7,9 @@ includes everything that the cluster had committed when the program started.
 """
 
 import json
-import subprocess
 import sys
+
+from fournines.services.onhost.commands import output_of
 
 SYSTEM_SCHEMAS = ("mysql", "sys", "information_schema", "performance_schema")
 TABLES_PER_STATEMENT = 50
@@ -31,17 +32,10 @@ def select(table: str, columns: list[str], key: list[str], cells: int) -> str:
 
 def sql(*statements: str) -> list[list[str]]:
     """The result rows. Exits if a statement fails."""
-    done = subprocess.run(
-        ["mariadb", "-N", "-B", "--connect-timeout=5"],
-        input=";\n".join(statements) + ";\n",
-        capture_output=True,
-        text=True,
-        timeout=LIMIT_S,
-        check=False,
+    rows = output_of(
+        "mariadb", "-N", "-B", "--connect-timeout=5", stdin=";\n".join(statements) + ";\n", timeout=LIMIT_S
     )
-    if done.returncode:
-        sys.exit(done.stderr.strip()[-300:] or f"mariadb: exit {done.returncode}")
-    return [line.split("\t") for line in done.stdout.splitlines()]
+    return [line.split("\t") for line in rows.splitlines()]
 
 
 def list_tables() -> dict[str, tuple[list[str], list[str]]]:

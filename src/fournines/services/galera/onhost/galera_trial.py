@@ -8,6 +8,8 @@ import re
 import subprocess
 import sys
 
+from fournines.services.onhost.commands import capture
+
 LIMIT_S = 4
 WRITE = "REPLACE INTO fournines.trial (host, at) VALUES (@@wsrep_node_name, UTC_TIMESTAMP(6))"
 REJECTIONS = frozenset({1047, 1158, 1159, 1160, 1161, 1180, 1205, 1213, 1290, 2002, 2003, 2006, 2013, 2055})
@@ -28,15 +30,8 @@ def classify(code: int, stderr: str) -> tuple[bool | None, str]:
 def main() -> int:
     accepted: bool | None
     try:
-        done = subprocess.run(
-            # The Unix socket needs no TLS, and the certificate may have expired.
-            ["mariadb", "--skip-ssl", "--connect-timeout=2"],
-            input=WRITE,
-            capture_output=True,
-            text=True,
-            timeout=LIMIT_S,
-            check=False,
-        )
+        # The Unix socket needs no TLS, and the certificate may have expired.
+        done = capture("mariadb", "--skip-ssl", "--connect-timeout=2", stdin=WRITE, timeout=LIMIT_S)
         accepted, seen = classify(done.returncode, done.stderr)
     except subprocess.TimeoutExpired:
         accepted, seen = False, f"timed out after {LIMIT_S} s"

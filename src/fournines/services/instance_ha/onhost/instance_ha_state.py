@@ -9,6 +9,8 @@ import subprocess
 import time
 from typing import Any
 
+from fournines.services.onhost.commands import capture
+
 STATE = "/run/instance-ha/state.json"
 CONFIRMED = "/run/instance-ha/confirmed-{host}"
 FRESH_S = 15.0
@@ -50,14 +52,7 @@ def check() -> int:
             facts["problem"] = "the first poll has not finished"
         good = not facts.get("problem") and time.time() - facts.get("at", 0) < FRESH_S
     else:
-        found = subprocess.run(
-            ["crm_resource", "--locate", "--resource", "instance-ha"],
-            capture_output=True,
-            text=True,
-            timeout=8,
-            check=False,
-        )
-        good = "is running on" in found.stdout
+        good = "is running on" in capture("crm_resource", "--locate", "--resource", "instance-ha", timeout=8).stdout
         facts["problem"] = "" if good else "Pacemaker is not running instance HA on any controller"
     print(json.dumps(facts))
     return 0 if good else 1

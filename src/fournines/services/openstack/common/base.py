@@ -4,20 +4,22 @@ schema, and a Keystone user with endpoints.
 
 from __future__ import annotations
 
-import posixpath
 from abc import abstractmethod
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import ClassVar
+
+from pydantic import PositiveInt
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.columns import Letter
 from fournines.model.ports import Serving
 from fournines.model.protocols import LoadBalanced
-from fournines.model.resources import Absent, Directory, File, Resource, Unit
+from fournines.model.resources import Absent, File, Resource, Unit
 from fournines.model.steps import Check, Disruption, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
+from fournines.services import Options
 from fournines.services.ceph import cluster as ceph
 from fournines.services.openstack.common import database, oslo, serving
 from fournines.services.openstack.common.daily_jobs import daily
@@ -28,7 +30,8 @@ from fournines.services.openstack.patches.startup import startup_hook, startup_m
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.pacemaker.managed import moved_units
 from fournines.services.protocols import Drainable, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
-from fournines.services.render import START_TIMEOUT, IniValue, ini, unit
+from fournines.services.render import START_TIMEOUT, IniValue, ini, restart_after, run_as, unit
+from fournines.services.sizing import sizes
 from fournines.state import Vault
 
 NEEDS = (
@@ -41,6 +44,18 @@ NEEDS = (
 BUS = Needs("rabbitmq", "majority", changes=True)
 
 _UNITS = "/etc/systemd/system"
+
+
+class ApiOptions(Options):
+    processes: PositiveInt | None = None
+    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
+    threads: PositiveInt = 8
+    """Threads of each API process."""
+
+
+class LightApiOptions(ApiOptions):
+    processes: PositiveInt | None = None
+    """API processes. Default: 1 or 2, by the controllers' cores and memory; 1 in a lab."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,6 +138,15 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
         """The service's APIs, sized for this cloud."""
         return ()
 
+    def api(
+        self, cloud: Cloud, application: str, warm_up: str = "", options: Mapping[str, IniValue] | None = None
+    ) -> WsgiApp:
+        """The unit NAME-api behind the endpoint NAME, sized by the service's `ApiOptions`."""
+        own = self.settings if isinstance(self.settings, ApiOptions) else ApiOptions()
+        default = min(2, sizes(cloud).workers) if isinstance(own, LightApiOptions) else sizes(cloud).workers
+        app = WsgiApp(unit=f"{self.name}-api", endpoint=self.name, application=application, warm_up=warm_up)
+        return replace(app, processes=own.processes or default, threads=own.threads, options=options or {})
+
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         """The service's other daemons."""
         return ()
@@ -181,7 +205,6 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
             path = f"{_UNITS}/{worker.unit}.service"
             own_files = (path,)
             if worker.program:
-                yield Directory(path=posixpath.dirname(worker.program.path))
                 yield worker.program
                 own_files = (path, worker.program.path)
             yield File(path=path, content=worker_unit(worker, self.user))
@@ -250,8 +273,7 @@ def worker_unit(worker: Worker, user: str) -> str:
         ],
         service=[
             *([("Type", "notify"), ("NotifyAccess", "all")] if worker.notifies else []),
-            ("User", user),
-            ("Group", user),
+            *run_as(user),
             ("RuntimeDirectory", f"{user} lock/{user}"),
             # The service's other daemons share these directories.
             ("RuntimeDirectoryPreserve", "yes"),
@@ -266,8 +288,7 @@ def worker_unit(worker: Worker, user: str) -> str:
             START_TIMEOUT,
             ("TimeoutStopSec", "30"),
             ("KillMode", "process" if worker.leaves_children else "mixed"),
-            ("Restart", "always"),
-            ("RestartSec", "2"),
+            *restart_after("2"),
             # Each start costs seconds of CPU, so a restart loop must back off.
             ("RestartSteps", "5"),
             ("RestartMaxDelaySec", "30"),

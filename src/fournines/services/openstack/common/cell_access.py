@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud
-from fournines.model.resources import Directory, File, Resource
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Step
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.database import Database
@@ -29,7 +29,6 @@ def client_options(cloud: Cloud, cell: str) -> list[str]:
 def resources(vault: Vault) -> Iterable[Resource]:
     user, password = database.login(vault, _USER)
     content = f"[client]\nhost = 127.0.0.1\nuser = {user}\npassword = {password}\n"
-    yield Directory(path="/etc/fournines")
     yield File(path=_CNF, content=content, mode=0o600, secret=True)
 
 

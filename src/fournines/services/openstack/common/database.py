@@ -51,6 +51,14 @@ class Database:
     after_restore: str | None = None
     """SQL that runs after a backup was loaded, before the daemons start."""
 
+    @classmethod
+    def of(
+        cls, service: str, *, conf: str, migrate: str, purge: str | None = None, after_restore: str | None = None
+    ) -> Database:
+        """The usual case: one schema with the service's name, from the package SERVICE-common."""
+        usual = cls(service=service, schemas=(service,), package=f"{service}-common", conf=conf, migrate=migrate)
+        return replace(usual, purge=purge, after_restore=after_restore)
+
 
 def declared(cloud: Cloud) -> list[Database]:
     """The databases of all the cloud's services."""

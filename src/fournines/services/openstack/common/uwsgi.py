@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import ALIVE, Cloud
-from fournines.model.resources import Directory, File, Resource
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Command
 from fournines.programs import on_host
-from fournines.services.render import START_TIMEOUT, IniValue, ini, unit
+from fournines.services.render import START_TIMEOUT, IniValue, ini, restart_after, run_as, unit
 
 ARENAS = "MALLOC_ARENA_MAX=2"
 """glibc's default of one malloc arena per thread wastes memory with many threads."""
@@ -79,7 +79,6 @@ def uwsgi_ini(
 
 def drain_program() -> Iterable[Resource]:
     """Installs `drain.py`, which the units run so that a stop or start loses no request."""
-    yield Directory(path="/usr/local/lib/fournines")
     yield File(path=DRAIN, content=on_host("drain.py"))
 
 
@@ -115,8 +114,7 @@ def uwsgi_unit(
         service=[
             ("Type", "notify"),
             ("NotifyAccess", "all"),
-            ("User", user),
-            ("Group", user),
+            *run_as(user),
             ("RuntimeDirectory", f"{user} lock/{user}"),
             # The service's other daemons share these directories.
             ("RuntimeDirectoryPreserve", "yes"),
@@ -135,8 +133,7 @@ def uwsgi_unit(
             # Applies separately to ExecStop, which has its own timeout, and to the server's exit.
             ("TimeoutStopSec", "40"),
             ("KillMode", "mixed"),
-            ("Restart", "always"),
-            ("RestartSec", "2"),
+            *restart_after("2"),
             ("LimitNOFILE", "65536"),
             *more,
         ],

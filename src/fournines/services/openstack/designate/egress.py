@@ -22,7 +22,6 @@ _DROP_INS = "/etc/systemd/system/nftables.service.d"
 
 def resources(cloud: Cloud) -> Iterable[Resource]:
     """The daemons' units must run `LOAD` before they start."""
-    yield Directory(path="/etc/fournines")
     yield File(path=RULES, content=ruleset(cloud))
     # Debian's nftables.service flushes all rules.
     yield Directory(path=_DROP_INS)

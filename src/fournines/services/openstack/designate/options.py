@@ -8,14 +8,14 @@ from ipaddress import IPv4Network
 from pydantic import PositiveInt, field_validator
 
 from fournines.model.cloud import Cloud
-from fournines.services import Options
+from fournines.services.openstack.common.base import LightApiOptions
 
 NAME = "designate"
 _LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 _HOST_NAME = rf"(?=.{{,253}}$)({_LABEL}\.)+(?![0-9]+$){_LABEL}"
 
 
-class DesignateOptions(Options):
+class DesignateOptions(LightApiOptions):
     name_servers: tuple[str, ...] = ()
     """The NS records of every zone. These names must resolve to the controllers' addresses on `services.bind.network`.
     Default: the controllers' names, under `fournines.internal` if they have no domain."""
@@ -23,10 +23,6 @@ class DesignateOptions(Options):
     """The e-mail address in the SOA record of the reverse zones."""
     transfer_from: tuple[IPv4Network, ...] = ()
     """Subnets from whose port 53 secondary zones may be transferred. By default Designate reaches only the cloud."""
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 or 2, by the controllers' cores and memory; 1 in a lab."""
-    threads: PositiveInt = 8
-    """Threads of each API process."""
     workers: PositiveInt | None = None
     """Processes of each of designate-central, designate-worker and designate-mdns. Default: 1; in a lab, one process
     for all three."""

@@ -33,7 +33,6 @@ from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.designate import egress, pool
 from fournines.services.openstack.designate.options import NAME, DesignateOptions, options_of
 from fournines.services.protocols import Networked, Predicted, TempestPlugin, TempestSections
-from fournines.services.sizing import sizes
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
@@ -67,10 +66,8 @@ class Designate(OpenStack, Scheduled, FailsOver, Upgradable, Networked, Predicte
     database_connections = 25
     packages = ("designate-api", *_ACTIVE, _PRODUCER, *etcd.CLIENT_PACKAGES)
     options = DesignateOptions
-    database = Database(
-        service=NAME,
-        schemas=(NAME,),
-        package="designate-common",
+    database = Database.of(
+        NAME,
         conf=_CONF,
         # The shell drops an inherited variable with a colon in its name.
         migrate='env "OS_STORAGE:SQLALCHEMY__CONNECTION=$OS_DATABASE__CONNECTION" designate-manage database sync',
@@ -101,15 +98,7 @@ class Designate(OpenStack, Scheduled, FailsOver, Upgradable, Networked, Predicte
         return found
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = options_of(cloud)
-        yield WsgiApp(
-            unit="designate-api",
-            endpoint=NAME,
-            application="/usr/bin/designate-api-wsgi",
-            processes=options.processes or min(2, sizes(cloud).workers),
-            threads=options.threads,
-            warm_up="GET /v2/zones",
-        )
+        yield self.api(cloud, "/usr/bin/designate-api-wsgi", warm_up="GET /v2/zones")
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         arguments, processes = f"--config-file={_CONF} --config-file={_LOCKS}", options_of(cloud).workers or 1

@@ -11,13 +11,13 @@ from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.protocols import Scheduled
-from fournines.model.resources import Absent, Directory, File, Resource, Unit
+from fournines.model.resources import Absent, Directory, File, Resource
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.openstack.patches.startup import startup_hook
-from fournines.services.render import ini, unit
+from fournines.services.render import daemon, ini, restart_after, unit
 from fournines.state import Vault
 
 UNIT = "neutron-parent.service"
@@ -51,16 +51,13 @@ class NeutronParent(Scheduled):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from startup_hook(cloud)
-        yield Directory(path="/usr/local/lib/fournines")
         yield Directory(path=_WRAPPERS)
         child = f"#!/usr/bin/python3 -IS\n{on_host('neutron_child.py')}"
         for name in _WRAPPED:
             yield File(path=f"{_WRAPPERS}/{name}", content=child, mode=0o755)
         yield File(path="/etc/neutron/rootwrap.conf", content=ini(_ROOTWRAP))
         yield File(path=_PROGRAM, content=on_host("neutron_parent.py"))
-        path = f"/etc/systemd/system/{UNIT}"
-        yield File(path=path, content=_unit(_ROUTER_MODULES if "network" in host.roles else ()))
-        yield Unit(name=UNIT, reads=(_PROGRAM, path))
+        yield from daemon(UNIT, _unit(_ROUTER_MODULES if "network" in host.roles else ()), _PROGRAM)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         program = "import socket; socket.socket(socket.AF_UNIX).connect('/run/neutron-parent/socket')"
@@ -90,7 +87,6 @@ def _unit(preloaded: Iterable[str]) -> str:
             ("ExecStart", " ".join(["/usr/bin/python3", _PROGRAM, *preloaded])),
             # Agents wait for this unit, but also start without it.
             ("TimeoutStartSec", "120"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
         ],
     )

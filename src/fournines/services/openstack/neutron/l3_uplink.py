@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
 from fournines.model.protocols import Scheduled
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Check, Command, Disruption, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -24,7 +24,7 @@ from fournines.services.openstack.neutron.l3 import L3Options, NeutronL3
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, TUNNEL_BRIDGE, tunnel_address
 from fournines.services.protocols import Drainable, Monitored, Networked
-from fournines.services.render import unit
+from fournines.services.render import daemon, restart_after, unit
 from fournines.state import Vault
 
 PORT = switch_restart.MONITOR_PORT
@@ -67,13 +67,9 @@ class L3Uplink(Scheduled, Networked, Monitored, Drainable):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         spread = L3Options.model_validate(cloud.services[NeutronL3.name].options).spread
         config = monitor_config(cloud, host, self.name) | ({"spread": True} if spread else {})
-        yield Directory(path="/etc/fournines")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("l3_uplink.py"))
         yield File(path=_CONF, content=json.dumps(config, indent=1) + "\n")
-        path = f"/etc/systemd/system/{_UNIT}"
-        yield File(path=path, content=_unit())
-        yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
+        yield from daemon(_UNIT, _unit(), _PROGRAM, _CONF)
 
 
 def uplink_remarks(cloud: Cloud, by_host: FactsByHost) -> Iterable[StatusLine]:
@@ -132,5 +128,5 @@ def _unit() -> str:
     return unit(
         "Moves routers away while this host's uplink is dead",
         unit=[("After", "network.target ovs-vswitchd.service"), ("StartLimitIntervalSec", "0")],
-        service=[("ExecStart", f"/usr/bin/python3 {_PROGRAM}"), ("Restart", "always"), ("RestartSec", "1")],
+        service=[("ExecStart", f"/usr/bin/python3 {_PROGRAM}"), *restart_after("1")],
     )

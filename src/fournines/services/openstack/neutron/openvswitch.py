@@ -15,7 +15,7 @@ from fournines.model.columns import Letter
 from fournines.model.networks import EXTERNAL as EXTERNAL
 from fournines.model.ports import LivenessProbe, Port
 from fournines.model.protocols import ConfigError, Validated
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -23,7 +23,7 @@ from fournines.services.openstack.neutron import backend, physical, switch_resta
 from fournines.services.openstack.neutron.onhost.openvswitch_beside import VXLAN_PORT
 from fournines.services.ovn.common import chassis_name
 from fournines.services.protocols import Drainable, Networked, Provisioned, Supervised
-from fournines.services.render import unit
+from fournines.services.render import restart_after, unit
 from fournines.state import Vault
 
 EXTERNAL_BRIDGE = physical.bridge(EXTERNAL)
@@ -74,7 +74,6 @@ class OpenVSwitch(Validated, Provisioned, Networked, Supervised, Drainable):
         return "S" if unit == UNIT else "A"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("openvswitch.py"), mode=0o755)
         yield File(path=_CONFIGURATION, content=_configuration(cloud, host))
         yield File(path=_DATABASE_UNIT, content=_database_unit())
@@ -134,8 +133,7 @@ def _configuration(cloud: Cloud, host: Host) -> str:
 
 
 _COMMON_SETTINGS = (
-    ("Restart", "always"),
-    ("RestartSec", "0.2"),
+    *restart_after("0.2"),
     ("LimitNOFILE", "65536"),
     ("OOMScoreAdjust", "-900"),
 )

@@ -12,12 +12,13 @@ from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Strategy
 from fournines.model.protocols import ConfigError, FailsOver, Upgradable, Validated
 from fournines.model.resources import Resource
 from fournines.model.steps import Command, PreflightCheck, Step
-from fournines.services import FactsByHost, Options, StatusLine, Upgrade
+from fournines.services import FactsByHost, StatusLine, Upgrade
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED
 from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
     BUS,
     NEEDS,
+    ApiOptions,
     OpenStack,
     Worker,
     WsgiApp,
@@ -52,15 +53,11 @@ _AGENT_ML2: Sections = {
 }
 
 
-class NeutronOptions(Options):
+class NeutronOptions(ApiOptions):
     backend: Literal["openvswitch", "ovn"] = "openvswitch"
     """Neutron's Open vSwitch, L3 and DHCP agents, or OVN. It cannot be changed once the cloud is built."""
     distributed_floating_ips: bool = True
     """With OVN: a floating IP is served by its guest's own host, so every compute host needs the external network."""
-    processes: PositiveInt | None = None
-    """API processes. Default: 1 to 8, by the controllers' cores and memory; 1 in a lab."""
-    threads: PositiveInt = 8
-    """Threads of each API process."""
     rpc_workers: PositiveInt | None = None
     """Processes that serve agents' RPC calls. Default: as for `processes`."""
     rpc_state_report_workers: NonNegativeInt | None = None
@@ -102,10 +99,8 @@ class Neutron(OpenStack, FailsOver, Validated, Upgradable, Monitored):
     packages = ("neutron-api",)
     options = NeutronOptions
     settings: NeutronOptions
-    database = Database(
-        service="neutron",
-        schemas=("neutron",),
-        package="neutron-common",
+    database = Database.of(
+        "neutron",
         conf=_CONF,
         migrate=f"neutron-db-manage {_ARGUMENTS} upgrade heads",
         # Running agents ignore an update whose revision is not above the one that they have cached.
@@ -168,13 +163,9 @@ class Neutron(OpenStack, FailsOver, Validated, Upgradable, Monitored):
                 yield StatusLine(text, code="NEUTRON-AGENT-DISABLED")
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
-        options = self.settings
-        yield WsgiApp(
-            unit="neutron-api",
-            endpoint="neutron",
-            application=ml2.APPLICATION if backend.uses_ovn(cloud) else "/usr/bin/neutron-api",
-            processes=options.processes or sizes(cloud).workers,
-            threads=options.threads,
+        yield self.api(
+            cloud,
+            ml2.APPLICATION if backend.uses_ovn(cloud) else "/usr/bin/neutron-api",
             warm_up="GET /v2.0/networks",
             # Neutron identifies the hash ring of its workers by their start time.
             options={"pyargv": _ARGUMENTS, "start-time": "%t"},

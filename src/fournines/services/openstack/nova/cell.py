@@ -31,9 +31,7 @@ from fournines.services.sizing import sizes
 from fournines.state import Vault
 
 _CONSOLE_PORTS = 6100
-DATABASE = Database(
-    service="nova", schemas=("nova",), package="nova-common", conf=CONF, migrate="nova-manage db sync --local_cell"
-)
+DATABASE = Database.of("nova", conf=CONF, migrate="nova-manage db sync --local_cell")
 """Not the service's `database`, which would be one on the controllers. Their daily purge covers all cells."""
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.protocols import ConfigError
-from fournines.model.resources import Absent, Directory, File, Resource, Unit
+from fournines.model.resources import Absent, File, Resource, Unit
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.programs import on_host
 from fournines.services.openstack.nova.onhost.allocate_huge_pages import RECORD
@@ -41,7 +41,6 @@ def resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
             service=[("Type", "oneshot"), ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} boot {' '.join(arguments)}")],
             wanted_by="sysinit.target",
         )
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("allocate_huge_pages.py"))
         yield File(path=f"{_UNITS}/{_UNIT}", content=content)
         yield Unit(name=_UNIT, running=None)

@@ -19,7 +19,7 @@ from fournines.services.ceph import cluster as ceph
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.openstack.nova import guest_keys
 from fournines.services.protocols import Networked, Provisioned, Supervised
-from fournines.services.render import unit
+from fournines.services.render import restart_after, unit
 from fournines.services.tls import pem_file
 from fournines.state import Vault
 
@@ -64,7 +64,6 @@ class Libvirt(Provisioned, Networked, Supervised):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         # Debian's default network, which has its own DHCP server.
         yield Absent(path="/etc/libvirt/qemu/networks/autostart/default.xml")
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=PROBE, content=on_host("virtualization.py"), mode=0o755)
         reads = [PROBE, _CONF, _QEMU_CONF, _SYSTEM_UNIT]
         settings: Mapping[str, str | int | list[str]] = {
@@ -185,8 +184,7 @@ def _unit(host: Host) -> str:
             # Guests are child processes, and must survive a restart.
             ("KillMode", "process"),
             ("TimeoutStartSec", "120"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
             ("LimitNOFILE", "65536"),
             # A container cannot raise the limit.
             *([] if host.container else [("LimitMEMLOCK", "infinity")]),

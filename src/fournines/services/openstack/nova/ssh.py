@@ -14,13 +14,13 @@ from functools import cache
 from fournines.model.cloud import Cloud, Host
 from fournines.model.derived import per_cloud
 from fournines.model.ports import Port
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import Directory, File, Resource
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services.openstack.nova.onhost.nova_ssh_command import INSTANCES, SFTP
 from fournines.services.protocols import Networked
-from fournines.services.render import unit
+from fournines.services.render import daemon, restart_after, run_as, unit
 from fournines.state import Vault
 
 PORT = 8022
@@ -47,16 +47,12 @@ class NovaSsh(Networked):
         yield File(path=f"{_CLIENT}/config", content=_CLIENT_CONFIG)
         yield _private_key(f"{_CLIENT}/id_ed25519", master, f"client {host.name}")
         yield File(path=f"{_CLIENT}/known_hosts", content=known)
-        yield Directory(path="/etc/fournines")
         yield Directory(path=_SERVER)
         yield _private_key(f"{_SERVER}/host_key", master, f"host {host.name}")
         yield File(path=f"{_SERVER}/authorized_keys", content=authorized)
         yield File(path=f"{_SERVER}/sshd_config", content=_server_config(host))
-        yield Directory(path="/usr/local/lib/fournines")
         yield File(path=_PROGRAM, content=on_host("nova_ssh_command.py"))
-        path = f"/etc/systemd/system/{_UNIT}"
-        yield File(path=path, content=_unit())
-        yield Unit(name=_UNIT, reads=(f"{_SERVER}/sshd_config", f"{_SERVER}/host_key", path))
+        yield from daemon(_UNIT, _unit(), f"{_SERVER}/sshd_config", f"{_SERVER}/host_key")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         as_nova = ("setpriv", "--reuid=nova", "--regid=nova", "--clear-groups")
@@ -131,8 +127,7 @@ def _unit() -> str:
         unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
         service=[
             ("Type", "exec"),
-            ("User", "nova"),
-            ("Group", "nova"),
+            *run_as("nova"),
             ("ExecStart", f"/usr/sbin/sshd -D -e -f {_SERVER}/sshd_config"),
             # SFTP cannot be limited to a folder without root, so the sandbox does that. /proc leads to the root folder
             # of nova-compute, which runs as the same user.
@@ -143,7 +138,6 @@ def _unit() -> str:
             ("InaccessiblePaths", " ".join(f"-{path}" for path in hidden)),
             # A running disk copy survives a restart.
             ("KillMode", "process"),
-            ("Restart", "always"),
-            ("RestartSec", "1"),
+            *restart_after("1"),
         ],
     )

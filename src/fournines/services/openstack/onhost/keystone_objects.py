@@ -1,13 +1,11 @@
 """Idempotent creation of Keystone's objects, for programs that have logged in."""
 
-import json
 import sys
-import urllib.error
 import urllib.parse
-import urllib.request
 from typing import Any
 
 from fournines.services.openstack.common.onhost.openstack_api import call_api, request
+from fournines.services.openstack.common.onhost.openstack_client import ApiError, OpenStackClient
 
 
 def find(kind: str, **query: str) -> list[dict[str, Any]]:
@@ -52,14 +50,10 @@ def ensure_user(name: str, password: str, domain: str) -> str:
 
 def password_works(name: str, password: str, domain: str) -> bool:
     user = {"name": name, "domain": {"id": domain}, "password": password}
-    body = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
-    url, headers = f"{request['keystone']}/auth/tokens", {"Content-Type": "application/json"}
+    client = OpenStackClient({"keystone": request["keystone"], "ca": None}, "")
+    client.timeout = 30
     try:
-        urllib.request.urlopen(urllib.request.Request(url, json.dumps(body).encode(), headers), timeout=30).close()  # noqa: S310
-    except urllib.error.HTTPError as error:
-        if error.code == 401:
-            return False
-        sys.exit(f"POST {url}: status {error.code}: {error.read()[:300]!r}")
-    except OSError as error:
-        sys.exit(f"POST {url}: {error}")
+        client.authenticate(user)
+    except ApiError as error:
+        return False if error.status == 401 else sys.exit(str(error))
     return True

@@ -8,8 +8,8 @@ ovn_handover.py JSON standing   exit 0 if that is done, and this host is a stand
 
 import json
 import sys
-import time
 
+from fournines.polling import wait_empty
 from fournines.services.openstack.neutron.onhost.handover_rule import movable
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
 from fournines.services.openstack.neutron.onhost.uplinks import query
@@ -42,13 +42,9 @@ def moved(config: Row) -> str:
 
 
 def move(config: Row) -> str:
-    end = time.monotonic() + _MOVE_S
-    if left := moved(config):
+    if moved(config):
         mark(RESTARTING, True)
-    while left and time.monotonic() < end:
-        time.sleep(1)
-        left = moved(config)
-    return left
+    return wait_empty(lambda: moved(config), _MOVE_S, 1) or ""
 
 
 def offer(_: Row) -> str:

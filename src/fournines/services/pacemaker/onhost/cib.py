@@ -12,6 +12,7 @@ import subprocess
 import sys
 import xml.etree.ElementTree as ElementTree
 
+from fournines.services.onhost.commands import capture
 from fournines.services.pacemaker.onhost.cib_transition import begin, child, finish, is_guarded, parse, program, query
 
 SECTIONS = ("crm_config", "resources", "constraints", "rsc_defaults", "op_defaults")
@@ -55,16 +56,8 @@ def failure_reason(device: ElementTree.Element) -> str:
     """Runs the agent of a failed fence device to get its error, because Pacemaker only reports that it failed."""
     options = {each.get("name", ""): each.get("value") for each in device.iter("nvpair")}
     parameters = [f"{name}={value}" for name, value in options.items() if not name.startswith("pcmk_")]
-    agent = [device.get("type", "")]
     try:
-        error = subprocess.run(
-            agent,
-            input="\n".join([*parameters, "action=monitor\n"]),
-            capture_output=True,
-            text=True,
-            timeout=8,
-            check=False,
-        ).stderr
+        error = capture(device.get("type", ""), stdin="\n".join([*parameters, "action=monitor\n"]), timeout=8).stderr
     except subprocess.TimeoutExpired:
         error = "the BMC does not respond"
     # requests puts the root cause last, in parentheses.

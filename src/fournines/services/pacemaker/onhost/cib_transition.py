@@ -8,24 +8,23 @@ an end date, so that it does not outlive a killed run.
 
 import copy
 import os
-import subprocess
 import sys
 import tempfile
 import time
 import xml.etree.ElementTree as ElementTree
+from functools import partial
 from pathlib import Path
 from xml.etree.ElementTree import Element, SubElement
+
+from fournines.polling import attempts
+from fournines.services.onhost.commands import output_of
 
 GUARD = "fournines-planned-stop"
 GUARD_S = 900
 SETTLE_S = 300
 
 
-def program(*argv: str, stdin: str = "", good: "tuple[int, ...]" = (0,)) -> str:
-    done = subprocess.run(argv, input=stdin, capture_output=True, text=True, timeout=60, check=False)
-    if done.returncode not in good:
-        sys.exit(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-500:]}")
-    return done.stdout
+program = partial(output_of, timeout=60)
 
 
 def parse(text: str) -> Element:
@@ -127,8 +126,8 @@ def outstanding(cib: Element, graph: Element, failing: "set[str]") -> "list[str]
 
 def settle() -> Element:
     """Waits until the transition is over and the guard is no longer needed; returns the CIB. Exits on a timeout."""
-    end, failing = time.monotonic() + SETTLE_S, set[str]()
-    while True:
+    left, failing = list[str](), set[str]()
+    for _ in attempts(SETTLE_S, 1):
         graph = transition(cib := query())
         failing |= failed(cib)
         left = outstanding(cib, graph, failing) or [
@@ -137,9 +136,7 @@ def settle() -> Element:
         ]
         if not left:
             return cib
-        if time.monotonic() > end:
-            sys.exit(f"Pacemaker has not settled in {SETTLE_S} s: {'; '.join(left[:5])}. See crm_mon --one-shot")
-        time.sleep(1)
+    sys.exit(f"Pacemaker has not settled in {SETTLE_S} s: {'; '.join(left[:5])}. See crm_mon --one-shot")
 
 
 def begin(old: Element, new: Element) -> None:

@@ -6,6 +6,8 @@ Prints the differences and exits 1 if it does not. A stopped Corosync passes, be
 import subprocess
 import sys
 
+from fournines.services.onhost.commands import output_of
+
 
 def declared(text: str) -> dict[str, str]:
     """A corosync.conf as cmap keys: totem.token -> 1500, nodelist.node.0.name -> c1."""
@@ -45,10 +47,7 @@ def differences(wanted: dict[str, str], actual: dict[str, str]) -> list[str]:
 def main() -> int:
     if subprocess.run(["systemctl", "is-active", "--quiet", "corosync.service"], check=False).returncode:
         return 0
-    cmap = subprocess.run(["corosync-cmapctl"], capture_output=True, text=True, timeout=8, check=False)
-    if cmap.returncode:
-        sys.exit(f"corosync-cmapctl: {(cmap.stderr or cmap.stdout).strip()[-300:]}")
-    found = differences(declared(sys.stdin.read()), running(cmap.stdout))
+    found = differences(declared(sys.stdin.read()), running(output_of("corosync-cmapctl", timeout=8)))
     print(", ".join(found))
     return 1 if found else 0
 

@@ -13,6 +13,8 @@ import subprocess
 import sys
 import time
 
+from fournines.services.onhost.commands import capture, output_of
+
 
 def stale_units(rows: "list[tuple[str, str, float]]", host: str, threshold: float) -> "set[str]":
     """The host's units with a stale heartbeat, from (unit, host, age). One fresh row for a unit is enough: the row of a
@@ -28,21 +30,14 @@ def stale_units(rows: "list[tuple[str, str, float]]", host: str, threshold: floa
 
 def heartbeat_ages(query: str) -> "list[tuple[str, str, float]]":
     """Empty if the database does not respond."""
-    result = subprocess.run(
-        ["mariadb", "-N", "-B", "-e", query], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
-    )
+    result = capture("mariadb", "-N", "-B", "-e", query)
     rows = [line.split("\t") for line in result.stdout.splitlines()] if result.returncode == 0 else []
     return [(unit, host, float(age)) for unit, host, age in rows if age != "NULL"]
 
 
 def uptime(unit: str) -> float:
     """Seconds for which the unit has been active; 0 if it is not."""
-    shown = subprocess.run(
-        ["systemctl", "show", "--property=ActiveState,ActiveEnterTimestampMonotonic", unit],
-        capture_output=True,
-        text=True,
-        check=True,
-    ).stdout
+    shown = output_of("systemctl", "show", "--property=ActiveState,ActiveEnterTimestampMonotonic", unit)
     properties = dict(line.split("=", 1) for line in shown.splitlines())
     if properties["ActiveState"] != "active":
         return 0

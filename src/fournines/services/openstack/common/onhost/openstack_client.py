@@ -57,12 +57,14 @@ class OpenStackClient:
     def log_in(self) -> None:
         domain = {"name": "Default"}
         user = {"name": self.config["user"], "domain": domain, "password": self.config["password"]}
+        self.authenticate(user, scope={"project": {"name": self.project, "domain": domain}})
+
+    def authenticate(self, user: object, **scope: object) -> None:
         identity = {"methods": ["password"], "password": {"user": user}}
-        scope = {"project": {"name": self.project, "domain": domain}}
         self.token = ""
         url = f"{self.config['keystone']}/auth/tokens"
         try:
-            self.token = self._send("POST", url, {"auth": {"identity": identity, "scope": scope}})[1]
+            self.token = self._send("POST", url, {"auth": {"identity": identity, **scope}})[1]
         except ApiError as error:
             raise ApiError(str(error), error.status, maybe_applied=False) from error
 

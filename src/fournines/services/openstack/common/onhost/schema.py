@@ -20,6 +20,8 @@ import re
 import subprocess
 import sys
 
+from fournines.services.onhost.commands import capture
+
 FILLING = "filling"
 NOT_EMPTY = 3
 TABLE = (
@@ -36,14 +38,11 @@ def program(*argv: str, stdin: bytes = b"", env: "dict[str, str] | None" = None)
 
 
 def sql(text: str) -> list[str]:
-    def attempt() -> "subprocess.CompletedProcess[str]":
-        return subprocess.run(["mariadb", "-N", "-B"], input=text, capture_output=True, text=True, check=False)
-
-    done = attempt()
+    done = capture("mariadb", "-N", "-B", stdin=text)
     for _ in range(9):
         # Galera reports a write conflict as a deadlock, which the client must retry.
         if "ERROR 1213 " in done.stderr:
-            done = attempt()
+            done = capture("mariadb", "-N", "-B", stdin=text)
     if done.returncode:
         sys.exit(f"mariadb: {done.stderr.strip()[-1500:]}")
     return done.stdout.split("\n")[:-1]

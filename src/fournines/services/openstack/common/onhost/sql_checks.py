@@ -6,20 +6,17 @@ of that package; or {query}, which expects any row. Prints an array of [whether 
 
 import json
 import re
-import subprocess
 import sys
 
+from fournines.services.onhost.commands import capture
+
 MARK = "fournines: the next one"
-
-
-def program(*argv: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
-    return subprocess.run(argv, input=stdin, capture_output=True, text=True, check=False)
 
 
 def versions(packages: "set[str]") -> "dict[str, str]":
     if not packages:
         return {}
-    output = program("dpkg-query", "-W", "-f", "${Package} ${Version}\n", *sorted(packages)).stdout
+    output = capture("dpkg-query", "-W", "-f", "${Package} ${Version}\n", *sorted(packages)).stdout
     return dict(line.split(" ", 1) for line in output.splitlines())
 
 
@@ -28,7 +25,7 @@ def main() -> None:
     installed = versions({check["package"] for check in wanted if "package" in check})
     # One line per query: with --force the client reports an error's line number and continues.
     lines = (f"SELECT '{MARK}'; {check['query'].replace(chr(10), ' ')};\n" for check in wanted)
-    ran = program("mariadb", "-N", "-B", "--force", stdin="".join(lines))
+    ran = capture("mariadb", "-N", "-B", "--force", stdin="".join(lines))
     rows = [each.splitlines() for each in ran.stdout.split(f"{MARK}\n")[1:]]
     errors = {int(line): why for why, line in re.findall(r"^(ERROR .*?) at line (\d+)", ran.stderr, re.MULTILINE)}
     answers: list[tuple[bool, str]] = []

@@ -1,12 +1,12 @@
 """Probes the gateway of an external network by ARP, which every gateway answers."""
 
 import contextlib
-import subprocess
 import threading
 import time
 import zlib
 from collections.abc import Collection
 
+from fournines.services.onhost.commands import capture
 from fournines.services.onhost.host_links import OWN_PORTS
 
 TIMEOUT_S = 3.0
@@ -29,7 +29,7 @@ class Gateway:
         return self._arping("-I", self._bridge) == 0
 
     def _arping(self, *options: str) -> int:
-        return _run("arping", "-q", "-f", "-c", "2", "-w", "2", *options, self._address).returncode
+        return capture("arping", "-q", "-f", "-c", "2", "-w", "2", *options, self._address).returncode
 
     def _probe(self) -> None:
         while True:
@@ -60,21 +60,17 @@ class UnnumberedGateway(Gateway):
 
     def _add_port(self) -> None:
         internal = ("--", "set", "Interface", self.port, "type=internal")
-        _run("ovs-vsctl", "--timeout=5", "--may-exist", "add-port", self._bridge, self.port, *self._tag, *internal)
+        capture("ovs-vsctl", "--timeout=5", "--may-exist", "add-port", self._bridge, self.port, *self._tag, *internal)
         # The host itself must stay unreachable from that network.
         settings = ("ipv6/conf/{}/disable_ipv6=1", "ipv4/conf/{}/arp_ignore=8", "ipv4/conf/{}/rp_filter=1")
         for key, _, value in (each.format(self.port).partition("=") for each in settings):
             with contextlib.suppress(FileNotFoundError), open(f"/proc/sys/net/{key}", "w") as file:
                 file.write(value)
-        _run("ip", "link", "set", self.port, "up")
+        capture("ip", "link", "set", self.port, "up")
 
 
 def remove_ports(keep: "Collection[str]") -> None:
     """Removes the probes' ports of networks that are no longer declared."""
-    for port in _run("ovs-vsctl", "--timeout=5", "--bare", "--columns=name", "list", "Port").stdout.split():
+    for port in capture("ovs-vsctl", "--timeout=5", "--bare", "--columns=name", "list", "Port").stdout.split():
         if port.startswith(_PREFIX) and port not in keep:
-            _run("ovs-vsctl", "--timeout=5", "del-port", port)
-
-
-def _run(*argv: str) -> "subprocess.CompletedProcess[str]":
-    return subprocess.run(argv, capture_output=True, text=True, check=False)
+            capture("ovs-vsctl", "--timeout=5", "del-port", port)

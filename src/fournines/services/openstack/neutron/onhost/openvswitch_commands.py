@@ -3,8 +3,9 @@
 import json
 import subprocess
 import sys
-import time
 from typing import Any
+
+from fournines.polling import attempts, wait_until
 
 
 def run(*argv: str, check: bool = True) -> str:
@@ -28,22 +29,16 @@ def global_addresses(link: "dict[str, Any]") -> "list[dict[str, Any]]":
 
 def await_interface_with(address: str, besides: str = "") -> str:
     """Waits for an interface with the address: at boot it may not be configured yet."""
-    end = time.monotonic() + 30
-    while True:
+    for _ in attempts(30, 0.2):
         for name, link in links().items():
             if name != besides and any(each.get("local") == address for each in link["addr_info"]):
                 return name
-        if time.monotonic() > end:
-            sys.exit(f"no interface has the address {address}")
-        time.sleep(0.2)
+    sys.exit(f"no interface has the address {address}")
 
 
 def await_link(name: str) -> None:
-    end = time.monotonic() + 20
-    while name not in links():
-        if time.monotonic() > end:
-            sys.exit(f"ovs-vswitchd has not created {name} after 20 s: {vsctl('get', 'Bridge', name, 'status')}")
-        time.sleep(0.05)
+    if not wait_until(lambda: name in links(), 20, 0.05):
+        sys.exit(f"ovs-vswitchd has not created {name} after 20 s: {vsctl('get', 'Bridge', name, 'status')}")
 
 
 def ports_of(bridge: str) -> "list[str]":

@@ -7,10 +7,10 @@ ovs-vswitchd, and with it the host's other networks.
 import contextlib
 import hashlib
 import sys
-import time
 from pathlib import Path
 from typing import Any
 
+from fournines.polling import wait_until
 from fournines.services.openstack.neutron.onhost.openvswitch_commands import (
     add_bridge,
     global_addresses,
@@ -29,9 +29,7 @@ APPEAR_S = 20
 
 def attach_devices(host: str, wanted: "dict[str, dict[str, Any]]", kind: str) -> None:
     """`wanted`: bridge -> {device, mtu}."""
-    end = time.monotonic() + APPEAR_S
-    while not {each["device"] for each in wanted.values()} <= links().keys() and time.monotonic() < end:
-        time.sleep(0.2)
+    wait_until(lambda: {each["device"] for each in wanted.values()} <= links().keys(), APPEAR_S, 0.2)
     for bridge, each in sorted(wanted.items()):
         # The datapath ID derives from this address, and must not change with the ports.
         add_bridge(bridge, kind, "02:" + hashlib.sha256(f"{host} {bridge}".encode()).digest()[:5].hex(":"))

@@ -4,9 +4,9 @@ Neither Neutron nor VRRP notices a lost link.
 """
 
 import json
-import subprocess
 import sys
 
+from fournines.services.onhost.commands import output_of
 from fournines.services.onhost.host_links import INTERFACES, has_link, interfaces
 
 CONFIGURATION = "/etc/fournines/openvswitch.json"
@@ -14,9 +14,7 @@ UNIT = "ovs-vswitchd.service"
 
 
 def main() -> None:
-    result = subprocess.run(["ovs-appctl", "-T", "5", "version"], capture_output=True, text=True, check=False)
-    if result.returncode:
-        sys.exit(f"ovs-vswitchd: {result.stderr.strip()[-300:]}")
+    output_of("ovs-appctl", "-T", "5", "version")
     with open(CONFIGURATION) as file:
         wanted = json.load(file)
     bridges = wanted["bridges"]
