@@ -32,11 +32,16 @@
           <op id="vip-stop" name="stop" interval="0s" timeout="20s" />
         </operations>
       </primitive>
-      <primitive id="instance-ha" class="systemd" type="instance-ha">
+      <primitive id="instance-ha" class="ocf" provider="fournines" type="instance-ha">
         <operations>
-          <op id="instance-ha-monitor" name="monitor" interval="1s" timeout="30s" />
-          <op id="instance-ha-start" name="start" interval="0s" timeout="300s" />
-          <op id="instance-ha-stop" name="stop" interval="0s" timeout="60s" />
+          <op id="instance-ha-monitor" name="monitor" interval="10s" timeout="120s" />
+          <op id="instance-ha-monitor-10" name="monitor" interval="30s" timeout="120s">
+            <instance_attributes id="instance-ha-monitor-10-params">
+              <nvpair id="instance-ha-monitor-10-params-OCF_CHECK_LEVEL" name="OCF_CHECK_LEVEL" value="10" />
+            </instance_attributes>
+          </op>
+          <op id="instance-ha-start" name="start" interval="0s" timeout="120s" />
+          <op id="instance-ha-stop" name="stop" interval="0s" timeout="180s" />
         </operations>
       </primitive>
       <primitive id="fence-c1" class="stonith" type="fence_bmc">
