@@ -116,7 +116,7 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
             yield from ceph.client_files(cloud, host, vault, _USER, "root")
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=path, content=_unit())
-        yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path, api_authority_file(cloud)))
+        yield Unit(name=_UNIT, reads=(path,), reload_reads=(_PROGRAM, _CONF, api_authority_file(cloud)))
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         return Command(
@@ -225,6 +225,7 @@ def _unit() -> str:
         unit=[("After", "network.target")],
         service=[
             ("ExecStart", f"/usr/bin/python3 {_PROGRAM} run"),
+            ("ExecReload", "/bin/kill -HUP $MAINPID"),
             ("RuntimeDirectory", "instance-ha"),
             *restart_after("1"),
         ],

@@ -14,6 +14,8 @@ confirmation is lost with the process, because a successor cannot know whether t
 
 import json
 import math
+import os
+import signal
 import subprocess
 import sys
 import threading
@@ -430,11 +432,16 @@ def _run(argv: list[str], timeout: float, *, ignore: str = "") -> None:
         raise RuntimeError(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-300:]}")
 
 
+def _reexec(signum: int, frame: object) -> None:
+    os.execv(sys.executable, [sys.executable, *sys.argv])  # noqa: S606 - this program
+
+
 if __name__ == "__main__":
     if sys.argv[1] == "check":
         sys.exit(check())
     if sys.argv[1] == "confirm":
         confirm(sys.argv[2], sys.argv[3])
         sys.exit(0)
+    signal.signal(signal.SIGHUP, _reexec)
     with open(CONFIG, encoding="utf-8") as file:
         Program(json.load(file)).forever()

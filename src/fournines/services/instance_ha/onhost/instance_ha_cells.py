@@ -7,6 +7,8 @@
 """
 
 import json
+import os
+import signal
 import sys
 from collections.abc import Iterable
 from importlib import import_module
@@ -102,11 +104,16 @@ class CellsProgram(Program):
         return Compute(name, answers=False, maintained=True)
 
 
+def _reexec(signum: int, frame: object) -> None:
+    os.execv(sys.executable, [sys.executable, *sys.argv])  # noqa: S606 - this program
+
+
 if __name__ == "__main__":
     if sys.argv[1] == "check":
         sys.exit(check())
     if sys.argv[1] == "confirm":
         confirm(sys.argv[2], sys.argv[3])
         sys.exit(0)
+    signal.signal(signal.SIGHUP, _reexec)
     with open(CONFIG, encoding="utf-8") as file:
         CellsProgram(json.load(file)).forever()
