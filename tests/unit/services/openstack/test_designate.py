@@ -15,7 +15,7 @@ from fournines.drills.audits.name_servers_current import judge
 from fournines.errors import SpecError
 from fournines.model import load
 from fournines.model.resources import File, Unit
-from fournines.services import catalogue
+from fournines.services import catalogue, services_in
 from fournines.services.bind import service as bind
 from fournines.services.bind.onhost.bind_check import behind
 from fournines.services.openstack.designate import egress, pool
@@ -82,7 +82,8 @@ def test_a_changed_pool_is_stored_before_the_workers_restart(having, vault):
     assert pool.ns_names(cloud) == ["ns1.a.test.", "ns2.a.test."]
     before, after = (next(iter(pool.steps(each, vault))) for each in (having(), cloud))
     assert (after.when, after.done != before.done) == ("started", True)
-    units = {each.name: each for each in Designate().resources(cloud, cloud.hosts[0], vault) if isinstance(each, Unit)}
+    declared = services_in(cloud)["designate"].resources(cloud, cloud.hosts[0], vault)
+    units = {each.name: each for each in declared if isinstance(each, Unit)}
     assert {pool.FILE, egress.RULES} <= {*units["designate-worker.service"].reads}
 
 
