@@ -22,7 +22,7 @@ from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
 from typing import Any
 
-from fournines.services.onhost.commands import output_of
+from fournines.commands import output_of
 
 ROOT = os.environ.get("NINES_ROOT", "")
 RECORD = Path(f"{ROOT}/var/lib/fournines/update.json")

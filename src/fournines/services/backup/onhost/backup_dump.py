@@ -10,8 +10,8 @@ import sys
 from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import IO
 
+from fournines.commands import output_of
 from fournines.services.backup.onhost.backup_space import TEMPORARY, require_space
-from fournines.services.onhost.commands import output_of
 
 _HEADING = re.compile(rb"(USE|CREATE TABLE) `([^`]+)`")
 _PACKET = "--max-allowed-packet=1G"

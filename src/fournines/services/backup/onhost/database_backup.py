@@ -27,6 +27,7 @@ import time
 from pathlib import Path
 from typing import IO, Any
 
+from fournines.commands import capture
 from fournines.polling import attempts
 from fournines.services.backup.onhost.backup_dump import dump, progress, query
 from fournines.services.backup.onhost.backup_lease import lease, other_holder
@@ -35,7 +36,6 @@ from fournines.services.backup.onhost.backup_space import HOME, TEMPORARY, NoSpa
 from fournines.services.backup.onhost.backup_stores import Folder, Store, store_of
 from fournines.services.backup.onhost.backup_verify import SCRATCH, MismatchError, verify
 from fournines.services.backup.onhost.database_restore import MARKER
-from fournines.services.onhost.commands import capture
 
 FORMAT = 1
 MANIFEST, DUMP, STATE = "manifest.json", "databases.sql.gz", "state.tar.age"

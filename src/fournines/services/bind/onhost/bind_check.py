@@ -9,8 +9,8 @@ import json
 import sys
 from collections.abc import Callable, Iterable, Sequence
 
+from fournines.commands import output_of
 from fournines.services.bind.onhost.dns_query import SOA, ask
-from fournines.services.onhost.commands import output_of
 
 LISTED = 20
 _ZONES = (

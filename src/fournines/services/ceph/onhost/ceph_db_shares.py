@@ -17,7 +17,7 @@ import sys
 from collections.abc import Generator
 from typing import Any, NamedTuple
 
-from fournines.services.onhost.commands import output_of
+from fournines.commands import output_of
 
 SIGNATURE = "fournines block.db shares\n"
 MIB = 1 << 20

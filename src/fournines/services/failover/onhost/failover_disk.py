@@ -14,8 +14,8 @@ import os
 import stat
 import sys
 
+from fournines.commands import capture, output_of
 from fournines.polling import wait_until
-from fournines.services.onhost.commands import capture, output_of
 
 request: "dict[str, str]" = json.load(sys.stdin)
 service, backing, device, uuid = (request[key] for key in ("service", "backing", "device", "uuid"))

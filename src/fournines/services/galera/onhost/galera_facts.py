@@ -6,7 +6,7 @@ Run as root, which MariaDB authenticates by unix_socket.
 import json
 import subprocess
 
-from fournines.services.onhost.commands import capture
+from fournines.commands import capture
 
 NAMES = {
     "wsrep_cluster_status": "status",

@@ -9,7 +9,7 @@ includes everything that the cluster had committed when the program started.
 import json
 import sys
 
-from fournines.services.onhost.commands import output_of
+from fournines.commands import output_of
 
 SYSTEM_SCHEMAS = ("mysql", "sys", "information_schema", "performance_schema")
 TABLES_PER_STATEMENT = 50

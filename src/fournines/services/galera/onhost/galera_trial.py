@@ -8,7 +8,7 @@ import re
 import subprocess
 import sys
 
-from fournines.services.onhost.commands import capture
+from fournines.commands import capture
 
 LIMIT_S = 4
 WRITE = "REPLACE INTO fournines.trial (host, at) VALUES (@@wsrep_node_name, UTC_TIMESTAMP(6))"

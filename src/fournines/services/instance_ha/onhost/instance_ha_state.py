@@ -9,7 +9,7 @@ import subprocess
 import time
 from typing import Any
 
-from fournines.services.onhost.commands import capture
+from fournines.commands import capture
 
 STATE = "/run/instance-ha/state.json"
 CONFIRMED = "/run/instance-ha/confirmed-{host}"

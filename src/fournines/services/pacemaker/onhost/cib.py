@@ -12,7 +12,7 @@ import subprocess
 import sys
 import xml.etree.ElementTree as ElementTree
 
-from fournines.services.onhost.commands import capture
+from fournines.commands import capture
 from fournines.services.pacemaker.onhost.cib_transition import begin, child, finish, is_guarded, parse, program, query
 
 SECTIONS = ("crm_config", "resources", "constraints", "rsc_defaults", "op_defaults")

@@ -16,8 +16,8 @@ from functools import partial
 from pathlib import Path
 from xml.etree.ElementTree import Element, SubElement
 
+from fournines.commands import output_of
 from fournines.polling import attempts
-from fournines.services.onhost.commands import output_of
 
 GUARD = "fournines-planned-stop"
 GUARD_S = 900

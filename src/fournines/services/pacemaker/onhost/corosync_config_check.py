@@ -6,7 +6,7 @@ Prints the differences and exits 1 if it does not. A stopped Corosync passes, be
 import subprocess
 import sys
 
-from fournines.services.onhost.commands import output_of
+from fournines.commands import output_of
 
 
 def declared(text: str) -> dict[str, str]:

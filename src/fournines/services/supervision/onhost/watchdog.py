@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 
-from fournines.services.onhost.commands import capture, output_of
+from fournines.commands import capture, output_of
 
 
 def stale_units(rows: "list[tuple[str, str, float]]", host: str, threshold: float) -> "set[str]":

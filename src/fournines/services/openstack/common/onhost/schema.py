@@ -20,7 +20,7 @@ import re
 import subprocess
 import sys
 
-from fournines.services.onhost.commands import capture
+from fournines.commands import capture
 
 FILLING = "filling"
 NOT_EMPTY = 3

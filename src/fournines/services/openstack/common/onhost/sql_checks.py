@@ -8,7 +8,7 @@ import json
 import re
 import sys
 
-from fournines.services.onhost.commands import capture
+from fournines.commands import capture
 
 MARK = "fournines: the next one"
 

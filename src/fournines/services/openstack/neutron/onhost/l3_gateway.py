@@ -6,7 +6,7 @@ import time
 import zlib
 from collections.abc import Collection
 
-from fournines.services.onhost.commands import capture
+from fournines.commands import capture
 from fournines.services.onhost.host_links import OWN_PORTS
 
 TIMEOUT_S = 3.0

@@ -6,7 +6,7 @@ Neither Neutron nor VRRP notices a lost link.
 import json
 import sys
 
-from fournines.services.onhost.commands import output_of
+from fournines.commands import output_of
 from fournines.services.onhost.host_links import INTERFACES, has_link, interfaces
 
 CONFIGURATION = "/etc/fournines/openvswitch.json"

@@ -1,4 +1,4 @@
-"""Runs commands for on-host programs. Each function raises subprocess.TimeoutExpired."""
+"""Runs commands, for `nines` and for on-host programs. Each function raises subprocess.TimeoutExpired."""
 
 import subprocess
 import sys
