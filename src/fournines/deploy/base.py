@@ -9,7 +9,6 @@ from fournines.model import regions
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Directory, File, Identity, Package, Resource, Sysctl
 from fournines.model.steps import Command, HostPart, PreflightCheck, Stage, Step
-from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
 from fournines.services.openstack.patches import digests
@@ -147,8 +146,7 @@ def _trust_step(host: str, path: str, certificate: str) -> Step:
 
 
 def _clock(cloud: Cloud, verb: str, timeout: float = 25) -> Command:
-    argv = ("python3", "-IS", "-", verb, *cloud.ntp)
-    return Command(awaits="the clock to be synchronized", argv=argv, stdin=on_host("clock.py"), timeout=timeout)
+    return Command.piped("clock.py", verb, *cloud.ntp, awaits="the clock to be synchronized", timeout=timeout)
 
 
 def _clock_step(cloud: Cloud, host: Host) -> Step:

@@ -6,7 +6,6 @@ in other subnets, so that every host is still tested, and the work does not grow
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TypeVar
@@ -17,7 +16,6 @@ from fournines.model.cloud import Cloud, Host
 from fournines.model.derived import per_cloud
 from fournines.model.networks import Subnet
 from fournines.model.steps import Command, Step
-from fournines.programs import on_host
 
 FULL_MESH = 32
 """The largest network on which each host tests all others."""
@@ -79,9 +77,7 @@ def steps(cloud: Cloud) -> Iterable[Step]:
             name="reach the other hosts",
             host=host.name,
             done=Command(awaits="the connectivity test to have passed", argv=("test", "-e", REACHED)),
-            run=Command(
-                awaits="", argv=("python3", "-ISc", on_host("reach.py")), stdin=json.dumps(wanted), timeout=300
-            ),
+            run=Command.python("reach.py", timeout=300, request=wanted),
             timeout=5,
         )
 

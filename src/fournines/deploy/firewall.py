@@ -205,11 +205,10 @@ def loaded(cloud: Cloud, host: Host) -> Step:
     return Step(
         name="load the firewall",
         host=host.name,
-        done=Command(
-            awaits="the firewall rules to be loaded",
-            argv=("sh", "-c", f"nft list table {_TABLE} | grep -qF {_rendered(cloud, host)[0]}"),
+        done=Command.shell(
+            f"nft list table {_TABLE} | grep -qF {_rendered(cloud, host)[0]}", awaits="the firewall rules to be loaded"
         ),
-        run=Command(awaits="", argv=("systemctl", "reload-or-restart", UNIT), timeout=30),
+        run=Command(argv=("systemctl", "reload-or-restart", UNIT), timeout=30),
         timeout=5,
     )
 

@@ -62,25 +62,13 @@ class Plan:
 
     def as_json(self) -> dict[str, Any]:
         """JSON-ready: {empty, healthy, changes, steps, impact, health: {host: {service: ...}}, warnings}."""
+        shown = ("host", "service", "kind", "subject", "action", "diff")
         return {
             "empty": self.empty,
             "healthy": self.healthy,
             "warnings": list(self.warnings),
-            "changes": [
-                {
-                    "host": change.host,
-                    "service": change.service,
-                    "kind": change.kind,
-                    "subject": change.subject,
-                    "action": change.action,
-                    "diff": change.diff,
-                }
-                for change in self.changes
-            ],
-            "steps": [
-                {"host": step.host, "service": step.service, "name": step.name, "seen": step.seen}
-                for step in self.steps
-            ],
+            "changes": [{key: getattr(change, key) for key in shown} for change in self.changes],
+            "steps": [asdict(each) for each in self.steps],
             "impact": [asdict(each) for each in self.impact],
             "health": {
                 host: {

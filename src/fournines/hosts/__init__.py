@@ -14,6 +14,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Literal, Protocol, runtime_checkable
 
+from fournines.commands import capture
 from fournines.errors import HostError
 from fournines.state.masking import mask
 
@@ -105,15 +106,7 @@ def run(host: Host, command: Sequence[str], *, stdin: str = "", timeout: float =
     Raises HostError on a non-zero exit status (with the tail of the output) or after `timeout` seconds.
     """
     try:
-        done = subprocess.run(
-            host.argv(command),
-            input=stdin,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            timeout=timeout,
-            check=False,
-        )
+        done = capture(*host.argv(command), errors="replace", timeout=timeout, stdin=stdin)
     except subprocess.TimeoutExpired:
         message = f"timed out after {timeout:g} s: {' '.join(command)[:200]}"
         raise HostError(host.name, message, code="HOST-COMMAND-TIMEOUT") from None

@@ -12,6 +12,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from fournines.commands import capture
 from fournines.errors import HostError
 from fournines.hosts import PowerState, read_bmc_password
 from fournines.model.cloud import Bmc
@@ -102,14 +103,11 @@ class Ipmi:
         argv = ["ipmitool", "-v", "-I", "lanplus", "-H", bmc.address, "-p", str(bmc.port), "-U", bmc.username, "-E"]
         argv += ["-C", str(bmc.cipher_suite), "-L", bmc.privilege, "-N", "1", "-R", "2", "chassis", "power", action]
         try:
-            done = subprocess.run(
-                argv,
+            done = capture(
+                *argv,
                 env={**os.environ, "IPMITOOL_PASSWORD": password, "LC_ALL": "C"},
-                stdin=subprocess.DEVNULL,
-                capture_output=True,
                 errors="replace",
                 timeout=self.timeout,
-                check=False,
             )
         except subprocess.TimeoutExpired:
             raise self._failure(f"No response within {self.timeout:g} s") from None

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import hashlib
 import shlex
-import subprocess
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from fournines.commands import capture
 from fournines.hosts import PowerState, run
 from fournines.hosts.ipmi import Ipmi
 from fournines.hosts.redfish import Redfish
@@ -118,13 +118,7 @@ class SshHost:
     def disconnect(self) -> None:
         """Close the multiplexed connection, if there is one."""
         if (socket := self._socket) and socket.exists():
-            subprocess.run(
-                ["ssh", *self._options(), "-O", "exit", *self._target()],
-                stdin=subprocess.DEVNULL,
-                capture_output=True,
-                timeout=10,
-                check=False,
-            )
+            capture("ssh", *self._options(), "-O", "exit", *self._target(), timeout=10)
 
 
 @dataclass(frozen=True, slots=True)

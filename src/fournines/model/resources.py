@@ -78,6 +78,12 @@ class File(Resource):
     oslo_unchecked: tuple[tuple[str, str], ...] = ()
     """(section, option): accepted although no namespace defines it."""
 
+    @classmethod
+    def private(cls, path: str, content: str, owner: str = "root", group: str = "", **fields: Any) -> File:
+        """A secret file that only its owner can read, and `group` if one is named."""
+        fields.setdefault("mode", 0o640 if group else 0o600)
+        return cls(path=path, content=content, owner=owner, group=group or owner, secret=True, **fields)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Link(Resource):

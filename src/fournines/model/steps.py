@@ -7,12 +7,14 @@ one service's part of a deployment.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Collection, Mapping
 from dataclasses import asdict, dataclass, replace
 from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Literal
 
 from fournines.model.resources import Resource, Unit
+from fournines.programs import on_host
 
 DEFAULT_STEP_TIMEOUT = 60.0
 
@@ -79,6 +81,7 @@ class Command(Check):
     """
 
     kind = "command"
+    awaits: str = ""
     argv: tuple[str, ...]
     stdin: str = ""
     timeout: float = 10
@@ -86,6 +89,28 @@ class Command(Check):
     batch: bool = False
     """One run evaluates all of a host's checks with the same `argv`. The program reads a JSON array of their `stdin`
     values (each JSON) and prints an array of [passed, output]; its exit status is ignored."""
+
+    @classmethod
+    def shell(cls, script: str, *words: str, **fields: Any) -> Command:
+        """The first of `words` is the script's $0."""
+        return cls(argv=("sh", "-c", script, *words), **fields)
+
+    @classmethod
+    def python(cls, program: str, *words: str, flags: str = "-ISc", request: object = None, **fields: Any) -> Command:
+        """An on-host program, which reads `request` as JSON. The default `flags` allow only the standard library."""
+        fields |= {} if request is None else {"stdin": json.dumps(request)}
+        return cls(argv=("python3", flags, on_host(program), *words), **fields)
+
+    @classmethod
+    def get(cls, url: str, awaits: str, timeout: float = 5) -> Command:
+        """Prints the whole body, unlike `Http`."""
+        program = f"import sys, urllib.request as r; print(r.urlopen(sys.argv[1], timeout={timeout}).read().decode())"
+        return cls(awaits=awaits, argv=("python3", "-ISc", program, url))
+
+    @classmethod
+    def piped(cls, program: str, *words: str, **fields: Any) -> Command:
+        """An on-host program that needs no input, and so can stay off the command line."""
+        return cls(argv=("python3", "-IS", "-", *words), stdin=on_host(program), **fields)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

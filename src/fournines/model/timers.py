@@ -286,58 +286,6 @@ class Timers(BaseModel):
 HEALTH_MAX_AGE_S = 2.0
 """Maximum age in seconds of a database member's last status (`services/galera/onhost/galera_member.py`)."""
 
-LAB = Timers(
-    # One second is too short on a shared machine: stalls of 850 ms got a healthy host fenced.
-    corosync_token=1.5,
-    corosync_consensus=1.8,
-    election=1.0,
-    fence=0.9,
-    fence_timeout=20,
-    address_takeover=1.0,
-    monitor_interval=1,
-    monitor_patience=2,
-    check_interval=1,
-    check_fast_interval=0.3,
-    check_timeout=1,
-    check_fall=2,
-    check_rise=2,
-    connect=0.5,
-    api_check_interval=2,
-    api_check_timeout=5,
-    api_check_fall=3,
-    api_prompt_timeout=1,
-    evs_suspect=2,
-    evs_inactive=5,
-    evs_install=1,
-    database_connect=3,
-    database_read=10,
-    rpc_response=30,
-    rabbit_ticktime=8,
-    # etcd's defaults, 0.1 and 1 s, are shorter than a shared machine's stalls and would cause needless elections.
-    etcd_heartbeat=0.2,
-    etcd_election=2,
-    osd_heartbeat_interval=1,
-    osd_heartbeat_grace=6,
-    osd_mon_report_interval=1,
-    mon_lease=2,
-    mon_election_timeout=2,
-    paxos_propose_interval=0.25,
-    disk_takeover=30,
-    vrrp_advert=1,
-    # Six consecutive failures, so that a stall of a second or two on a shared machine fences no host.
-    guest_check_interval=1,
-    guest_check_timeout=1,
-    guest_check_fall=6,
-    guest_start=45,
-    switch_back=6,
-    agent_report=5,
-    agent_down=15,
-    service_report=5,
-    service_down=20,
-    # Generous: many hosts on few cores start three to four times slower when the machine is short of memory.
-    member_start=600,
-)
-
 METAL = Timers(
     corosync_token=2.5,
     corosync_consensus=3.0,
@@ -365,6 +313,7 @@ METAL = Timers(
     rpc_response=30,
     rabbit_ticktime=15,
     # etcd shares its disk and cores with the database, and holds only locks and leases of 20 s or more.
+    # Its defaults, 0.1 and 1 s, would cause needless elections.
     etcd_heartbeat=0.2,
     etcd_election=2,
     osd_heartbeat_interval=6,
@@ -388,3 +337,36 @@ METAL = Timers(
     service_down=60,
     member_start=300,
 )
+
+_LAB_CHANGES: dict[str, object] = {
+    # One second is too short on a shared machine: stalls of 850 ms got a healthy host fenced.
+    "corosync_token": 1.5,
+    "corosync_consensus": 1.8,
+    "fence": 0.9,
+    "fence_timeout": 20,
+    "check_fast_interval": 0.3,
+    "check_timeout": 1,
+    "check_fall": 2,
+    "connect": 0.5,
+    "evs_suspect": 2,
+    "evs_inactive": 5,
+    "evs_install": 1,
+    "rabbit_ticktime": 8,
+    "osd_heartbeat_interval": 1,
+    "osd_heartbeat_grace": 6,
+    "osd_mon_report_interval": 1,
+    "mon_lease": 2,
+    "mon_election_timeout": 2,
+    "paxos_propose_interval": 0.25,
+    # Six consecutive failures, so that a stall of a second or two on a shared machine fences no host.
+    "guest_check_timeout": 1,
+    "guest_check_fall": 6,
+    "guest_start": 45,
+    "agent_report": 5,
+    "agent_down": 15,
+    "service_report": 5,
+    "service_down": 20,
+    # Generous: many hosts on few cores start three to four times slower when the machine is short of memory.
+    "member_start": 600,
+}
+LAB = METAL.but(_LAB_CHANGES)

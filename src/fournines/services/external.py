@@ -81,7 +81,7 @@ def switch_obstacles(cloud: Cloud, service: str, *, own: str, external: str) -> 
         message = f"{host.name} was built with {was} {service}, whose data would not move"
         yield PreflightCheck(
             host=host.name,
-            found=Command(awaits="", argv=("sh", "-c", 'test -e "$1" && echo "$2"', "sh", path, message)),
+            found=Command.shell('test -e "$1" && echo "$2"', "sh", path, message),
             remedy=f"restore the previous services.{service}.strategy. To rebuild the cloud and lose all its data: "
             "reinstall its hosts (a lab: nines down)",
         )

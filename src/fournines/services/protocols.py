@@ -80,6 +80,8 @@ class Networked(Capability):
 class Supervised(Capability):
     """Its `log_units` differ in how they are supervised and drilled."""
 
+    letter: ClassVar[Letter] = "A"
+    """The `fault_class` of all its units."""
     jobs: ClassVar[tuple[str, ...]] = ()
     """The `log_units` that are one-shot jobs started by a timer or for each connection, not daemons."""
     helpers: ClassVar[tuple[str, ...]] = ()
@@ -102,7 +104,7 @@ class Supervised(Capability):
 
     def fault_class(self, unit: str) -> Letter:
         """The fault class, in the budget table, of losing that daemon."""
-        return "A"
+        return self.letter
 
 
 class Monitored(Capability):
@@ -183,13 +185,17 @@ class PacemakerManaged(Capability):
 class Drainable(Capability):
     """Its restarts need care."""
 
+    restart_impact: ClassVar[str | None] = None
+    """What a restart of its main daemon costs customers, if that is its only disruption. Empty: nothing."""
+
     def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
         """A check that the member on that host is safe to restart, if the other members' health does not show that."""
         return None
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         """What restarts on that host cost customers. A unit that none names gets a default from the strategy."""
-        return ()
+        if self.restart_impact is not None:
+            yield Disruption(units=self.log_units[:1], impact=self.restart_impact)
 
     def rolling_order(self, placement: Placement) -> tuple[Host, ...]:
         """The order of hosts in a rolling restart."""

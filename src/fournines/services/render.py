@@ -102,3 +102,17 @@ def daemon(name: str, content: str, *reads: str) -> tuple[File, Unit]:
     """A unit file and its running unit, which restarts when that file or one of `reads` changes."""
     path = f"/etc/systemd/system/{name}"
     return File(path=path, content=content), Unit(name=name, reads=(*reads, path))
+
+
+def periodic(
+    name: str, description: str, *when: str, needs: tuple[str, str], service: Iterable[tuple[str, str]]
+) -> Iterable[File | Unit]:
+    """A one-shot service with its running `timer`. `needs`: its line in `[Unit]`."""
+    content = unit(description, unit=[needs], service=[("Type", "oneshot"), *service], wanted_by=None)
+    yield File(path=f"/etc/systemd/system/{name}.service", content=content)
+    yield from daemon(f"{name}.timer", timer(description, *when))
+
+
+def server_unit(description: str, *service: tuple[str, str], after: str = "network.target") -> str:
+    """A unit whose restarts systemd never gives up."""
+    return unit(description, unit=[("After", after), ("StartLimitIntervalSec", "0")], service=service)

@@ -48,3 +48,9 @@ class ListProbe(ApiProbe):
     async def once(self, session: Session, seq: int) -> str | None:
         path = self.path.format(project=session.token.project) if "{" in self.path else self.path
         await listed(session, self.service, path, path.partition("?")[0].rpartition("/")[2])
+
+
+class WriteProbe(ApiProbe):
+    column = "write"
+    interval_s = 2
+    deadline_s = 5

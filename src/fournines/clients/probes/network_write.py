@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-from fournines.clients.probes import ApiProbe, Rows, Session
-from fournines.clients.probes._rest import create
+from fournines.clients.probes import Rows, Session
+from fournines.clients.probes._rest import WriteProbe, create
 from fournines.model.names import PROBE_PREFIX
 
 
-class NetworkWrite(ApiProbe):
+class NetworkWrite(WriteProbe):
     name = "network-write"
     service = "neutron"
-    column = "write"
-    interval_s = 2
-    deadline_s = 5
     rows = Rows.named("neutron.address_scopes")
 
     async def once(self, session: Session, seq: int) -> str | None:

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import uuid
 
-from fournines.clients.probes import ApiProbe, ProbeError, Rows, Session
+from fournines.clients.probes import ProbeError, Rows, Session
+from fournines.clients.probes._rest import WriteProbe
 from fournines.model.names import PROBE_PREFIX
 
 
-class PlacementWrite(ApiProbe):
+class PlacementWrite(WriteProbe):
     name = "placement-write"
     service = "placement"
-    column = "write"
-    interval_s = 2
-    deadline_s = 5
     rows = Rows.named("placement.resource_providers", key="uuid", unlink="root_provider_id = NULL")
 
     async def once(self, session: Session, seq: int) -> str | None:

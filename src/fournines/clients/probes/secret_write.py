@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from fournines.clients.probes import ApiProbe, ProbeError, Rows, Session
+from fournines.clients.probes import ProbeError, Rows, Session
+from fournines.clients.probes._rest import WriteProbe
 from fournines.model.names import PROBE_PREFIX
 
 
-class SecretWrite(ApiProbe):
+class SecretWrite(WriteProbe):
     name = "secret-write"
     service = "barbican"
-    column = "write"
-    interval_s = 2
-    deadline_s = 5
     rows = Rows.named("barbican.containers")
 
     async def once(self, session: Session, seq: int) -> str | None:

@@ -17,10 +17,10 @@ import os
 import secrets
 import shutil
 import stat
-import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from fournines.commands import capture
 from fournines.errors import NinesError
 
 _FORMAT = 1
@@ -168,14 +168,7 @@ def make_key(path: Path, comment: str) -> None:
     temporary = path.with_name(f".{path.name}.{os.getpid()}")
     for leftover in (temporary, temporary.with_name(f"{temporary.name}.pub")):
         leftover.unlink(missing_ok=True)
-    done = subprocess.run(
-        ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", str(temporary)],
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        timeout=30,
-        check=False,
-    )
+    done = capture("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", str(temporary), timeout=30)
     if done.returncode:
         raise NinesError(f"ssh-keygen: {done.stderr.strip()}", code="LAB-KEYGEN-FAILED")
     # The public key first, so that an existing private key implies a complete pair.

@@ -30,6 +30,7 @@ from dataclasses import asdict, astuple, dataclass, replace
 from pathlib import Path
 from typing import Literal
 
+from fournines.commands import capture
 from fournines.errors import HostError, NinesError
 from fournines.hosts import FENCE_SETTLE_S
 from fournines.hosts.lab import links, luns, network, throttle, weights
@@ -297,14 +298,7 @@ class Machine:
         status = ""
         while time.monotonic() < end:
             try:
-                done = subprocess.run(
-                    self.argv(["systemctl", "is-active", "basic.target"]),
-                    stdin=subprocess.DEVNULL,
-                    capture_output=True,
-                    text=True,
-                    timeout=10,
-                    check=False,
-                )
+                done = capture(*self.argv(["systemctl", "is-active", "basic.target"]), timeout=10)
                 status = done.stdout.strip() or done.stderr.strip()[-200:]
             except subprocess.TimeoutExpired:
                 status = "no response for 10 s"

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from fournines.commands import capture
 from fournines.errors import NinesError, PreflightError
 from fournines.hosts.lab import image, network, wiring
 from fournines.hosts.lab.cgroups import Group, hierarchies
@@ -205,17 +206,11 @@ def _kernel_features(folder: Path) -> Iterable[Problem]:
     try:
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
-        done = subprocess.run(
-            [
-                *("unshare", "--mount", "--propagation", "private", "--net", "--pid", "--ipc", "--uts", "--cgroup"),
-                *("--fork", "--kill-child", "sh", "-c", _KERNEL_TESTS, "nines", str(folder)),
-            ],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
+        done = capture(
+            *("unshare", "--mount", "--propagation", "private", "--net", "--pid", "--ipc", "--uts", "--cgroup"),
+            *("--fork", "--kill-child", "sh", "-c", _KERNEL_TESTS, "nines", str(folder)),
             errors="replace",
             timeout=60,
-            check=False,
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         yield Problem(f"cannot test namespaces and mounts in {folder}: {error}", "see the message")

@@ -22,7 +22,7 @@ from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN
 from fournines.services.openstack.common import database
 
 SERVICE = "nova-compute"
-_DOMAINS = Command(awaits="", argv=("virsh", "-q", "list", "--uuid"), timeout=60)
+_DOMAINS = Command(argv=("virsh", "-q", "list", "--uuid"), timeout=60)
 
 
 class Compute(Duty):
@@ -159,7 +159,7 @@ def _require_listed(site: Site, host: str, listed: Collection[str]) -> None:
     message = f"no database server of its cell says whether guests still run on {host}"
     for member in database.hosts(site.cloud, site.cloud.host(host).cell):
         try:
-            rows = site.run(member.name, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))
+            rows = site.run(member.name, Command(argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))
         except HostError:
             continue
         if not (missing := {*rows.split()} - {*listed}):

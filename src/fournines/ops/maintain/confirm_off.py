@@ -19,7 +19,6 @@ from fournines.model.steps import Command
 from fournines.ops.maintain.lost import force_quorum, refuse_if_on, voters
 from fournines.ops.maintain.site import Site
 from fournines.parallel import parallel
-from fournines.programs import on_host
 from fournines.services.instance_ha import service as instance_ha
 
 _SERVICE = instance_ha.InstanceHa.name
@@ -159,7 +158,7 @@ def _controllers_first(host: Host) -> bool:
 
 def _responds(site: Site, witness: str, address: str) -> bool | None:
     """Whether the address responds to the witness; None if the witness is unreachable."""
-    probe = Command(awaits="", argv=("python3", "-IS", "-", address), stdin=on_host("host_answers.py"), timeout=30)
+    probe = Command.piped("host_answers.py", address, timeout=30)
     try:
         return bool(json.loads(site.run(witness, probe)))
     except (HostError, ValueError):

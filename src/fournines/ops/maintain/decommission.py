@@ -98,7 +98,7 @@ def heartbeat_expiry(cloud: Cloud, host: str) -> float:
 def _responds(site: Site, host: str) -> bool:
     with contextlib.suppress(HostError):
         script = 'test "$(systemctl is-system-running)" != stopping'
-        site.run(host, Command(awaits="", argv=("sh", "-c", script), timeout=30))
+        site.run(host, Command.shell(script, timeout=30))
         return True
     return False
 
@@ -163,11 +163,11 @@ def _require_no_guests(site: Site, host: str, running: bool) -> None:
     servers = database.hosts(site.cloud, site.cloud.host(host).cell)
     asked = next((each.name for each in servers if each.name != host), host)
     query = f"SELECT count(*) FROM nova.instances WHERE host = '{host}' AND NOT deleted"
-    if count := int(site.run(asked, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
+    if count := int(site.run(asked, Command(argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
         remedy = f"migrate, evacuate or delete them: openstack server list --all-projects --host {host}"
         raise _refused(host, f"guests remain on it: {count}", remedy)
     query = f"SELECT count(*) FROM {unfinished_migrations(repr(host))} AND m.status IN ('finished', 'confirming')"
-    if running and int(site.run(asked, Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
+    if running and int(site.run(asked, Command(argv=("mariadb", "-N", "-B"), stdin=query, timeout=60))):
         remedy = f"have them confirmed or reverted: openstack server migration list --host {host}"
         raise _refused(host, "resizes away from it are unconfirmed", remedy)
 

@@ -24,7 +24,6 @@ from fournines.ops.maintain._dhcp import Dhcp, agents, other_healthy
 from fournines.ops.maintain._router_waits import label, read_routers, require_routers, settle, timed_out
 from fournines.ops.maintain._routers import additions, host_at_fault, stranded, unmoved
 from fournines.ops.maintain.site import Site, api_read, api_write
-from fournines.programs import on_host
 from fournines.services.openstack.neutron.l3 import RouterFacts
 from fournines.services.openstack.neutron.onhost.l3_handover import AT_ONCE
 
@@ -166,8 +165,7 @@ class _L3Agent:
             stuck |= settle(self._site, Network.name, _MOVE_S, lambda b=batch: self._stranded(b), "standby routers")
             if not (batch := [router for router in batch if router not in stuck]):
                 continue
-            argv = ("python3", "-c", on_host("l3_failover.py"), *batch)
-            self._site.run(self._host, Command(awaits="", argv=argv, timeout=30))
+            self._site.run(self._host, Command.python("l3_failover.py", *batch, timeout=30, flags="-c"))
             left = settle(self._site, Network.name, _MOVE_S, lambda b=batch: self._unmoved(b), "routers to fail over")
             if len(left) == AT_ONCE:
                 # Each further attempt would be an outage.

@@ -98,7 +98,7 @@ class Site:
         # Delayed, so that the command returns first.
         argv = ("systemd-run", "--quiet", "--on-active=1", "--timer-property=AccuracySec=100ms", "systemctl", how)
         with contextlib.suppress(HostError):
-            self.run(host, Command(awaits="", argv=argv, timeout=60))
+            self.run(host, Command(argv=argv, timeout=60))
 
     def note(self, stage: str, text: str, host: str | None = None) -> None:
         self.observer(Event("note", stage, text, host=host))

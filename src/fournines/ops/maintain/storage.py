@@ -12,7 +12,6 @@ from fournines.model.steps import Command
 from fournines.ops.facts import MON, OSD
 from fournines.ops.maintain import Duty, Views
 from fournines.ops.maintain.site import Site
-from fournines.programs import on_host
 
 RECOVERY_S = 3600.0
 """The timeout for Ceph's recovery after the host returns."""
@@ -54,8 +53,7 @@ class Storage(Duty):
 def _ceph(site: Site, what: str, host: str) -> list[str]:
     """Run `ceph_maintain.py` on the first monitor host that succeeds, trying `host` itself last."""
     *mons, last = sorted((each.name for each in site.cloud.services[MON].hosts), key=lambda name: name == host)
-    source = on_host("ceph_maintain.py")
-    command = Command(awaits="Ceph", argv=("python3", "-c", source, what, host), timeout=60)
+    command = Command.python("ceph_maintain.py", what, host, awaits="Ceph", timeout=60, flags="-c")
     for name in mons:
         with contextlib.suppress(HostError):
             return json.loads(site.run(name, command))

@@ -45,7 +45,7 @@ def save_in_place(site: Site, folder: str) -> None:
     """Dumps each cell's database on its own host, for when the controllers are new and cannot write an archive."""
     for cell, host in with_data(site).items():
         path = f"{folder}/{cell}-{time.strftime(STAMP, time.gmtime())}.sql.gz"
-        site.run(host, Command(awaits="", argv=("bash", "-eo", "pipefail", "-c", _SAVE, "-", path), timeout=TIMEOUT_S))
+        site.run(host, Command(argv=("bash", "-eo", "pipefail", "-c", _SAVE, "-", path), timeout=TIMEOUT_S))
         site.note("restore", f"the replaced database of {cell} is in {host}:{path}", host)
 
 

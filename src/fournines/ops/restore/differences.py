@@ -47,7 +47,7 @@ class Difference:
 def created_since(site: Site, host: str, time: str) -> dict[str, int]:
     """Kind -> how many were created after that time. Omits kinds with none, or whose table cannot be read."""
     queries = (f"SELECT '{kind}', COUNT(*) FROM {rows} AND created_at > '{time}';\n" for kind, rows in _CREATED.items())
-    command = Command(awaits="", argv=("sh", "-c", "mariadb -N -B --force; true"), stdin="".join(queries), timeout=600)
+    command = Command.shell("mariadb -N -B --force; true", stdin="".join(queries), timeout=600)
     counts = (line.split("\t") for line in site.run(host, command).splitlines())
     return {kind: int(count) for kind, count in counts if int(count)}
 

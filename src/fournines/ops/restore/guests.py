@@ -86,7 +86,7 @@ class Correction:
 
 def domains(site: Site, hosts: Iterable[str], optional: Collection[str] = ()) -> dict[str, list[Domain]]:
     """By host, for those that have libvirt. Raises HostError, but only omits an `optional` host that fails."""
-    command = Command(awaits="", argv=("python3", "-"), stdin=on_host("guest_domains.py"), timeout=120)
+    command = Command(argv=("python3", "-"), stdin=on_host("guest_domains.py"), timeout=120)
 
     def read(name: str) -> list[Domain] | None:
         try:

@@ -83,7 +83,7 @@ def read(site: Site, since: float | None, without: Collection[str] = ()) -> Inve
 
 def _client_host(site: Site, without: Collection[str]) -> str | None:
     """A host that is set up for Ceph, as new controllers are not. None if the cloud's own Ceph is not built yet."""
-    test = Command(awaits="", argv=("sh", "-c", 'test ! -e "$0" || command -v rbd || true', ceph.CONF), timeout=60)
+    test = Command.shell('test ! -e "$0" || command -v rbd || true', ceph.CONF, timeout=60)
     for service in ("cinder", "glance", MON, OSD, "nova-compute"):
         for host in members(site.cloud, service):
             if host not in without and site.run(host, test):
@@ -110,9 +110,7 @@ def _foreign(site: Site, name: str, backend: cinder_backends.Backend, since: flo
 def _pool(site: Site, host: str, pool: str, since: float | None, login: Mapping[str, object]) -> Pool:
     site.observer(Event("wait", "look" if since is None else "restore", f"the images of the pool {pool}", host))
     request = json.dumps({**login, "pool": pool, "since": since})
-    command = Command(
-        awaits="", argv=("python3", "-Wignore", "-c", on_host("rbd_inventory.py")), stdin=request, timeout=3600
-    )
+    command = Command(argv=("python3", "-Wignore", "-c", on_host("rbd_inventory.py")), stdin=request, timeout=3600)
     return {name: Image(**each) for name, each in json.loads(site.run(host, command)).items()}
 
 

@@ -57,7 +57,7 @@ def online(site: Site, corrections: Iterable[guests.Correction]) -> Iterator[Rep
     for guest in sorted(moved.keys() - allocated):
         site.observer(Event("wait", "restore", f"the allocations of guest {guest}"))
         try:
-            site.run(members(site.cloud, "nova")[0], Command(awaits="", argv=("sh", "-c", _HEAL, guest), timeout=600))
+            site.run(members(site.cloud, "nova")[0], Command.shell(_HEAL, guest, timeout=600))
         except HostError as error:
             detail = f"needs nova-manage placement heal_allocations, which failed: {error.message}"
             yield Repair("guest", guest, detail, needs_operator=True)

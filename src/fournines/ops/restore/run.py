@@ -166,7 +166,7 @@ def _load(site: Site, host: str, dump: IO[bytes], digest: str, databases: Sequen
 
 
 def _shell(site: Site, host: str, script: str, *words: str) -> str:
-    return site.run(host, Command(awaits="", argv=("sh", "-c", script, "sh", *words), timeout=600))
+    return site.run(host, Command.shell(script, "sh", *words, timeout=600))
 
 
 def _lock_accounts(site: Site, hosts: Sequence[str], services: Sequence[str], how: str) -> None:
@@ -182,7 +182,7 @@ def _lock_on(site: Site, hosts: Sequence[str], services: Sequence[str], how: str
     if how == "LOCK":
         # Sessions are local to a member. An external server may not allow this; stopping the daemons ends them too.
         kill = "".join(f"KILL CONNECTION USER '{user}';\n" for user in users)
-        command = Command(awaits="", argv=("sh", "-c", "mariadb --force; true"), stdin=kill, timeout=120)
+        command = Command.shell("mariadb --force; true", stdin=kill, timeout=120)
         parallel(lambda host: site.run(host, command), hosts)
 
 

@@ -36,7 +36,7 @@ def literal(text: str) -> str:
 
 def select(site: Site, host: str, query: str) -> list[list[str]]:
     """Raises HostError."""
-    command = Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=query, timeout=600)
+    command = Command(argv=("mariadb", "-N", "-B"), stdin=query, timeout=600)
     return [line.split("\t") for line in site.run(host, command).split("\n")[:-1]]
 
 

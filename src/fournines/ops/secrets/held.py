@@ -35,11 +35,11 @@ def holders(site: Site) -> dict[str, list[str]]:
     users = {key.uuid: key.user for key in guest_keys.outdated(cloud, site.vault)}
     if not users or "nova" not in cloud.services:
         return {}
-    running = Command(awaits="", argv=("sh", "-ec", _RUNNING), timeout=60)
+    running = Command(argv=("sh", "-ec", _RUNNING), timeout=60)
     unread = [
         f"SELECT uuid, '{' '.join(users)}' FROM nova.instances WHERE NOT deleted AND host = '{it}'" for it in cloud.away
     ]
-    attached = Command(awaits="", argv=("mariadb", "-N", "-B"), stdin=";".join([_ATTACHED, *unread]), timeout=120)
+    attached = Command(argv=("mariadb", "-N", "-B"), stdin=";".join([_ATTACHED, *unread]), timeout=120)
     hosts = [host for host in members(cloud, "libvirt") if host not in cloud.away]
     outputs = run_parallel({host: lambda h=host: site.run(h, running) for host in hosts})
     found: dict[str, set[str]] = {}

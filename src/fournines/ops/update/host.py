@@ -128,7 +128,7 @@ class HostUpdate:
     def _not_booted(self, before: str) -> str:
         # `is-system-running` tells a shutdown from a running system.
         script = 'test "$(systemctl is-system-running)" != stopping && systemctl is-active -q basic.target && cat "$1"'
-        command = Command(awaits="", argv=("sh", "-c", script, "sh", "/proc/sys/kernel/random/boot_id"), timeout=15)
+        command = Command.shell(script, "sh", "/proc/sys/kernel/random/boot_id", timeout=15)
         with contextlib.suppress(HostError):
             return "" if self.site.run(self.host, command).strip() != before else f"{self.host} to shut down"
         # A container stays off after a reboot, and so does a host that was fenced.

@@ -63,7 +63,7 @@ class Daemons:
     def is_active(self) -> bool:
         """Whether `moving` run on this host."""
         argv = ("systemctl", "show", "--property=ActiveState", "--value", "--", *self.moving)
-        states = self.site.run(self.host, Command(awaits="", argv=argv, timeout=120)).split()
+        states = self.site.run(self.host, Command(argv=argv, timeout=120)).split()
         return not {*states} <= {"inactive", "failed"}
 
     @property

@@ -150,4 +150,4 @@ class Upgrader:
         parallel(lambda host: self._legacy(host, 'rm -rf "$0"'), {host for it in self._every for host in it.members})
 
     def _legacy(self, host: str, script: str) -> str:
-        return self._site.run(host, Command(awaits="", argv=("sh", "-c", script, UPGRADE_MARKS), timeout=120))
+        return self._site.run(host, Command.shell(script, UPGRADE_MARKS, timeout=120))

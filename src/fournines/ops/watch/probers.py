@@ -11,7 +11,6 @@ import contextlib
 import fcntl
 import os
 import select
-from types import TracebackType
 from typing import Self
 
 from fournines.clients.prober.processes import Processes
@@ -57,7 +56,7 @@ class ContinuousProbers:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, tb: TracebackType | None) -> None:
+    def __exit__(self, *_: object) -> None:
         self._started.close()
 
     @property

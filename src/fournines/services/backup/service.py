@@ -13,7 +13,7 @@ from typing import Any
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import ConfigError, Scheduled, Validated
-from fournines.model.resources import Absent, File, Resource, Unit
+from fournines.model.resources import Absent, File, Resource
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -24,7 +24,7 @@ from fournines.services.external import read_authority, read_password
 from fournines.services.openstack.common import cell_access, database
 from fournines.services.protocols import Monitored, Provisioned, Supervised
 from fournines.services.rabbitmq.service import disk_reserve
-from fournines.services.render import timer, unit
+from fournines.services.render import periodic
 from fournines.state import Vault
 
 _UNIT = "fournines-backup"
@@ -79,20 +79,16 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
         yield File(path=_PROGRAM, content=on_host("database_backup.py"))
         yield File(path=_CONF, content=json.dumps(own, indent=1) + "\n", mode=0o600, secret=bucket is not None)
         yield File(path=_BUCKET_CA, content=authority) if authority else Absent(path=_BUCKET_CA)
-        description, path = "Database backup", f"/etc/systemd/system/{_UNIT}"
         service = [
-            ("Type", "oneshot"),
             ("ExecStart", " ".join((*COMMAND, "nightly"))),
             ("TimeoutStartSec", str(TIMEOUT_S)),
             ("PrivateTmp", "yes"),
             ("Nice", "19"),
         ]
-        mounts = [("RequiresMountsFor", chosen.folder)]
-        yield File(path=f"{path}.service", content=unit(description, unit=mounts, service=service, wanted_by=None))
+        mounts = ("RequiresMountsFor", chosen.folder)
         start = chosen.hour * 60 + _STAGGER_MINUTES * cloud.services[self.name].hosts[::-1].index(host)
         when = f"OnCalendar={start // 60 % 24:02}:{start % 60:02} UTC"
-        yield File(path=f"{path}.timer", content=timer(description, when, "Persistent=true"))
-        yield Unit(name=f"{_UNIT}.timer", reads=(f"{path}.timer",))
+        yield from periodic(_UNIT, "Database backup", when, "Persistent=true", needs=mounts, service=service)
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         # A failed backup is a line of `status`. It must not block a rolling restart or a drill.
@@ -114,7 +110,7 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
 
     def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         """Schema migrations must not run on half-loaded databases."""
-        found = Command(awaits="", argv=("sh", "-c", 'test -e "$1" && echo "$2"', "sh", MARKER, _RESTORING))
+        found = Command.shell('test -e "$1" && echo "$2"', "sh", MARKER, _RESTORING)
         for host in cloud.services[self.name].hosts:
             yield PreflightCheck(host=host.name, found=found, remedy="run nines restore again")
 
@@ -131,7 +127,7 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
                 name=f"take the first backup on {host.name}",
                 host=host.name,
                 done=done,
-                run=Command(awaits="", argv=("sh", "-c", take, "sh", f"{_UNIT}.service"), timeout=TIMEOUT_S),
+                run=Command.shell(take, "sh", f"{_UNIT}.service", timeout=TIMEOUT_S),
                 remedy=f"correct services.backup, or see nines logs {host.name} backup",
                 advisory=True,
             )

@@ -23,7 +23,7 @@ from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.facts import EMPTY, Facts
 from fournines.services.protocols import Drainable, Monitored, Networked, Predicted, Supervised
-from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, template, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, server_unit, template
 from fournines.state import Vault
 
 MDNS_PORT = 5354
@@ -147,15 +147,12 @@ def _check(awaits: str, *words: str) -> Command:
 
 
 def _unit() -> str:
-    return unit(
+    return server_unit(
         "BIND name server",
-        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("Type", "notify"),
-            # Two threads, so that a flood of queries cannot take all of a controller's cores.
-            ("ExecStart", f"/usr/sbin/named -f -4 -n 2 -u bind -c {_CONF}"),
-            REQUEST_PATH_PRIORITY,
-            ("TimeoutStopSec", "20"),
-            *restart_after("1"),
-        ],
+        ("Type", "notify"),
+        # Two threads, so that a flood of queries cannot take all of a controller's cores.
+        ("ExecStart", f"/usr/sbin/named -f -4 -n 2 -u bind -c {_CONF}"),
+        REQUEST_PATH_PRIORITY,
+        ("TimeoutStopSec", "20"),
+        *restart_after("1"),
     )

@@ -17,7 +17,6 @@ from fournines.model.cloud import Cloud, Disk, Host, Needs
 from fournines.model.derived import per_cloud
 from fournines.model.resources import Absent, Directory, File, Link, Resource
 from fournines.model.steps import Command, Step
-from fournines.programs import on_host
 from fournines.services.ceph import classes, external
 from fournines.services.ceph.external import keyring_path as keyring_path
 from fournines.services.ceph.external import pool_name as pool_name
@@ -28,7 +27,7 @@ from fournines.services.ceph.options import CephOptions as CephOptions
 from fournines.services.ceph.options import options as options
 from fournines.services.ceph.options import used as used
 from fournines.services.ceph.pgs import Pool as Pool
-from fournines.services.render import IniValue, ini, restart_after, unit
+from fournines.services.render import IniValue, ini, restart_after, server_unit
 from fournines.state import Vault
 
 NEEDS = (Needs("ceph-osd", "all-but-one", optional=True, changes=True),)
@@ -161,7 +160,7 @@ def client_files(cloud: Cloud, host: Host, vault: Vault, user: str, owner: str) 
     generations, name = vault.generations("ceph"), login(cloud, vault, user)
     for each in generations.valid(user):
         content = ini({f"client.{user_name(cloud, each)}": {"key": client_key(cloud, vault, each)}})
-        yield File(path=keyring_path(each), content=content, owner=owner, group=owner, mode=0o600, secret=True)
+        yield File.private(keyring_path(each), content, owner)
     yield from (Absent(path=keyring_path(each)) for each in generations.invalid(user))
     if user == "cinder" and (is_external(cloud) or name != user):
         yield File(path=_NAMES, content=json.dumps({"user": name, "pool": pool_name(cloud, "volumes")}) + "\n")
@@ -177,7 +176,7 @@ def conf_files(cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
 
 def admin_files(vault: Vault) -> Iterable[Resource]:
     """The admin keyring. Only for monitor hosts, which could create such a key anyway."""
-    yield File(path=_ADMIN, content=keyring(vault, "client.admin"), mode=0o600, secret=True)
+    yield File.private(_ADMIN, keyring(vault, "client.admin"))
 
 
 def osd_memory(cloud: Cloud, host: Host) -> int:
@@ -329,26 +328,24 @@ def daemon_unit(
     """A template unit to replace Debian's, which gives up after a few restarts and depends on disabled targets."""
     # Clients block while the other OSDs peer. In a lab, a restarting OSD would compete with them for the CPU.
     pause = cloud.profile.osd_restart_seconds if kind == "ceph-osd" else 1
-    return unit(
+    return server_unit(
         f"{description} %i",
-        unit=[("After", "network-online.target local-fs.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            allocator(cloud),
-            *([("Environment", environment)] if environment else []),
-            CREATE_RUN_DIR,
-            *([("ExecStartPre", prepare)] if prepare else []),
-            ("ExecStart", f"/usr/bin/{kind} -f --cluster ceph --id %i --setuser ceph --setgroup ceph"),
-            ("ExecReload", "/bin/kill -HUP $MAINPID"),
-            ("LimitNOFILE", "1048576"),
-            ("TasksMax", "infinity"),
-            ("PrivateTmp", "true"),
-            ("ProtectHome", "true"),
-            ("ProtectSystem", "full"),
-            ("TimeoutStartSec", "300"),
-            ("TimeoutStopSec", "60"),
-            *restart_after(str(pause)),
-            ("OOMScoreAdjust", "-500"),
-        ],
+        allocator(cloud),
+        *([("Environment", environment)] if environment else []),
+        CREATE_RUN_DIR,
+        *([("ExecStartPre", prepare)] if prepare else []),
+        ("ExecStart", f"/usr/bin/{kind} -f --cluster ceph --id %i --setuser ceph --setgroup ceph"),
+        ("ExecReload", "/bin/kill -HUP $MAINPID"),
+        ("LimitNOFILE", "1048576"),
+        ("TasksMax", "infinity"),
+        ("PrivateTmp", "true"),
+        ("ProtectHome", "true"),
+        ("ProtectSystem", "full"),
+        ("TimeoutStartSec", "300"),
+        ("TimeoutStopSec", "60"),
+        *restart_after(str(pause)),
+        ("OOMScoreAdjust", "-500"),
+        after="network-online.target local-fs.target",
     )
 
 
@@ -359,8 +356,9 @@ def socket(daemon: str) -> str:
 
 def daemon_check(awaits: str, prefix: str, key: str, values: Iterable[str], daemons: Iterable[str]) -> Command:
     """A check that each daemon's reply to the admin socket command `prefix` has one of `values` at `key`."""
-    argv = ("python3", "-IS", "-", prefix, key, ",".join(values), *(socket(daemon) for daemon in daemons))
-    return Command(awaits=awaits, argv=argv, stdin=on_host("ceph_health.py"))
+    return Command.piped(
+        "ceph_health.py", prefix, key, ",".join(values), *(socket(daemon) for daemon in daemons), awaits=awaits
+    )
 
 
 # --- cluster maps ---
@@ -398,14 +396,15 @@ def ensure(cloud: Cloud, name: str, wanted: Mapping[str, object]) -> Step:
     """A step that converges the cluster maps to `wanted`; see `onhost/ceph_ensure.py`."""
 
     def command(mode: str, timeout: float, *, batch: bool = False) -> Command:
-        source = on_host("ceph_ensure.py")
-        return Command(
+        return Command.python(
+            "ceph_ensure.py",
+            mode,
             awaits="Ceph's maps to match the desired state",
-            argv=("python3", "-c", source, mode),
-            stdin=json.dumps(wanted),
             timeout=timeout,
             secret="users" in wanted or "osds" in wanted,
             batch=batch,
+            flags="-c",
+            request=wanted,
         )
 
     return Step(

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.model.resources import Disk
 from fournines.model.steps import Command, PreflightCheck
-from fournines.programs import on_host
 from fournines.services.ceph.cluster import Osd
 from fournines.services.ceph.onhost.ceph_db_shares import MIB, SIGNATURE
 
@@ -65,9 +63,7 @@ def preflight_checks(host: str, devices: Sequence[DbDevice]) -> Iterable[Preflig
     if wanted:
         yield PreflightCheck(
             host=host,
-            found=Command(
-                awaits="", argv=("python3", "-ISc", on_host("ceph_db_check.py"), host), stdin=json.dumps(wanted)
-            ),
+            found=Command.python("ceph_db_check.py", host, request=wanted),
             remedy="an OSD keeps its block.db, and shares keep their size. Remove the old disks from the cloud file "
             "and apply; then add disks under new names",
         )

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import base64
 import binascii
-import json
 import os
 import struct
 from collections.abc import Iterable, Mapping
@@ -18,7 +17,6 @@ from fournines.errors import SpecError
 from fournines.model.cloud import Cloud, Host
 from fournines.model.protocols import ConfigError
 from fournines.model.steps import Command, PreflightCheck, Step
-from fournines.programs import on_host
 from fournines.services.ceph.onhost.ceph_same_cluster import EXTERNAL
 from fournines.services.ceph.options import is_external, options
 from fournines.services.openstack import cinder_backends
@@ -147,11 +145,13 @@ def _trial(cloud: Cloud, mode: str, names: Iterable[str]) -> tuple[Command, str]
         }
         for ours, user in tried.items()
     ]
-    command = Command(
+    command = Command.python(
+        "ceph_access.py",
+        mode,
         awaits="access to the external Ceph",
-        argv=("python3", "-c", on_host("ceph_access.py"), mode),
-        stdin=json.dumps({"fsid": chosen.fsid, "mon_host": ",".join(chosen.monitors), "users": wanted}),
         timeout=25,
+        flags="-c",
+        request={"fsid": chosen.fsid, "mon_host": ",".join(chosen.monitors), "users": wanted},
     )
     pools = [f"ceph osd pool create {pool}; rbd pool init {pool}" for ours in tried for pool in access[ours][0]]
     grants = dict.fromkeys(grant(cloud, user.name) for user in tried.values())
@@ -168,7 +168,7 @@ def access_step(cloud: Cloud, service: str, names: Iterable[str]) -> Step:
 
 
 def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
-    unreachable = Command(awaits="", argv=("python3", "-ISc", on_host("ceph_unreachable.py"), *options(cloud).monitors))
+    unreachable = Command.python("ceph_unreachable.py", *options(cloud).monitors)
     for host in clients(cloud):
         remedy = "correct services.ceph.monitors, or open a route to the monitors and to the OSDs' ports 6800 to 7568"
         yield PreflightCheck(host=host.name, found=unreachable, remedy=remedy, advisory=True)

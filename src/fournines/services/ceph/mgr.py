@@ -50,14 +50,7 @@ class CephMgr(Scheduled, FailsOver, Provisioned, Networked, Monitored):
         yield from ceph.conf_files(cloud, host, vault)
         folder, entity = f"/var/lib/ceph/mgr/ceph-{host.name}", f"mgr.{host.name}"
         yield Directory(path=folder, owner="ceph", group="ceph", mode=0o750)
-        yield File(
-            path=f"{folder}/keyring",
-            content=ceph.keyring(vault, entity),
-            owner="ceph",
-            group="ceph",
-            mode=0o600,
-            secret=True,
-        )
+        yield File.private(f"{folder}/keyring", ceph.keyring(vault, entity), "ceph")
         yield Directory(path=_PYTHON)
         yield File(path=f"{_PYTHON}/bcrypt.py", content=on_host("ceph_mgr_bcrypt.py"))
         yield Directory(path=_MODULES)

@@ -78,7 +78,7 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.conf_files(cloud, host, vault)
         yield from ceph.admin_files(vault)
-        yield File(path=_KEYRING, content=_initial_keyring(vault), owner="ceph", group="ceph", mode=0o600, secret=True)
+        yield File.private(_KEYRING, _initial_keyring(vault), "ceph")
         network = ceph.network(cloud)
         mons = {mon.name: f"v2:{mon.addresses[network]}:{ceph.MON_PORT}" for mon in cloud.services[self.name].hosts}
         yield File(path=_STORE_CONF, content=ini({"store": {"fsid": ceph.fsid(vault)}, "mons": mons}))
@@ -97,8 +97,7 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
         hosts = [host.name for host in cloud.services[self.name].hosts]
 
         def program(awaits: str, *words: str, timeout: float = 20) -> Command:
-            source = on_host("ceph_mon_retire.py")
-            return Command(awaits=awaits, argv=("python3", "-c", source, *words), timeout=timeout)
+            return Command.python("ceph_mon_retire.py", *words, awaits=awaits, timeout=timeout, flags="-c")
 
         for name in hosts:
             awaits = "it to be in the monmap"
@@ -120,11 +119,10 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
 
     def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         kind, fsid = ("external", str(ceph.options(cloud).fsid)) if is_external(cloud) else ("own", ceph.fsid(vault))
-        argv = ("python3", "-ISc", on_host("ceph_same_cluster.py"), kind, fsid, ceph.mon_host(cloud))
         for host in cloud.having("control"):
             yield PreflightCheck(
                 host=host.name,
-                found=Command(awaits="", argv=argv),
+                found=Command.python("ceph_same_cluster.py", kind, fsid, ceph.mon_host(cloud)),
                 remedy="restore services.ceph and the monitors' addresses; replace only a minority of monitors in one "
                 f"apply. If that Ceph has never held data, remove {CONF} on the controllers",
             )
@@ -132,10 +130,8 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
             yield from external.preflight_checks(cloud)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(
-            awaits="Ceph's status",
-            argv=("python3", "-c", on_host("ceph_facts.py"), ceph.socket(f"mon.{host.name}")),
-            timeout=10,
+        return Command.python(
+            "ceph_facts.py", ceph.socket(f"mon.{host.name}"), awaits="Ceph's status", timeout=10, flags="-c"
         )
 
     def quorum(self, said: FactsByHost) -> tuple[int, str]:

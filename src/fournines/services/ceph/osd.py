@@ -11,7 +11,6 @@ from collections.abc import Collection, Iterable
 from typing import Literal
 
 from fournines.model.cloud import Cloud, Host, Needs, Spread
-from fournines.model.columns import Letter
 from fournines.model.derived import per_cloud
 from fournines.model.disks import shared_db_devices
 from fournines.model.ports import Port
@@ -47,6 +46,7 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
     packages = ("ceph-osd", "strace")
     masked = ("ceph-crash.service",)
     log_units = ("ceph-osd@*.service",)
+    letter = "O"
 
     def with_external(self, external: Collection[str], hosts: tuple[Host, ...]) -> tuple[Host, ...] | None:
         return () if "ceph" in external and not self.placed(hosts) else None
@@ -55,9 +55,6 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
         hosts = cloud.having("storage")
         divides = any(shared_db_devices(host.disks) or any(disk.db_slots for disk in host.disks) for host in hosts)
         return ("fdisk",) if divides else ()
-
-    def fault_class(self, unit: str) -> Letter:
-        return "O"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         own = _osds_on(cloud, host, vault)
@@ -76,14 +73,7 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
         yield File(path=_WANTED, content=json.dumps({osd.id: _paths(osd) for osd in own}, indent=1) + "\n")
         for osd in own:
             yield Directory(path=_folder(osd), owner="ceph", group="ceph", mode=0o750)
-            yield File(
-                path=f"{_folder(osd)}/keyring",
-                content=ceph.keyring(vault, f"osd.{osd.id}"),
-                owner="ceph",
-                group="ceph",
-                mode=0o600,
-                secret=True,
-            )
+            yield File.private(f"{_folder(osd)}/keyring", ceph.keyring(vault, f"osd.{osd.id}"), "ceph")
             wanted = {"uuid": osd.uuid, "block": osd.disk.path, "block.db": osd.disk.db}
             shares = {"db_shares": plan} if osd.disk.db and (plan := plans[osd.disk.db]) else {}
             yield File(path=_device_file(osd), content=json.dumps({**wanted, **shares}) + "\n")
@@ -97,9 +87,8 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
         stopping another host could take PGs below `min_size` and block clients."""
         if not self.spread(cloud).spare:
             return None
-        source = on_host("ceph_maintain.py")
-        argv = ("python3", "-c", source, "spared", host.name)
-        check = Command(awaits="enough replicas on other hosts (osd ok-to-stop)", argv=argv, timeout=20)
+        awaits = "enough replicas on other hosts (osd ok-to-stop)"
+        check = Command.python("ceph_maintain.py", "spared", host.name, flags="-c", awaits=awaits, timeout=20)
         return OkToStop(host=cloud.services["ceph"].hosts[0].name, check=check, must=True)
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
@@ -122,8 +111,7 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
         return self._query("its OSDs' status", "facts")
 
     def _query(self, awaits: str, mode: str) -> Command:
-        source = on_host("ceph_osd_facts.py")
-        return Command(awaits=awaits, argv=("python3", "-ISc", source, mode, _WANTED), timeout=10)
+        return Command.python("ceph_osd_facts.py", mode, _WANTED, awaits=awaits, timeout=10)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         # With classes the managers' stage has registered them.
@@ -147,10 +135,9 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
         mon = cloud.services["ceph"].hosts[0].name
         wanted = ",".join(str(osd.id) for osd in ceph.osds(cloud, vault))
         hosts = ",".join(host.name for host in cloud.services[self.name].hosts)
-        source = on_host("ceph_retire.py")
         return PreflightCheck(
             host=mon,
-            found=Command(awaits="", argv=("python3", "-c", source, "stranded", wanted, hosts), timeout=20),
+            found=Command.python("ceph_retire.py", "stranded", wanted, hosts, timeout=20, flags="-c"),
             remedy="put it back into the cloud file, and run nines remove HOST first. If the host is dead, power "
             "it off",
         )
@@ -222,10 +209,9 @@ def _class_changes(cloud: Cloud, vault: Vault) -> PreflightCheck:
             for osd in ceph.osds(cloud, vault)
         ],
     }
-    argv = ("python3", "-c", on_host("ceph_class_changes.py"))
     return PreflightCheck(
         host=cloud.services["ceph"].hosts[0].name,
-        found=Command(awaits="", argv=argv, stdin=json.dumps(wanted), timeout=20),
+        found=Command.python("ceph_class_changes.py", timeout=20, flags="-c", request=wanted),
         remedy="do that, or restore the previous device classes in the cloud file",
     )
 
@@ -233,7 +219,7 @@ def _class_changes(cloud: Cloud, vault: Vault) -> PreflightCheck:
 def evacuation(cloud: Cloud, vault: Vault, host: str, verb: Literal["status", "out"]) -> Command:
     """For a monitor's host: that verb of `onhost/ceph_retire.py`, for the OSDs of one host."""
     words = (verb, ",".join(str(osd.id) for osd in _osds_on(cloud, cloud.host(host), vault)))
-    return Command(awaits="", argv=("python3", "-c", on_host("ceph_retire.py"), *words), timeout=120)
+    return Command.python("ceph_retire.py", *words, timeout=120, flags="-c")
 
 
 def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
@@ -243,10 +229,8 @@ def _retire(cloud: Cloud, found: Iterable[Osd]) -> Iterable[Step]:
     own = ",".join(map(str, wanted))
 
     def program(name: str, *words: str, timeout: float = 20) -> Command:
-        return Command(
-            awaits="the OSDs of removed disks to be drained and purged",
-            argv=("python3", "-c", on_host(name), *words),
-            timeout=timeout,
+        return Command.python(
+            name, *words, awaits="the OSDs of removed disks to be drained and purged", timeout=timeout, flags="-c"
         )
 
     yield Step(

@@ -17,7 +17,6 @@ from fournines.model.protocols import FailsOver, LoadBalanced
 from fournines.model.resources import Absent, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, Http, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
-from fournines.programs import on_host
 from fournines.services import Options
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
@@ -25,7 +24,7 @@ from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common.oslo import account, regional
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
 from fournines.services.protocols import Drainable, Monitored, Overridable, Provisioned
-from fournines.services.render import ini, restart_after, unit
+from fournines.services.render import ini, restart_after, server_unit
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
 
@@ -89,7 +88,7 @@ class Radosgw(FailsOver, LoadBalanced, Overridable, Provisioned, Monitored, Drai
         # A file for each generation, since a running gateway reads its own again for every token.
         logins = vault.generations("keystone")
         for path, user in zip(logins.valid(_PASSWORD), logins.valid(regional(cloud, self.name)), strict=True):
-            yield File(path=path, content=vault.password(account(user)), group="ceph", mode=0o640, secret=True)
+            yield File.private(path, vault.password(account(user)), group="ceph")
         yield from (Absent(path=path) for path in logins.invalid(_PASSWORD))
         yield from drain_program()
         yield File(path=_UNIT, content=_unit(cloud, host, ceph.login(cloud, vault, _user(host))))
@@ -116,12 +115,7 @@ class Radosgw(FailsOver, LoadBalanced, Overridable, Provisioned, Monitored, Drai
         yield Disruption(units=(UNIT,), impact=impact)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(
-            awaits="the gateway's counters",
-            argv=("python3", "-IS", "-", _SOCKET),
-            stdin=on_host("radosgw_facts.py"),
-            timeout=7,
-        )
+        return Command.piped("radosgw_facts.py", _SOCKET, awaits="the gateway's counters", timeout=7)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         hosts = cloud.services[self.name].hosts
@@ -184,33 +178,30 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
 def _unit(cloud: Cloud, host: Host, login: str) -> str:
     where = f"{host.management}:{PORT}"
     drain = f"/usr/bin/python3 {DRAIN}"
-    return unit(
+    return server_unit(
         "RADOS Gateway",
-        unit=[("After", "network-online.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("Type", "exec"),
-            ceph.allocator(cloud),
-            ceph.CREATE_RUN_DIR,
-            ("ExecStartPre", f"{drain} close {where}"),
-            (
-                "ExecStart",
-                f"/usr/bin/radosgw -f --cluster ceph --conf {_CONF} --name client.{login}"
-                " --setuser ceph --setgroup ceph",
-            ),
-            ("ExecStartPost", f"{drain} open {where}"),
-            # RGW itself would abort requests in progress.
-            ("ExecStop", f"{drain} drain {where}"),
-            ("LimitNOFILE", "1048576"),
-            ("TasksMax", "infinity"),
-            ("PrivateTmp", "true"),
-            ("ProtectHome", "true"),
-            ("ProtectSystem", "full"),
-            ("TimeoutStartSec", "120"),
-            # Applies separately to the drain, which has its own timeout, and to the shutdown.
-            ("TimeoutStopSec", "40"),
-            ("KillMode", "mixed"),
-            *restart_after("500ms"),
-        ],
+        ("Type", "exec"),
+        ceph.allocator(cloud),
+        ceph.CREATE_RUN_DIR,
+        ("ExecStartPre", f"{drain} close {where}"),
+        (
+            "ExecStart",
+            f"/usr/bin/radosgw -f --cluster ceph --conf {_CONF} --name client.{login} --setuser ceph --setgroup ceph",
+        ),
+        ("ExecStartPost", f"{drain} open {where}"),
+        # RGW itself would abort requests in progress.
+        ("ExecStop", f"{drain} drain {where}"),
+        ("LimitNOFILE", "1048576"),
+        ("TasksMax", "infinity"),
+        ("PrivateTmp", "true"),
+        ("ProtectHome", "true"),
+        ("ProtectSystem", "full"),
+        ("TimeoutStartSec", "120"),
+        # Applies separately to the drain, which has its own timeout, and to the shutdown.
+        ("TimeoutStopSec", "40"),
+        ("KillMode", "mixed"),
+        *restart_after("500ms"),
+        after="network-online.target",
     )
 
 
@@ -234,5 +225,5 @@ def _zone(host: Host, login: str) -> Step:
                 "zonegroups_names.default",
             ),
         ),
-        run=Command(awaits="", argv=("radosgw-admin", *identity, "metadata", "list", "user"), timeout=120),
+        run=Command(argv=("radosgw-admin", *identity, "metadata", "list", "user"), timeout=120),
     )

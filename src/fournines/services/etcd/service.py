@@ -28,7 +28,7 @@ from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, Options, SplitBrainCheck
 from fournines.services.facts import Facts
 from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, QuorumBased, Replicated
-from fournines.services.render import QUORUM_PRIORITY, restart_after, run_as, unit
+from fournines.services.render import QUORUM_PRIORITY, restart_after, run_as, server_unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -77,12 +77,13 @@ class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable)
     log_units = ("etcd.service",)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        options = self.settings
         yield User(name="etcd", groups=(GROUP,))
         yield Directory(path="/etc/etcd")
         member, client = self.certificates(cloud, host)
         yield pem_file(vault, member, owner="etcd")
-        yield File(path=_ENV, content="".join(f"ETCD_{key}={value}\n" for key, value in _env(cloud, host, options)))
+        yield File(
+            path=_ENV, content="".join(f"ETCD_{key}={value}\n" for key, value in _env(cloud, host, self.settings))
+        )
         # This alias of Debian's unit would prevent ours from being enabled.
         yield Absent(path="/etc/systemd/system/etcd2.service")
         yield File(path=_UNIT, content=_unit())
@@ -97,9 +98,8 @@ class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable)
         host = cloud.services[self.name].hosts[0]
 
         def command(action: str) -> Command:
-            argv = ("python3", "-ISc", on_host("etcd_member.py"), action)
             awaits = "etcd's member list to match the cloud file"
-            return Command(awaits=awaits, argv=argv, stdin=_member(cloud, host), timeout=20)
+            return Command.python("etcd_member.py", action, awaits=awaits, stdin=_member(cloud, host), timeout=20)
 
         # Before new members join: etcd refuses to add a member while another one is dead.
         name = "remove undeclared etcd members"
@@ -122,19 +122,23 @@ class Etcd(Scheduled, Provisioned, Networked, Monitored, QuorumBased, Drainable)
         yield Disruption(units=self.log_units, impact="" if Replicated.of(self).spread(cloud).spare else outage)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(
+        return Command.piped(
+            "etcd_facts.py",
+            f"https://{host.management}:{PORT}",
+            authority_file(cloud),
+            CLIENT_FILE,
             awaits="etcd's status",
-            argv=("python3", "-IS", "-", f"https://{host.management}:{PORT}", authority_file(cloud), CLIENT_FILE),
-            stdin=on_host("etcd_facts.py"),
             timeout=6,
         )
 
     def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
         return SplitBrainCheck(
-            Command(
+            Command.piped(
+                "etcd_trial.py",
+                f"https://{host.management}:{PORT}",
+                authority_file(cloud),
+                CLIENT_FILE,
                 awaits="etcd to accept a write",
-                argv=("python3", "-IS", "-", f"https://{host.management}:{PORT}", authority_file(cloud), CLIENT_FILE),
-                stdin=on_host("etcd_trial.py"),
             )
         )
 
@@ -223,24 +227,21 @@ def _tls(cloud: Cloud) -> Mapping[str, str]:
 
 
 def _unit() -> str:
-    return unit(
+    return server_unit(
         "etcd",
-        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("Type", "notify"),
-            *run_as("etcd"),
-            ("ExecStartPre", f"/usr/bin/python3 -IS {_PROGRAM} start {_MEMBER}"),
-            # One core is ample for locks. With more, Go wakes a second thread at every heartbeat.
-            ("Environment", "GOMAXPROCS=1"),
-            ("EnvironmentFile", _ENV),
-            ("EnvironmentFile", f"-{_FIRST_START}"),
-            ("ExecStart", "/usr/bin/etcd"),
-            # etcd reports ready only with quorum. Callers apply their own timeout.
-            ("TimeoutStartSec", "infinity"),
-            ("TimeoutStopSec", "20"),
-            QUORUM_PRIORITY,
-            *restart_after("1"),
-            ("LimitNOFILE", "65536"),
-            ("OOMScoreAdjust", "-600"),
-        ],
+        ("Type", "notify"),
+        *run_as("etcd"),
+        ("ExecStartPre", f"/usr/bin/python3 -IS {_PROGRAM} start {_MEMBER}"),
+        # One core is ample for locks. With more, Go wakes a second thread at every heartbeat.
+        ("Environment", "GOMAXPROCS=1"),
+        ("EnvironmentFile", _ENV),
+        ("EnvironmentFile", f"-{_FIRST_START}"),
+        ("ExecStart", "/usr/bin/etcd"),
+        # etcd reports ready only with quorum. Callers apply their own timeout.
+        ("TimeoutStartSec", "infinity"),
+        ("TimeoutStopSec", "20"),
+        QUORUM_PRIORITY,
+        *restart_after("1"),
+        ("LimitNOFILE", "65536"),
+        ("OOMScoreAdjust", "-600"),
     )

@@ -35,7 +35,7 @@ def resources(disk: FailoverDisk, vault: Vault) -> Iterable[Resource]:
     yield File(path=_FENCE_PEER, content=on_host("drbd_fence_peer.sh"), mode=0o755)
     secret = vault.password(f"drbd {disk.service}")
     content = template("drbd.res.j2", disk=disk, port=port(disk).number, secret=secret, fence_peer=_FENCE_PEER)
-    yield File(path=f"/etc/drbd.d/{disk.service}.res", content=content, mode=0o600, secret=True)
+    yield File.private(f"/etc/drbd.d/{disk.service}.res", content)
 
 
 def clone(disk: FailoverDisk) -> Managed:
@@ -56,8 +56,9 @@ def with_facts(disk: FailoverDisk, facts: Command) -> Command:
     """The service's facts command, which now also reports `drbd`; see `onhost/drbd_facts.py`."""
     if not disk.replicated:
         return facts
-    argv = ("python3", "-ISc", on_host("drbd_facts.py"), str(disk.number), *facts.argv)
-    return Command(awaits=facts.awaits, argv=argv, stdin=facts.stdin, timeout=facts.timeout)
+    return Command.python(
+        "drbd_facts.py", str(disk.number), *facts.argv, awaits=facts.awaits, stdin=facts.stdin, timeout=facts.timeout
+    )
 
 
 def peer_copies(cloud: Cloud, host: str) -> list[tuple[FailoverDisk, str]]:
@@ -71,8 +72,11 @@ def ok_to_stop(cloud: Cloud, host: str) -> OkToStop | None:
     if not (copies := peer_copies(cloud, host)):
         return None
     peer, minors = copies[0][1], (f"{disk.service}={disk.number}" for disk, _ in copies)
-    argv = ("python3", "-ISc", on_host("drbd_takeover.py"), *minors)
-    return OkToStop(host=peer, check=Command(awaits=f"UpToDate DRBD copies on {peer}", argv=argv), must=True)
+    return OkToStop(
+        host=peer,
+        check=Command.python("drbd_takeover.py", *minors, awaits=f"UpToDate DRBD copies on {peer}"),
+        must=True,
+    )
 
 
 def status_lines(disk: FailoverDisk, said: FactsByHost) -> Iterable[StatusLine]:

@@ -6,7 +6,6 @@ fence. That alone keeps the disk from being mounted twice.
 
 from __future__ import annotations
 
-import json
 import uuid
 from collections.abc import Iterable, Mapping
 
@@ -92,7 +91,7 @@ def preflight_checks(cloud: Cloud, vault: Vault, service: str, path: str, patter
         message = f"{host.name} was built with the strategy {was} for {service}, whose data would not move"
         yield PreflightCheck(
             host=host.name,
-            found=Command(awaits="", argv=("sh", "-c", changed, "sh", path, pattern, message)),
+            found=Command.shell(changed, "sh", path, pattern, message),
             remedy=f"restore the previous services.{service}.strategy, or restore a backup on new controllers",
         )
         if disk:
@@ -121,5 +120,6 @@ def _command(disk: FailoverDisk, vault: Vault, verb: str, timeout: float = 30) -
         "device": disk.device,
         "uuid": str(uuid.UUID(bytes=vault.key(f"{disk.service} file system", 16))),
     }
-    argv = ("python3", "-ISc", on_host("failover_disk.py"), verb)
-    return Command(awaits=f"the disk of {disk.service}", argv=argv, stdin=json.dumps(request), timeout=timeout)
+    return Command.python(
+        "failover_disk.py", verb, awaits=f"the disk of {disk.service}", timeout=timeout, request=request
+    )

@@ -15,7 +15,7 @@ from fournines.programs import on_host
 from fournines.services import Certificate
 from fournines.services.galera import service as galera
 from fournines.services.protocols import Networked, Provisioned
-from fournines.services.render import QUORUM_PRIORITY, restart_after, unit
+from fournines.services.render import QUORUM_PRIORITY, restart_after, server_unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -59,17 +59,14 @@ class Garbd(Scheduled, Provisioned, Networked):
 
 
 def _unit() -> str:
-    return unit(
+    return server_unit(
         "Galera arbitrator",
-        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("User", "garbd"),
-            ("RuntimeDirectory", "garbd"),
-            ("WorkingDirectory", "/run/garbd"),
-            ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} run {_CONF}"),
-            ("ExecReload", "/bin/kill -HUP $MAINPID"),
-            QUORUM_PRIORITY,
-            ("TimeoutStopSec", "15"),
-            *restart_after("1"),
-        ],
+        ("User", "garbd"),
+        ("RuntimeDirectory", "garbd"),
+        ("WorkingDirectory", "/run/garbd"),
+        ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} run {_CONF}"),
+        ("ExecReload", "/bin/kill -HUP $MAINPID"),
+        QUORUM_PRIORITY,
+        ("TimeoutStopSec", "15"),
+        *restart_after("1"),
     )

@@ -35,7 +35,7 @@ class ExternalDatabase(MariaDB, External):
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         """Reads a table, which a Galera member refuses outside the primary component."""
-        return Command(awaits="the external database to accept writes", argv=("sh", "-c", _WRITABLE))
+        return Command.shell(_WRITABLE, awaits="the external database to accept writes")
 
     def client_resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         server = self.settings
@@ -52,7 +52,7 @@ class ExternalDatabase(MariaDB, External):
         yield File(path=database.EXTERNAL_CNF, content=client)
         password = _password(server).replace("\\", "\\\\").replace('"', '\\"')
         admin = f'{client}user = {server.user}\npassword = "{password}"\n\n[mysql]\nconnect-timeout = 5\n'
-        yield File(path=EXTERNAL_ADMIN_CNF, content=admin, mode=0o600, secret=True)
+        yield File.private(EXTERNAL_ADMIN_CNF, admin)
 
     def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         """A host without PyMySQL finds none. Its step finds them, after the packages and before any daemon."""

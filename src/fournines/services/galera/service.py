@@ -29,7 +29,7 @@ from fournines.services.galera.onhost import galera_peers
 from fournines.services.galera.options import GaleraOptions
 from fournines.services.openstack.common import database
 from fournines.services.protocols import QuorumBased
-from fournines.services.render import FD_STORE, QUORUM_PRIORITY, restart_after, run_as, template, unit
+from fournines.services.render import FD_STORE, QUORUM_PRIORITY, restart_after, run_as, server_unit, template, unit
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -86,11 +86,8 @@ class GaleraCluster(MariaDB, QuorumBased):
         yield File(path=_MEMBER, content=on_host("galera_member.py"))
         members = {other.name: other.management for other in hosts}
         yield File(path=_MEMBER_CONF, content=json.dumps({"name": host.name, "members": members}, indent=1) + "\n")
-        yield File(
-            path=_PROBE_CONF,
-            content=f"[client]\nhost = 127.0.0.1\nuser = {probe}\npassword = {_probe_password(vault, probe)}\n",
-            mode=0o600,
-            secret=True,
+        yield File.private(
+            _PROBE_CONF, f"[client]\nhost = 127.0.0.1\nuser = {probe}\npassword = {_probe_password(vault, probe)}\n"
         )
         yield File(path=_SHELL, content=_SST_SHELL) if cloud.profile.resource_patches else Absent(path=_SHELL)
         yield File(path=_UNIT, content=_mariadb_unit(cloud))
@@ -112,12 +109,10 @@ class GaleraCluster(MariaDB, QuorumBased):
         yield Disruption(units=self.helpers, impact="")
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
-        return Command(awaits="Galera's status", argv=("python3", "-IS", "-"), stdin=on_host("galera_facts.py"))
+        return Command.piped("galera_facts.py", awaits="Galera's status")
 
     def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
-        return SplitBrainCheck(
-            Command(awaits="Galera to commit a row", argv=("python3", "-IS", "-"), stdin=on_host("galera_trial.py"))
-        )
+        return SplitBrainCheck(Command.piped("galera_trial.py", awaits="Galera to commit a row"))
 
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the ready members of the primary component, or none if there are several (split-brain)."""
@@ -138,9 +133,9 @@ class GaleraCluster(MariaDB, QuorumBased):
             yield Step(
                 name=f"create the database user {user}, which finds the writer",
                 host=cloud.services[self.name].hosts[0].name,
-                done=Command(
+                done=Command.shell(
+                    "mariadb -N -B | grep -q 1",
                     awaits=f"the database user {user}",
-                    argv=("sh", "-c", "mariadb -N -B | grep -q 1"),
                     stdin=f"SELECT 1 FROM mysql.global_priv WHERE user = '{user}'",
                 ),
                 run=database.write(f"CREATE OR REPLACE USER '{user}'@'%' IDENTIFIED BY '{password}'", secret=True),
@@ -149,9 +144,9 @@ class GaleraCluster(MariaDB, QuorumBased):
         yield Step(
             name="create the table for split-brain checks",
             host=cloud.services[self.name].hosts[0].name,
-            done=Command(
+            done=Command.shell(
+                "mariadb -N -B | grep -q 1",
                 awaits="the table fournines.trial",
-                argv=("sh", "-c", "mariadb -N -B | grep -q 1"),
                 stdin="SELECT 1 FROM information_schema.tables"
                 " WHERE table_schema = 'fournines' AND table_name = 'trial'",
             ),
@@ -159,7 +154,7 @@ class GaleraCluster(MariaDB, QuorumBased):
         )
 
     def force_quorum(self, lost: Collection[str]) -> Command:
-        return Command(awaits="", argv=("tee", galera_peers.LOST), stdin="\n".join(lost) + "\n")
+        return Command(argv=("tee", galera_peers.LOST), stdin="\n".join(lost) + "\n")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         members = DatabaseFacts.by_host(facts[self.name])
@@ -178,12 +173,7 @@ class GaleraCluster(MariaDB, QuorumBased):
 
 def tables(cells: int, only: Iterable[str] = ()) -> Command:
     """A command that prints checksums of a member's tables as JSON; see `read` in `onhost/galera_tables.py`."""
-    return Command(
-        awaits="the checksums of all tables",
-        argv=("python3", "-IS", "-", str(cells), *only),
-        stdin=on_host("galera_tables.py"),
-        timeout=75,
-    )
+    return Command.piped("galera_tables.py", str(cells), *only, awaits="the checksums of all tables", timeout=75)
 
 
 # wsrep_sst_mariabackup sleeps 10 s in every SST until the joiner listens again. Skip that: `sockopt` in the [sst]
@@ -265,16 +255,13 @@ def _mariadb_unit(cloud: Cloud) -> str:
 
 
 def _member_unit() -> str:
-    return unit(
+    return server_unit(
         "Galera member: health for HAProxy, position for its peers",
-        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("User", "mysql"),
-            ("ExecStart", f"/usr/bin/python3 {_MEMBER} serve"),
-            QUORUM_PRIORITY,
-            *FD_STORE,
-            ("Restart", "always"),
-            # Restart before the proxies' health checks time out (`check_timeout`).
-            ("RestartSec", "100ms"),
-        ],
+        ("User", "mysql"),
+        ("ExecStart", f"/usr/bin/python3 {_MEMBER} serve"),
+        QUORUM_PRIORITY,
+        *FD_STORE,
+        ("Restart", "always"),
+        # Restart before the proxies' health checks time out (`check_timeout`).
+        ("RestartSec", "100ms"),
     )

@@ -76,10 +76,10 @@ class MariaDBFailover(MariaDB, DiskFailover):
         yield File(path=CNF, content=template("standalone.cnf.j2", disk=disk, address=disk.address, **values))
         yield Directory(path="/etc/mysql/tls", owner="mysql", group="mysql", mode=0o700)
         yield from (pem_file(vault, each, owner="mysql") for each in self.certificates(cloud, host))
-        yield File(path=_INIT, content=_accounts(vault), group="mysql", mode=0o640, secret=True)
+        yield File.private(_INIT, _accounts(vault), group="mysql")
         client = f"[client]\nprotocol = tcp\nhost = {disk.address}\nssl-ca = {authority}\nssl-verify-server-cert = 1\n"
         client += f"user = {admin}\npassword = {_password(vault, admin)}\n\n[mysql]\nconnect-timeout = 5\n"
-        yield File(path=_ADMIN_CNF, content=client, mode=0o600, secret=True)
+        yield File.private(_ADMIN_CNF, client)
         yield File(path=_UNIT, content=_unit(disk))
         # `steps` applies a changed init file without a restart.
         yield Unit(name="mariadb.service", reads=(CNF, _UNIT), reload_reads=(_PEM, authority))
@@ -94,14 +94,19 @@ class MariaDBFailover(MariaDB, DiskFailover):
         query = f"SELECT GROUP_CONCAT(user ORDER BY user) FROM mysql.global_priv WHERE host = '%' AND user IN ({known})"
         # A server that is not running here reads the file when it starts.
         client = "systemctl is-active --quiet mariadb.service || exit 0; mariadb --no-defaults --skip-ssl -N -B"
-        check = ("sh", "-c", f'{client} -e "$1" | grep -qxF "$2"', "sh", query, ",".join(valid))
         for host in self.disk.hosts:
             yield Step(
                 name=f"rotate the database user {_ADMIN}",
                 host=host.name,
                 when="before",
-                done=Command(awaits=f"the database users {', '.join(valid)}", argv=check),
-                run=Command(awaits="", argv=("sh", "-c", f"{client} < {_INIT}"), timeout=120, secret=True),
+                done=Command.shell(
+                    f'{client} -e "$1" | grep -qxF "$2"',
+                    "sh",
+                    query,
+                    ",".join(valid),
+                    awaits=f"the database users {', '.join(valid)}",
+                ),
+                run=Command.shell(f"{client} < {_INIT}", timeout=120, secret=True),
             )
 
 

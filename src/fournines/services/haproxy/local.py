@@ -25,7 +25,7 @@ from fournines.services import Certificate, implementing, service_as
 from fournines.services.galera.connections import proxy_limit
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
 from fournines.services.protocols import Monitored, Networked, Supervised
-from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, template, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, server_unit, template
 from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
@@ -34,7 +34,6 @@ _HEALTH = f"http://127.0.0.1:{HEALTH_PORT}/"
 _CFG = "/etc/haproxy/local.cfg"
 _UNIT = "/etc/systemd/system/haproxy-local.service"
 _GATE = "/usr/local/lib/fournines/haproxy-local-gate"
-_FACTS = f"import urllib.request; print(urllib.request.urlopen('{_HEALTH}', timeout=2).read().decode())"
 
 
 class HaproxyLocal(Scheduled, Networked, Supervised, Monitored):
@@ -94,7 +93,7 @@ class HaproxyLocal(Scheduled, Networked, Supervised, Monitored):
         return Http(awaits="the local HAProxy to respond", url=_HEALTH)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="the local HAProxy's status", argv=("python3", "-ISc", _FACTS))
+        return Command.get(_HEALTH, "the local HAProxy's status", timeout=2)
 
 
 def proxied(cloud: Cloud) -> tuple[tuple[Placement, Proxy], ...]:
@@ -128,22 +127,19 @@ def _meshes(cloud: Cloud, host: Host) -> tuple[tuple[Placement, Mesh], ...]:
 
 
 def _unit() -> str:
-    return unit(
+    return server_unit(
         "HAProxy of this host's own clients",
-        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("Type", "notify"),
-            ("ExecStartPre", f"/usr/sbin/haproxy -q -c -f {_CFG}"),
-            ("ExecStart", f"/usr/sbin/haproxy -Ws -f {_CFG} -p /run/haproxy-local.pid"),
-            ("ExecReload", f"/usr/sbin/haproxy -q -c -f {_CFG}"),
-            ("ExecReload", "/bin/kill -USR2 $MAINPID"),
-            ("ExecStartPost", f"{_GATE} open"),
-            ("ExecStop", f"{_GATE} drain"),
-            # Also runs after a failed start.
-            ("ExecStopPost", f"{_GATE} close"),
-            ("KillMode", "mixed"),
-            ("SuccessExitStatus", "143"),
-            *restart_after("1"),
-            REQUEST_PATH_PRIORITY,
-        ],
+        ("Type", "notify"),
+        ("ExecStartPre", f"/usr/sbin/haproxy -q -c -f {_CFG}"),
+        ("ExecStart", f"/usr/sbin/haproxy -Ws -f {_CFG} -p /run/haproxy-local.pid"),
+        ("ExecReload", f"/usr/sbin/haproxy -q -c -f {_CFG}"),
+        ("ExecReload", "/bin/kill -USR2 $MAINPID"),
+        ("ExecStartPost", f"{_GATE} open"),
+        ("ExecStop", f"{_GATE} drain"),
+        # Also runs after a failed start.
+        ("ExecStopPost", f"{_GATE} close"),
+        ("KillMode", "mixed"),
+        ("SuccessExitStatus", "143"),
+        *restart_after("1"),
+        REQUEST_PATH_PRIORITY,
     )

@@ -14,7 +14,6 @@ from ipaddress import IPv4Network
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Public
-from fournines.model.columns import Letter
 from fournines.model.ports import LivenessProbe, Port
 from fournines.model.protocols import ConfigError, LoadBalanced, Validated
 from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
@@ -66,12 +65,9 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
     liveness_probe = LivenessProbe("/run/haproxy.sock", "show version\n")
     leaves = ()
     primary = "vip"
-
-    def fault_class(self, unit: str) -> Letter:
-        return "B"
+    letter = "B"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        options = self.settings
         by_name = (_PUBLIC,) if _public_with_certificate(cloud) else ()
         placements = [_balanced(cloud, placement) for placement in cloud.services.values() if placement.endpoints]
         # Keep the loopback's VIP out of ARP: neither answer for it nor use it as a source address.
@@ -84,7 +80,7 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
             content=template(
                 "haproxy.cfg.j2",
                 timers=cloud.timers,
-                threads=options.threads or sizes(cloud).haproxy_threads,
+                threads=self.settings.threads or sizes(cloud).haproxy_threads,
                 vip=cloud.vip,
                 placements=placements,
                 certificates=(_CERTIFICATE, *by_name),
@@ -100,7 +96,7 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
         for certificate in self.certificates(cloud, host):
             yield pem_file(vault, certificate)
         if public := _public_with_certificate(cloud):
-            yield File(path=_PUBLIC, content=public_name.certificate(public), mode=0o600, secret=True)
+            yield File.private(_PUBLIC, public_name.certificate(public))
         yield Directory(path="/etc/systemd/system/haproxy.service.d")
         yield File(path=_DROP_IN, content=_drop_in(cloud.vip))
         if cloud.public_vips:

@@ -16,7 +16,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services.facts import Facts
 from fournines.services.protocols import Monitored, Networked, Replicated, Supervised
-from fournines.services.render import daemon, restart_after, unit
+from fournines.services.render import daemon, restart_after, server_unit, unit
 from fournines.state import Vault
 
 PORT = 9201
@@ -56,7 +56,7 @@ class ComputeAgent(FailsOver, Networked, Supervised, Monitored, Replicated):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield File(path=_PROGRAM, content=on_host("compute_agent.py"))
         config = {"address": str(host.management), "secret": vault.password(SECRET)}
-        yield File(path=_CONF, content=json.dumps(config) + "\n", mode=0o600, secret=True)
+        yield File.private(_CONF, json.dumps(config) + "\n")
         yield from daemon(_UNIT, _agent_unit(), _PROGRAM, _CONF)
         yield File(path=f"/etc/systemd/system/{ADMISSION}", content=_admission_unit())
 
@@ -65,29 +65,21 @@ class ComputeAgent(FailsOver, Networked, Supervised, Monitored, Replicated):
         return replace(super().spread(cloud), copies=1)
 
     def health(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="its compute agent to respond", argv=("python3", "-ISc", _QUERY, str(host.management)))
+        return Command.get(f"http://{host.management}:{PORT}/", "its compute agent to respond")
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="its guests", argv=("python3", "-ISc", _QUERY, str(host.management)))
-
-
-_QUERY = f"""
-import json, sys, urllib.request
-print(json.dumps(json.load(urllib.request.urlopen(f"http://{{sys.argv[1]}}:{PORT}/", timeout=5))))
-"""
+        return Command.get(f"http://{host.management}:{PORT}/", "its guests")
 
 
 def _agent_unit() -> str:
-    return unit(
+    return server_unit(
         "What guests run on this host",
-        unit=[("After", "network.target libvirtd.service"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("ExecStart", f"/usr/bin/python3 {_PROGRAM} serve"),
-            *restart_after("1"),
-            # A host whose agent does not respond is fenced.
-            ("OOMScoreAdjust", "-900"),
-            ("Nice", "-5"),
-        ],
+        ("ExecStart", f"/usr/bin/python3 {_PROGRAM} serve"),
+        *restart_after("1"),
+        # A host whose agent does not respond is fenced.
+        ("OOMScoreAdjust", "-900"),
+        ("Nice", "-5"),
+        after="network.target libvirtd.service",
     )
 
 

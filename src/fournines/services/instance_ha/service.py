@@ -111,7 +111,7 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield File(path=_PROGRAM, content=on_host("instance_ha_cells.py" if cloud.cells else "instance_ha.py"))
-        yield File(path=_CONF, content=self._config(cloud, vault), mode=0o600, secret=True)
+        yield File.private(_CONF, self._config(cloud, vault))
         if blocklists(cloud):
             yield from ceph.client_files(cloud, host, vault, _USER, "root")
         path = f"/etc/systemd/system/{_UNIT}"
@@ -211,12 +211,12 @@ def blocklists(cloud: Cloud) -> bool:
 
 def state() -> Command:
     """For a controller: prints the service's facts, even while it is unhealthy."""
-    return Command(awaits="instance HA's status", argv=("sh", "-c", f"python3 {_PROGRAM} check || true"), timeout=20)
+    return Command.shell(f"python3 {_PROGRAM} check || true", awaits="instance HA's status", timeout=20)
 
 
 def confirm(host: str, outage: str) -> Command:
     """For the active controller: treats the host as fenced, provided that it is still in that outage."""
-    return Command(awaits="", argv=("python3", _PROGRAM, "confirm", host, outage), timeout=20)
+    return Command(argv=("python3", _PROGRAM, "confirm", host, outage), timeout=20)
 
 
 def _unit() -> str:

@@ -115,8 +115,7 @@ class _Agent(OpenStack, Scheduled, Monitored, Networked):
         return Http(awaits="the polling agent to respond", url=f"http://{self._address(host)}/", timeout=5)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        program = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], timeout=5).read().decode())"
-        return Command(awaits="the last polls", argv=("python3", "-ISc", program, f"http://{self._address(host)}/"))
+        return Command.get(f"http://{self._address(host)}/", "the last polls")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         for kind in self.kinds(cloud):

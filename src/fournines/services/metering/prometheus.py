@@ -16,12 +16,11 @@ from fournines.model.protocols import Scheduled
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
-from fournines.programs import on_host
 from fournines.services import FactsByHost, Options, StatusLine
 from fournines.services.facts import Facts
 from fournines.services.metering import ceilometer
 from fournines.services.protocols import Monitored, Networked, Supervised
-from fournines.services.render import restart_after, run_as, unit
+from fournines.services.render import restart_after, run_as, server_unit
 from fournines.state import Vault
 
 PORT = 9090
@@ -74,8 +73,7 @@ class Prometheus(Scheduled, Networked, Supervised, Monitored):
         return Http(awaits="Prometheus to be ready", url=f"{URL}/-/ready", timeout=5)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        argv = ("python3", "-IS", "-", URL)
-        return Command(awaits="Prometheus' targets", argv=argv, stdin=on_host("prometheus_facts.py"))
+        return Command.piped("prometheus_facts.py", URL, awaits="Prometheus' targets")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         """Only about agents that run: one that does not fails its own health check."""
@@ -112,15 +110,12 @@ def _unit(cloud: Cloud) -> str:
         "query.lookback-delta": f"{3 * ceilometer.interval(cloud)}s",
         "log.level": "warn",
     }
-    return unit(
+    return server_unit(
         "Prometheus",
-        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            *run_as("prometheus"),
-            ("ExecStart", " ".join(["/usr/bin/prometheus", *(f"--{name}={value}" for name, value in flags.items())])),
-            *restart_after("2"),
-            ("LimitNOFILE", "65536"),
-            # A large query must cost a replica, not the database.
-            ("OOMScoreAdjust", "500"),
-        ],
+        *run_as("prometheus"),
+        ("ExecStart", " ".join(["/usr/bin/prometheus", *(f"--{name}={value}" for name, value in flags.items())])),
+        *restart_after("2"),
+        ("LimitNOFILE", "65536"),
+        # A large query must cost a replica, not the database.
+        ("OOMScoreAdjust", "500"),
     )

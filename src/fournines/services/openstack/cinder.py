@@ -22,7 +22,6 @@ from fournines.model.names import ENCRYPTED_TYPE
 from fournines.model.protocols import ConfigError, FailsOver, Upgradable, Validated
 from fournines.model.resources import Resource, User
 from fournines.model.steps import Command, Disruption, PreflightCheck, Step
-from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
@@ -169,7 +168,7 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
             name="remove Cinder services of undeclared hosts",
             host=database.hosts(cloud)[0].name,
             done=database.sql("stale Cinder services to be deleted", f"SELECT count(*) FROM ({gone}) gone", "0"),
-            run=Command(awaits="", argv=("sh", "-ec", forget, "sh", gone), timeout=300),
+            run=Command(argv=("sh", "-ec", forget, "sh", gone), timeout=300),
         )
         if ceph.used(cloud):
             yield _encrypted_type(cloud, vault)
@@ -196,9 +195,12 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
         for key, path in cinder_backends.operator_files(cloud):
             for host in cloud.services[self.name].hosts:
                 message = f"{path} ({key}) is missing on {host.name}"
-                missing = ("sh", "-c", 'test ! -e "$1" && printf "%s\\n" "$2"', "sh", path, message)
                 remedy = "put the file on every controller, readable by the user cinder"
-                yield PreflightCheck(host=host.name, found=Command(awaits="", argv=missing), remedy=remedy)
+                yield PreflightCheck(
+                    host=host.name,
+                    found=Command.shell('test ! -e "$1" && printf "%s\\n" "$2"', "sh", path, message),
+                    remedy=remedy,
+                )
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         backends = self._backends(cloud)
@@ -313,10 +315,9 @@ def _foreign_users(cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
     if not entities:
         return
     digests = (f"{each}={hashlib.sha256(ceph.cephx(vault, each).encode()).hexdigest()}" for each in entities)
-    source = on_host("ceph_foreign_users.py")
     yield PreflightCheck(
         host=cloud.services["ceph"].hosts[0].name,
-        found=Command(awaits="", argv=("python3", "-c", source, *digests), timeout=20),
+        found=Command.python("ceph_foreign_users.py", *digests, timeout=20, flags="-c"),
         remedy="to keep managing this backend's user, pool and libvirt secret yourself, set its rbd_ceph_conf to a "
         f"symlink to {ceph.CONF} on the controllers; if the user is unused: ceph auth rm USER",
     )

@@ -106,8 +106,7 @@ class Glance(OpenStack, Upgradable):
     def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
         """Balances by URI hash only if controllers store or stage images. Hashing sends all listings to one server, and
         drops healthy servers when the load balancer's host loses packets."""
-        options = self.settings
-        if ceph.used(cloud) and not options.import_methods:
+        if ceph.used(cloud) and not self.settings.import_methods:
             return endpoint
         # Hashes /v2/images/ID, so that one controller handles all requests for an image.
         return replace(endpoint, balance="uri depth 3")
@@ -129,16 +128,16 @@ class Glance(OpenStack, Upgradable):
             query = f"SELECT 'image', id FROM glance.images WHERE status = 'importing' AND {fresh}"
             wait = long_jobs.wait(cloud, host, unit, "image imports", query)
             yield long_jobs.disruption(cloud, self.name, unit, "image imports", wait)
-        close, reopen = Command(awaits="", argv=("true",)), None
+        close, reopen = Command(argv=("true",)), None
         peers = {each.name for each in placement.hosts} - {host.name} - cloud.away
         # New requests go elsewhere only if the others can serve every image.
         if peers and ceph.used(cloud) and not imports and placement.strategy.supervisor == "systemd":
-            close = Command(awaits="", argv=("python3", DRAIN, "close", server), timeout=60)
+            close = Command(argv=("python3", DRAIN, "close", server), timeout=60)
             is_open = f"! nft get element {TABLE} closed '{{ {host.management} . {port} }}'"
-            done = Command(awaits="its port to open", argv=("sh", "-c", is_open))
+            done = Command.shell(is_open, awaits="its port to open")
             reopen = Step(name="reopen glance-api", host=host.name, done=done, run=out_of_service([server], out=False))
         jobs = "image transfers"
-        idle = Command(awaits=f"{jobs} to end", argv=("sh", "-c", _NO_TRANSFERS, "sh", server))
+        idle = Command.shell(_NO_TRANSFERS, "sh", server, awaits=f"{jobs} to end")
         yield long_jobs.disruption(cloud, self.name, unit, jobs, long_jobs.step(host, jobs, idle, close), after=reopen)
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:

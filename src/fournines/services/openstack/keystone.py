@@ -114,13 +114,7 @@ class Keystone(
     config_format = "oslo"
     config_files = (_CONF,)
     oslo = _OSLO
-    database = Database(
-        service="keystone",
-        schemas=("keystone",),
-        package="keystone",
-        conf=_CONF,
-        migrate="keystone-manage db_sync",
-    )
+    database = Database.of("keystone", package="keystone", conf=_CONF, migrate="keystone-manage db_sync")
     upgrade = Upgrade(
         packages=("keystone",),
         major=27,
@@ -134,32 +128,17 @@ class Keystone(
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         options = self.settings
         keep = fernet_key_count(options)
-        yield File(
-            path=_CONF,
-            content=ini(_config(cloud, vault, options, keep)),
-            group="keystone",
-            mode=0o640,
-            secret=True,
-            oslo=_OSLO,
-        )
+        yield File.private(_CONF, ini(_config(cloud, vault, options, keep)), group="keystone", oslo=_OSLO)
         yield Directory(path=_CREDENTIAL_KEYS, owner="keystone", group="keystone", mode=0o700)
         for number in range(2):
-            yield File(
-                path=f"{_CREDENTIAL_KEYS}/{number}",
-                content=base64.urlsafe_b64encode(vault.key(f"keystone credential {number}")).decode(),
-                owner="keystone",
-                group="keystone",
-                mode=0o600,
-                secret=True,
+            yield File.private(
+                f"{_CREDENTIAL_KEYS}/{number}",
+                base64.urlsafe_b64encode(vault.key(f"keystone credential {number}")).decode(),
+                "keystone",
             )
         yield Directory(path=_FERNET_KEYS, owner="keystone", group="keystone", mode=0o700)
-        yield File(
-            path=_MASTER,
-            content=base64.b64encode(vault.key("keystone fernet master")).decode(),
-            owner="keystone",
-            group="keystone",
-            mode=0o400,
-            secret=True,
+        yield File.private(
+            _MASTER, base64.b64encode(vault.key("keystone fernet master")).decode(), "keystone", mode=0o400
         )
         domains = tuple(identity.resources(options.domains, _threads(cloud, options)))
         yield from domains
@@ -223,7 +202,7 @@ class Keystone(
         """A dependent region's name is part of its users' names, which Heat's trusts and the catalogue refer to."""
         script = f'was=$(cat {_REGION}) && [ "$was" != "$1" ] && echo "$0 was built as the region $was"'
         for host in self.client_hosts(cloud):
-            found = Command(awaits="", argv=("sh", "-c", script, host.name, cloud.region))
+            found = Command.shell(script, host.name, cloud.region)
             yield PreflightCheck(host=host.name, found=found, remedy="restore the previous `region`")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
@@ -310,16 +289,13 @@ def _bootstrap(cloud: Cloud, vault: Vault) -> Step:
         name="create the admin user, project and identity endpoint",
         host=database.hosts(cloud)[0].name,
         when="before",
-        done=Command(
+        done=Command.shell(
+            "mariadb -N -B keystone 2>/dev/null | grep -qx 3",
             awaits="the admin user and the identity endpoints",
-            argv=("sh", "-c", "mariadb -N -B keystone 2>/dev/null | grep -qx 3"),
-            stdin=(
-                "SELECT count(*) FROM endpoint e JOIN local_user u ON u.name = 'admin' "
-                f"WHERE e.url = IF(e.interface = 'public', '{public}', '{url}') AND e.region_id = '{cloud.region}'"
-            ),
+            stdin="SELECT count(*) FROM endpoint e JOIN local_user u ON u.name = 'admin' "
+            f"WHERE e.url = IF(e.interface = 'public', '{public}', '{url}') AND e.region_id = '{cloud.region}'",
         ),
         run=Command(
-            awaits="",
             # The password goes through standard input and the environment, so that no command line shows it.
             argv=(
                 "sh",

@@ -189,7 +189,7 @@ def resources(domains: Domains, threads: int) -> Iterable[Resource]:
         authorities += [read_authority(ldap.ca_file, f"{key}.ca_file")] if ldap.ca_file else []
         password = ldap.password_file and read_password(ldap.password_file, f"{key}.password_file")
         content = _domain_config(ldap, password, threads)
-        yield File(path=_path(name), content=content, group="keystone", mode=0o640, secret=True)
+        yield File.private(_path(name), content, group="keystone")
     if authorities:
         yield File(path=_CA, content="".join(dict.fromkeys(authorities)))
 
@@ -232,8 +232,8 @@ def steps(cloud: Cloud, domains: Domains, lockout: Lockout | None) -> Iterable[S
             name="remove the LDAP configuration of undeclared domains",
             host=host.name,
             when="before",
-            done=Command(awaits="only declared domains", argv=("sh", "-c", f"! {stale} 2>/dev/null | grep .")),
-            run=Command(awaits="", argv=("sh", "-c", f"{stale} -delete"), timeout=60),
+            done=Command.shell(f"! {stale} 2>/dev/null | grep .", awaits="only declared domains"),
+            run=Command.shell(f"{stale} -delete", timeout=60),
         )
     if domains:
         names = ", ".join(f"'{name}'" for name in domains)
@@ -244,7 +244,6 @@ def steps(cloud: Cloud, domains: Domains, lockout: Lockout | None) -> Iterable[S
             when="before",
             done=database.sql("the domains", query, str(len(domains))),
             run=Command(
-                awaits="",
                 argv=("runuser", "-u", "keystone", "--", "python3", "-Ic", on_host("keystone_domains.py")),
                 stdin=json.dumps(sorted(domains)),
                 timeout=180,

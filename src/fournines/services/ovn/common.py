@@ -8,7 +8,7 @@ from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import Scheduled
 from fournines.model.resources import User
 from fournines.services.openstack.neutron.backend import chooses_ovn
-from fournines.services.render import IniValue, restart_after, unit
+from fournines.services.render import IniValue, restart_after, server_unit
 from fournines.services.tls import authority_file
 
 DATABASE = "ovn-db"
@@ -83,13 +83,11 @@ def api_options(cloud: Cloud) -> dict[str, IniValue]:
 
 
 def daemon_unit(description: str, settings: Iterable[tuple[str, str]], after: str = "") -> str:
-    return unit(
+    return server_unit(
         description,
-        unit=[("After", f"network.target {after}".strip()), ("StartLimitIntervalSec", "0")],
-        service=[
-            *settings,
-            *restart_after("0.5"),
-            ("LimitNOFILE", "65536"),
-            ("OOMScoreAdjust", "-600"),
-        ],
+        *settings,
+        *restart_after("0.5"),
+        ("LimitNOFILE", "65536"),
+        ("OOMScoreAdjust", "-600"),
+        after=f"network.target {after}".strip(),
     )

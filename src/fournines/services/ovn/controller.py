@@ -11,10 +11,9 @@ import json
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.columns import Letter
 from fournines.model.protocols import ConfigError, Validated
 from fournines.model.resources import Directory, File, Resource, Unit, User
-from fournines.model.steps import Command, Disruption
+from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import Certificate
@@ -42,9 +41,8 @@ class OvnController(OvnService, Validated, Provisioned, Networked, Supervised, D
     packages = ("ovn-host",)
     masked = ("ovn-host.service",)
     log_units = (UNIT,)
-
-    def fault_class(self, unit: str) -> Letter:
-        return "S"
+    letter = "S"
+    restart_impact = "DHCP, DNS and network changes on the host wait; traffic continues"
 
     def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         external = {each.physical for each in cloud.provider_networks.values() if each.external}
@@ -81,12 +79,9 @@ class OvnController(OvnService, Validated, Provisioned, Networked, Supervised, D
         yield File(path=path, content=common.daemon_unit(self.name, settings, after=openvswitch.UNIT))
         yield Unit(name=UNIT, reads=(path, authority_file(cloud)), reload_reads=(_CONFIG, _PROGRAM))
 
-    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        yield Disruption(units=(UNIT,), impact="DHCP, DNS and network changes on the host wait; traffic continues")
-
     def health(self, cloud: Cloud, host: Host) -> Command:
         script = 'state=$(ovn-appctl -T 8 -t ovn-controller connection-status); echo "$state"; [ "$state" = connected ]'
-        return Command(awaits="ovn-controller to connect to the southbound database", argv=("sh", "-c", script))
+        return Command.shell(script, awaits="ovn-controller to connect to the southbound database")
 
 
 def _settings(cloud: Cloud, host: Host) -> dict[str, object]:

@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from fournines.model.cloud import Cloud, Failover, Host
-from fournines.model.columns import Letter
 from fournines.model.ports import Port
 from fournines.model.protocols import FailsOver
 from fournines.model.resources import Directory, File, Resource, Unit, User
@@ -47,9 +46,7 @@ class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Mon
     packages = ("ovn-central",)
     masked = ("ovn-central.service", "ovn-ovsdb-server-nb.service", "ovn-ovsdb-server-sb.service")
     log_units = ("ovn-nb.service", "ovn-sb.service")
-
-    def fault_class(self, unit: str) -> Letter:
-        return "C"
+    letter = "C"
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate]:
         return (Certificate(f"ovn-central-{host.name}", (host.management, host.name), CENTRAL_PEM, NORTH_PORT),)
@@ -95,9 +92,10 @@ class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Mon
         # On each member: only it can tell itself from a predecessor with its address.
         for host in cloud.services[self.name].hosts:
             done, run = (
-                Command(
+                Command.python(
+                    "ovn_reconcile.py",
+                    action,
                     awaits="OVN's members, chassis and timers to match the cloud file",
-                    argv=("python3", "-ISc", on_host("ovn_reconcile.py"), action),
                     stdin=_config(cloud, host, chassis=names),
                     timeout=60,
                 )
@@ -107,7 +105,7 @@ class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Mon
 
 
 def _status(awaits: str, action: str) -> Command:
-    return Command(awaits=awaits, argv=("python3", "-IS", "-", action), stdin=on_host("ovn_status.py"))
+    return Command.piped("ovn_status.py", action, awaits=awaits)
 
 
 def _config(cloud: Cloud, host: Host, **more: object) -> str:

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Strategy
 from fournines.model.ports import Port
 from fournines.model.resources import File, Resource, Unit
-from fournines.model.steps import Command, Disruption, Http
+from fournines.model.steps import Command, Http
 from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine
 from fournines.services.openstack.neutron import l3_uplink
@@ -41,6 +41,7 @@ class OvnGateway(OvnService, Networked, Supervised, Monitored, Drainable):
     packages = ("iputils-arping",)
     log_units = (_UNIT,)
     primary = "router"
+    restart_impact = ""
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         path = f"/etc/systemd/system/{_UNIT}"
@@ -50,16 +51,12 @@ class OvnGateway(OvnService, Networked, Supervised, Monitored, Drainable):
         yield File(path=path, content=common.daemon_unit("OVN gateway's uplink monitor", settings, controller.UNIT))
         yield Unit(name=_UNIT, reads=(_PROGRAM, _CONFIG, path))
 
-    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        yield Disruption(units=(_UNIT,), impact="")
-
     def health(self, cloud: Cloud, host: Host) -> Http:
         return Http(awaits="the uplink monitor to respond", url=f"http://{host.management}:{PORT}/", timeout=5)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         config = common.gateway_config(cloud, host, PORT)
-        argv = ("python3", "-IS", "-", json.dumps(config))
-        return Command(awaits="the router list", argv=argv, stdin=on_host("ovn_routers.py"))
+        return Command.piped("ovn_routers.py", json.dumps(config), awaits="the router list")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         return l3_uplink.uplink_remarks(cloud, facts[self.name])
@@ -67,5 +64,4 @@ class OvnGateway(OvnService, Networked, Supervised, Monitored, Drainable):
 
 def drain(*, on: bool) -> Command:
     """Withdraws the host from Neutron's gateway scheduling, also across a reboot; or offers it again."""
-    argv = ("python3", "-IS", "-", "drain" if on else "restore")
-    return Command(awaits="", argv=argv, stdin=on_host("ovn_candidacy.py"), timeout=60)
+    return Command.piped("ovn_candidacy.py", "drain" if on else "restore", timeout=60)

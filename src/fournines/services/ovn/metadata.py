@@ -6,9 +6,8 @@ from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.resources import Resource
-from fournines.model.steps import Command, Disruption
+from fournines.model.steps import Command
 from fournines.model.strategies import LOCAL
-from fournines.programs import on_host
 from fournines.services.openstack.common.base import OpenStack, Worker
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.neutron import agent, metadata
@@ -30,6 +29,7 @@ class OvnMetadata(OvnService, OpenStack):
     # The package depends on neither of the programs that the agent runs.
     packages = (BINARY, "haproxy", "iptables")
     log_units = (f"{BINARY}.service",)
+    restart_impact = "the host's guests get no metadata until the agent is back"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield common.client_user(self.user)
@@ -45,14 +45,12 @@ class OvnMetadata(OvnService, OpenStack):
             leaves_children=True,
         )
 
-    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        yield Disruption(units=self.log_units, impact="the host's guests get no metadata until the agent is back")
-
     def health(self, cloud: Cloud, host: Host) -> Command:
-        return Command(
+        return Command.piped(
+            "connected.py",
+            str(common.CHASSIS_PORT),
+            *self.log_units,
             awaits="the metadata agent to connect to the southbound database",
-            argv=("python3", "-IS", "-", str(common.CHASSIS_PORT), *self.log_units),
-            stdin=on_host("connected.py"),
             timeout=8,
         )
 

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Strategy
-from fournines.model.columns import Letter
 from fournines.model.resources import File, Resource, Unit
-from fournines.model.steps import Command, Disruption
+from fournines.model.steps import Command
 from fournines.services.ovn import common
 from fournines.services.ovn.common import OvnService
 from fournines.services.protocols import Drainable, Supervised
@@ -25,9 +24,8 @@ class OvnNorthd(OvnService, Supervised, Drainable):
     needs = (Needs(common.DATABASE, "majority"),)
     packages = ("ovn-central",)
     log_units = (_UNIT,)
-
-    def fault_class(self, unit: str) -> Letter:
-        return "E"
+    letter = "E"
+    restart_impact = "network changes may take effect late; traffic continues"
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         command = (
@@ -40,12 +38,9 @@ class OvnNorthd(OvnService, Supervised, Drainable):
         yield File(path=path, content=common.daemon_unit(self.name, settings))
         yield Unit(name=_UNIT, reads=(path, authority_file(cloud)))
 
-    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        yield Disruption(units=(_UNIT,), impact="network changes may take effect late; traffic continues")
-
     def health(self, cloud: Cloud, host: Host) -> Command:
         script = (
             f"for db in nb sb; do state=$(ovn-appctl -T 4 -t {_CONTROL} $db-connection-status);"
             ' [ "$state" = connected ] || { echo "$db: $state"; exit 1; }; done'
         )
-        return Command(awaits="ovn-northd to connect to both databases", argv=("sh", "-c", script))
+        return Command.shell(script, awaits="ovn-northd to connect to both databases")

@@ -28,7 +28,7 @@ def step(cloud: Cloud, service: str, table: str, command: str) -> Step:
         name=f"synchronize OVN with {service}",
         host=database.hosts(cloud)[0].name,
         done=Command(awaits=f"OVN to be synchronized with {service}", argv=("sh", "-ec", _DONE, "sh", service)),
-        run=Command(awaits="", argv=("sh", "-ec", _RUN, "sh", service, table, command), timeout=7200),
+        run=Command(argv=("sh", "-ec", _RUN, "sh", service, table, command), timeout=7200),
     )
 
 

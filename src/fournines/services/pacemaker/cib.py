@@ -41,19 +41,16 @@ def _operation(operations: Element, resource: str, name: str, interval: str, tim
     SubElement(operations, "op", id=f"{resource}-{name}", name=name, interval=interval, timeout=timeout)
 
 
+def _location(constraints: Element, resource: str, name: str, score: str, **test: str) -> Element:
+    key = f"{resource}-{name}"
+    location = SubElement(constraints, "rsc_location", id=key, rsc=resource)
+    SubElement(SubElement(location, "rule", id=f"{key}-rule", score=score), "expression", {"id": f"{key}-is", **test})
+    return location
+
+
 def _avoid_unfit(constraints: Element, resource: str) -> None:
     # Outweighs stickiness. If every host is unfit, the resource stays where it is.
-    fit = SubElement(constraints, "rsc_location", id=f"{resource}-fit", rsc=resource)
-    rule = SubElement(fit, "rule", id=f"{resource}-fit-rule", score="1000")
-    SubElement(rule, "expression", id=f"{resource}-fit-is", attribute=UNFIT, operation="not_defined")
-
-
-def _avoid_dc(constraints: Element, resource: str) -> None:
-    # Losing the DC with the resource adds an election to the failover: 0.3 to 0.5 s. The score is below the
-    # stickiness, so this alone never moves the resource.
-    apart = SubElement(constraints, "rsc_location", id=f"{resource}-apart", rsc=resource)
-    rule = SubElement(apart, "rule", id=f"{resource}-apart-rule", score="-10")
-    SubElement(rule, "expression", id=f"{resource}-apart-is", attribute="#is_dc", operation="eq", value="true")
+    _location(constraints, resource, "fit", "1000", attribute=UNFIT, operation="not_defined")
 
 
 def _vip(resources: Element, cloud: Cloud, name: str, parameters: Mapping[str, str], meta: Mapping[str, str]) -> None:
@@ -98,13 +95,8 @@ def _managed(resources: Element, constraints: Element, service: str, each: Manag
     for member in each.members:
         _member(parent, member)
     # Without probes, Pacemaker leaves alone the daemons that systemd still runs on a host that is not admitted yet.
-    admitted = SubElement(
-        constraints, "rsc_location", {"id": f"{name}-deployed", "rsc": name, "resource-discovery": "never"}
-    )
-    rule = SubElement(admitted, "rule", id=f"{name}-deployed-rule", score="-INFINITY")
-    SubElement(
-        rule, "expression", id=f"{name}-deployed-is", attribute=managed.attribute(service), operation="not_defined"
-    )
+    not_admitted = {"attribute": managed.attribute(service), "operation": "not_defined"}
+    _location(constraints, name, "deployed", "-INFINITY", **not_admitted).set("resource-discovery", "never")
     for first in each.after:
         SubElement(constraints, "rsc_order", id=f"{name}-after-{first}", first=first, then=name, kind="Optional")
     if each.promoted:
@@ -187,7 +179,9 @@ def configuration(
     # Equal sums of priorities would delay neither host, so every other priority is even.
     _vip(resources, cloud, "vip", internal, {"priority": "1"} if cloud.timers.fence_delay else {})
     _avoid_unfit(constraints, "vip")
-    _avoid_dc(constraints, "vip")
+    # Losing the DC with the VIP adds an election to the failover: 0.3 to 0.5 s. The score is below the stickiness, so
+    # this alone never moves it.
+    _location(constraints, "vip", "apart", "-10", attribute="#is_dc", operation="eq", value="true")
 
     # Colocated, but not a group: they start at the same time, and one that can run nowhere does not stop the others.
     for public in cloud.public_vips:

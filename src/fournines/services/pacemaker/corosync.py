@@ -14,12 +14,10 @@ import base64
 from collections.abc import Iterable, Mapping, Sequence
 
 from fournines.model.cloud import Cloud, Host, Spread
-from fournines.model.columns import Letter
 from fournines.model.ports import Port
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, OkToStop, Step
 from fournines.model.strategies import QUORUM
-from fournines.programs import on_host
 from fournines.services import Certificate, FactsByHost, StatusLine, VoterOptions
 from fournines.services.facts import Facts
 from fournines.services.failover import drbd
@@ -53,9 +51,7 @@ class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Draina
     helpers = log_units[1:]
     leaves = ()
     primary = "vip"
-
-    def fault_class(self, unit: str) -> Letter:
-        return "D"
+    letter = "D"
 
     def units(self, cloud: Cloud) -> tuple[str, ...]:
         return self.log_units if cloud.services[self.name].tie_breaker else self.log_units[:1]
@@ -69,12 +65,7 @@ class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Draina
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield File(path=_CONF, content=_configuration(cloud, vault))
         # Corosync takes the key as raw bytes; base64 text is as good a key, and travels as text.
-        yield File(
-            path=_KEY,
-            content=base64.b64encode(vault.key("corosync", 96)).decode(),
-            mode=0o400,
-            secret=True,
-        )
+        yield File.private(_KEY, base64.b64encode(vault.key("corosync", 96)).decode(), mode=0o400)
         yield Directory(path="/etc/systemd/system/corosync.service.d")
         # Corosync requests real-time priority itself. Nice is the fallback where that is denied, as in some containers.
         yield File(path=_DROP_IN, content="[Service]\nNice=-20\nExecReload=/usr/sbin/corosync-cfgtool -R\n")
@@ -87,19 +78,18 @@ class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Draina
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Reloads before any new member starts, so that the others know it. Runs on every member: some may be down."""
-        program = on_host("corosync_config_check.py")
         for host in cloud.services[self.name].hosts:
             yield Step(
                 name="reload the Corosync configuration",
                 host=host.name,
                 when="before",
-                done=Command(
+                done=Command.python(
+                    "corosync_config_check.py",
                     awaits="Corosync to load its configuration",
-                    argv=("python3", "-ISc", program),
                     stdin=_configuration(cloud, vault),
                 ),
                 # Exits 0 even if Corosync rejects the file.
-                run=Command(awaits="", argv=("corosync-cfgtool", "-R"), timeout=30),
+                run=Command(argv=("corosync-cfgtool", "-R"), timeout=30),
                 timeout=15,
             )
 
@@ -111,14 +101,10 @@ class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Draina
     def health(self, cloud: Cloud, host: Host) -> Check:
         members = len(cloud.services[self.name].hosts)
         # Quorum is not enough during a rolling restart: the members restarted earlier must be back.
-        return Command(
+        return Command.shell(
+            "corosync-quorumtool -s 2>&1 | awk '/^Quorate/{q=$2} /^Total votes/{v=$3} "
+            f'END{{print "quorate " q ", votes " v; exit !(q=="Yes" && v>={members})}}\'',
             awaits=f"Corosync to be quorate with all {members} members",
-            argv=(
-                "sh",
-                "-c",
-                "corosync-quorumtool -s 2>&1 | awk '/^Quorate/{q=$2} /^Total votes/{v=$3} "
-                f'END{{print "quorate " q ", votes " v; exit !(q=="Yes" && v>={members})}}\'',
-            ),
         )
 
     def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
@@ -133,8 +119,7 @@ class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Draina
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         links = len(knet_networks(cloud, cloud.services[self.name].hosts))
-        argv = ("python3", "-IS", "-", host.name, str(links))
-        return Command(awaits="Corosync's link status", argv=argv, stdin=on_host("corosync_links.py"), timeout=8)
+        return Command.piped("corosync_links.py", host.name, str(links), awaits="Corosync's link status", timeout=8)
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         networks = knet_networks(cloud, cloud.services[self.name].hosts)

@@ -6,7 +6,6 @@ or on one host. Its units change after it has declared them, as for overrides.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable
 from dataclasses import replace
 
@@ -15,7 +14,6 @@ from fournines.model.managed import Managed
 from fournines.model.ports import Serving
 from fournines.model.resources import Directory, Resource, Unit
 from fournines.model.steps import Check, Command, Http, Step
-from fournines.programs import on_host
 from fournines.services import Service, service_as
 from fournines.services.pacemaker import agents
 from fournines.services.protocols import PacemakerManaged
@@ -97,12 +95,12 @@ def health(cloud: Cloud, service: Service, host: Host) -> Check | None:
     elif isinstance(own, Command):
         # The database and the broker are reached at their own address, from any member.
         wanted |= {"argv": own.argv, "stdin": own.stdin, "remote": placement.strategy.disk}
-    return Command(
+    return Command.python(
+        "managed_health.py",
         awaits=f"Pacemaker to run {service.name}, and {own.awaits if own else 'its daemons to start'}",
-        argv=("python3", "-ISc", on_host("managed_health.py")),
-        stdin=json.dumps(wanted),
         timeout=15,
         batch=True,
+        request=wanted,
     )
 
 
@@ -119,14 +117,12 @@ def admit(cloud: Cloud, service: Service) -> Iterable[Step]:
             name=f"hand {service.name} to Pacemaker",
             host=host.name,
             when="before",
-            done=Command(awaits=f"Pacemaker to accept {service.name}", argv=("sh", "-c", _ADMITTED, "sh", *words)),
-            run=Command(
-                awaits="", argv=("crm_attribute", "--node", host.name, "--name", words[1], "--update", "1"), timeout=60
-            ),
+            done=Command.shell(_ADMITTED, "sh", *words, awaits=f"Pacemaker to accept {service.name}"),
+            run=Command(argv=("crm_attribute", "--node", host.name, "--name", words[1], "--update", "1"), timeout=60),
         )
 
 
 def withdraw(host: str, services: Iterable[str]) -> Command:
     """A command that makes Pacemaker stop these services on a host, until the next `apply` admits them again."""
     script = 'for name; do crm_attribute --node "$0" --name "$name" --delete; done; crm_resource --wait --timeout 300s'
-    return Command(awaits="", argv=("sh", "-ec", script, host, *map(attribute, services)), timeout=330)
+    return Command(argv=("sh", "-ec", script, host, *map(attribute, services)), timeout=330)

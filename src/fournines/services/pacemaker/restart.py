@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Command, Disruption, OkToStop, Step
-from fournines.programs import on_host
 from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.onhost.cib_transition import SETTLE_S
 
@@ -48,7 +47,7 @@ def move_vip(cloud: Cloud, host: Host) -> Step:
     return Step(
         name="move the VIP to another controller",
         host=host.name,
-        done=Command(awaits="the VIP to leave the host", argv=("sh", "-c", elsewhere, "sh", cloud.vip)),
+        done=Command.shell(elsewhere, "sh", cloud.vip, awaits="the VIP to leave the host"),
         run=_command(host, "move-vip"),
         timeout=15,
         advisory=True,
@@ -57,5 +56,4 @@ def move_vip(cloud: Cloud, host: Host) -> Step:
 
 def _command(host: Host, verb: str, awaits: str = "") -> Command:
     """Carries its program, so that it also works on a host that an earlier version has built."""
-    argv = ("python3", "-ISc", on_host("pacemaker_drain.py"), verb, host.name)
-    return Command(awaits=awaits, argv=argv, timeout=30 if awaits else TIMEOUT_S)
+    return Command.python("pacemaker_drain.py", verb, host.name, awaits=awaits, timeout=30 if awaits else TIMEOUT_S)

@@ -17,7 +17,7 @@ from fournines.model.cloud import Bmc, Cloud, Host, Needs
 from fournines.model.ports import Serving
 from fournines.model.protocols import ConfigError, Validated
 from fournines.model.resources import Directory, File, Resource, Unit
-from fournines.model.steps import Check, Command, Disruption, OkToStop, Step
+from fournines.model.steps import Command, Disruption, OkToStop, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP, QUORUM
 from fournines.programs import on_host
 from fournines.services import (
@@ -119,11 +119,10 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
         hosts = cloud.services[self.name].hosts
         for other in (*hosts, *_fenced_non_members(cloud)):
             if other.bmc:
-                yield File(
-                    path=cib.PASSWORD_SCRIPT.format(host=other.name),
-                    content=f"#!/bin/sh\nprintf '%s\\n' {shlex.quote(bmc_password(other.bmc, vault))}\n",
+                yield File.private(
+                    cib.PASSWORD_SCRIPT.format(host=other.name),
+                    f"#!/bin/sh\nprintf '%s\\n' {shlex.quote(bmc_password(other.bmc, vault))}\n",
                     mode=0o700,
-                    secret=True,
                 )
         yield File(path=_DEFAULTS, content="PCMK_logfile=none\nPCMK_logpriority=notice\nPCMK_logfacility=daemon\n")
         yield File(path=_CIB_PROGRAM, content=on_host("cib.py"))
@@ -149,11 +148,9 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
         )
         yield Unit(name="pacemaker.service", reads=(_DEFAULTS, _DROP_IN))
 
-    def health(self, cloud: Cloud, host: Host) -> Check:
-        return Command(
-            awaits="Pacemaker to have this node online, with quorum and a DC",
-            argv=("python3", "-IS", "-", *_vips(cloud)),
-            stdin=on_host("pacemaker_facts.py"),
+    def health(self, cloud: Cloud, host: Host) -> Command:
+        return Command.piped(
+            "pacemaker_facts.py", *_vips(cloud), awaits="Pacemaker to have this node online, with quorum and a DC"
         )
 
     def ok_to_stop(self, cloud: Cloud, host: Host) -> OkToStop | None:
@@ -163,22 +160,18 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
         yield restart.disruption(cloud, host, "pacemaker.service")
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(
-            awaits="Pacemaker's status",
-            argv=("python3", "-IS", "-", *_vips(cloud)),
-            stdin=on_host("pacemaker_facts.py"),
-        )
+        return Command.piped("pacemaker_facts.py", *_vips(cloud), awaits="Pacemaker's status")
 
     def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
         """Checks for the VIP. A host without quorum must have released it, or been fenced, by the fence timeout."""
         timers = cloud.timers
-        command = Command(awaits="the VIP check", argv=("sh", "-c", _HOLDS_VIP, "nines", *_vips(cloud)), timeout=5)
+        command = Command.shell(_HOLDS_VIP, "nines", *_vips(cloud), awaits="the VIP check", timeout=5)
         return SplitBrainCheck(command, after_s=timers.vip_failover() + timers.fence_timeout)
 
     def force_quorum(self, lost: Collection[str]) -> Command:
         """Confirms the fencing manually, as their BMCs may be dead too. Resources that waited for it then start."""
         script = f'{_STOP_WAITING}; for host; do stonith_admin --confirm "$host"; done'
-        return Command(awaits="", argv=("sh", "-ec", script, "sh", *lost), timeout=60)
+        return Command(argv=("sh", "-ec", script, "sh", *lost), timeout=60)
 
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the members of the quorate partition."""
@@ -215,7 +208,7 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
                 stdin=desired,
                 timeout=20,
             ),
-            run=Command(awaits="", argv=("python3", _CIB_PROGRAM, "replace"), stdin=desired, timeout=restart.TIMEOUT_S),
+            run=Command(argv=("python3", _CIB_PROGRAM, "replace"), stdin=desired, timeout=restart.TIMEOUT_S),
             timeout=90,
             exclusive=True,
         )
@@ -224,14 +217,13 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
         yield Step(
             name="remove undeclared Pacemaker nodes",
             host=hosts[0].name,
-            done=Command(awaits="Pacemaker to drop removed nodes", argv=("sh", "-c", f"! {_REMOVED_NODES}", *names)),
-            run=Command(awaits="", argv=("sh", "-c", remove, *names), timeout=60),
+            done=Command.shell(f"! {_REMOVED_NODES}", *names, awaits="Pacemaker to drop removed nodes"),
+            run=Command.shell(remove, *names, timeout=60),
             timeout=15,
         )
 
     def _configuration(self, cloud: Cloud) -> Element:
-        options = self.settings
-        action = options.fence_action or cloud.profile.fence_action
+        action = self.settings.fence_action or cloud.profile.fence_action
         hosts = cloud.services[self.name].hosts
         return cib.configuration(cloud, hosts, action, _managed_units(cloud), _fenced_non_members(cloud))
 
@@ -256,8 +248,8 @@ def start_step(cloud: Cloud, unit: str) -> Step:
     return Step(
         name=f"add the Pacemaker resource {name}",
         host=cloud.services["pacemaker"].hosts[0].name,
-        done=Command(awaits=f"Pacemaker to run {name}", argv=("sh", "-c", found)),
-        run=Command(awaits="", argv=("crm_resource", "--cleanup", "--resource", name), timeout=60),
+        done=Command.shell(found, awaits=f"Pacemaker to run {name}"),
+        run=Command(argv=("crm_resource", "--cleanup", "--resource", name), timeout=60),
         timeout=90,
     )
 

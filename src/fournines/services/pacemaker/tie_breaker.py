@@ -47,9 +47,7 @@ class Qnetd(Scheduled, Networked):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         members = str(len(cloud.services["corosync"].hosts))
-        return Command(
-            awaits="the controllers to connect to qnetd", argv=("sh", "-c", _CLIENTS, "sh", cloud.name, members)
-        )
+        return Command.shell(_CLIENTS, "sh", cloud.name, members, awaits="the controllers to connect to qnetd")
 
 
 def client_certificate(cloud: Cloud) -> Certificate:

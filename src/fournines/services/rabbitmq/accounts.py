@@ -53,7 +53,7 @@ def delete_retired(cloud: Cloud, vault: Vault, host: Host) -> Step:
         done=Command(
             awaits="retired users to be deleted", argv=("sh", "-ec", f'{listed}; test -z "$found"', *names), timeout=60
         ),
-        run=Command(awaits="", argv=("sh", "-ec", delete, *names), timeout=600),
+        run=Command(argv=("sh", "-ec", delete, *names), timeout=600),
     )
 
 

@@ -10,7 +10,6 @@ from urllib.parse import quote
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Absent, File, Package, Resource
 from fournines.model.steps import Command, PreflightCheck, Step
-from fournines.programs import on_host
 from fournines.services.external import is_external, read_authority, read_password, unusable
 from fournines.services.rabbitmq.options import RabbitmqOptions
 
@@ -54,7 +53,7 @@ def resources(cloud: Cloud) -> Iterable[Resource]:
     yield Package(name="python3-pika")
     authority = _authority(options)
     yield File(path=_CA, content=authority) if authority else Absent(path=_CA)
-    yield File(path=CONF, content=_request(options), mode=0o600, secret=True)
+    yield File.private(CONF, _request(options))
 
 
 def health(host: Host) -> Command:
@@ -82,10 +81,14 @@ def steps(cloud: Cloud) -> Iterable[Step]:
 def _command(host: Host, verb: str, request: str) -> Command:
     # Only controllers send a message: a queue for each of a thousand compute hosts would burden the brokers.
     queue = f"nines-check.{host.name}.{verb}" if "control" in host.roles else ""
-    return Command(
+    return Command.python(
+        "external_broker.py",
+        verb,
+        request,
+        queue,
         awaits="the external RabbitMQ to serve this host",
-        argv=("python3", "-Ic", on_host("external_broker.py"), verb, request, queue),
         timeout=14,
+        flags="-Ic",
     )
 
 

@@ -11,7 +11,6 @@ from dataclasses import replace
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host, Placement, Spread
-from fournines.model.columns import Letter
 from fournines.model.ports import Port
 from fournines.model.protocols import ConfigError
 from fournines.model.resources import Directory, File, Resource, Unit
@@ -68,9 +67,7 @@ class Broker(Stateful, Replicated):
     ports = (Port(PORT, reach="cluster"), Port(4369), Port(25672), Port(35672, last=35682))
     options = RabbitmqOptions
     log_units = ("rabbitmq-server.service",)
-
-    def fault_class(self, unit: str) -> Letter:
-        return "E"
+    letter = "E"
 
     def spread(self, cloud: Cloud) -> Spread:
         """Each queue has its leader on one broker. An operation passes about three queues: call, reply, next cast."""
@@ -99,10 +96,9 @@ class Broker(Stateful, Replicated):
         limit = settings(cloud, self.cell).disk_free_megabytes
         megabytes = (limit, limit if self.cell else disk_reserve(cloud) // 1_000_000, to_install)
         for host in cloud.services[self.name].hosts:
-            argv = ("python3", "-IS", "-", host.name, _CONF, "/var/lib/rabbitmq", *map(str, megabytes))
             yield PreflightCheck(
                 host=host.name,
-                found=Command(awaits="", argv=argv, stdin=on_host("rabbitmq_disk.py")),
+                found=Command.piped("rabbitmq_disk.py", host.name, _CONF, "/var/lib/rabbitmq", *map(str, megabytes)),
                 remedy="free up disk space there, or lower services.rabbitmq.disk_free_megabytes",
             )
 
@@ -152,13 +148,7 @@ class _Server(Broker):
                 pem=node.PEM,
             ),
         )
-        yield File(
-            path=node.DEFINITIONS,
-            content=accounts.definitions(cloud, vault, self.cell),
-            group="rabbitmq",
-            mode=0o640,
-            secret=True,
-        )
+        yield File.private(node.DEFINITIONS, accounts.definitions(cloud, vault, self.cell), group="rabbitmq")
         yield Directory(path="/etc/rabbitmq/tls", owner="rabbitmq", group="rabbitmq", mode=0o700)
         for certificate in self.certificates(cloud, host):
             yield pem_file(vault, certificate, owner="rabbitmq")
@@ -166,17 +156,10 @@ class _Server(Broker):
         yield File(path=_ADVANCED, content=node.advanced(cloud))
         yield File(path=_ENV, content=node.environment(host, options, disk))
         yield File(path=_PLUGINS, content="[].\n")
-        yield File(
-            path=_COOKIE,
-            content=vault.password(cells.name_in("erlang cookie", self.cell)),
-            owner="rabbitmq",
-            group="rabbitmq",
-            mode=0o400,
-            secret=True,
-        )
-        yield File(
-            path=_CHECK,
-            content=json.dumps(
+        yield File.private(_COOKIE, vault.password(cells.name_in("erlang cookie", self.cell)), "rabbitmq", mode=0o400)
+        yield File.private(
+            _CHECK,
+            json.dumps(
                 {
                     "name": host.name,
                     "members": members,
@@ -187,8 +170,6 @@ class _Server(Broker):
                     "authority": authority_file(cloud),
                 }
             ),
-            mode=0o600,
-            secret=True,
         )
         yield File(path=_CHECK_PROGRAM, content=on_host("rabbitmq_check.py"))
         yield File(path=node.BROKER, content=on_host("rabbitmq_broker.py"))
@@ -284,10 +265,8 @@ class RabbitMQCluster(_Server, QuorumBased):
                 name=f"remove undeclared RabbitMQ nodes on {host.name}",
                 host=host.name,
                 when="before",
-                done=Command(
-                    awaits="RabbitMQ to drop removed nodes", argv=("sh", "-c", f"! {{ {_REMOVED_NODES}; }}", *names)
-                ),
-                run=Command(awaits="", argv=("sh", "-c", forget, *names), timeout=120),
+                done=Command.shell(f"! {{ {_REMOVED_NODES}; }}", *names, awaits="RabbitMQ to drop removed nodes"),
+                run=Command.shell(forget, *names, timeout=120),
                 timeout=15,
             )
         yield from _retire_accounts(cloud, vault, hosts[:1])
@@ -304,14 +283,16 @@ class RabbitMQCluster(_Server, QuorumBased):
         return OkToStop(host=host.name, check=check)
 
     def split_brain_check(self, cloud: Cloud, host: Host) -> SplitBrainCheck:
-        program = on_host("rabbitmq_trial.py")
         return SplitBrainCheck(
-            Command(awaits="RabbitMQ to confirm a message", argv=("python3", "-", _CHECK), stdin=program),
+            Command(
+                awaits="RabbitMQ to confirm a message",
+                argv=("python3", "-", _CHECK),
+                stdin=on_host("rabbitmq_trial.py"),
+            ),
         )
 
     def force_quorum(self, lost: Collection[str]) -> Command:
-        program = on_host("rabbitmq_lost.py")
-        return Command(awaits="", argv=("python3", "-IS", "-", _CHECK), stdin=program, timeout=510)
+        return Command.piped("rabbitmq_lost.py", _CHECK, timeout=510)
 
     def quorum(self, said: FactsByHost) -> tuple[int, str]:
         """Counts the most running brokers that any member sees, or none after a partition or split-brain."""
@@ -355,9 +336,4 @@ def disk_reserve(cloud: Cloud) -> int:
 def queues(host: str) -> Command:
     """A command that prints all quorum queues and alarms as that host's broker sees them; see `QUEUES` in
     `onhost/rabbitmq_broker.py`. It carries its program, so it also works on a cloud built by an earlier version."""
-    return Command(
-        awaits="all queues",
-        argv=("python3", "-IS", "-", "queues", f"rabbit@{host}"),
-        stdin=on_host("rabbitmq_broker.py"),
-        timeout=30,
-    )
+    return Command.piped("rabbitmq_broker.py", "queues", f"rabbit@{host}", awaits="all queues", timeout=30)

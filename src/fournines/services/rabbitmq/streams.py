@@ -83,6 +83,6 @@ def preflight_checks(cloud: Cloud, brokers: Iterable[Host]) -> Iterable[Prefligh
     for host in () if replicated(cloud) else brokers:
         yield PreflightCheck(
             host=host.name,
-            found=Command(awaits="", argv=("sh", "-c", _IN_USE)),
+            found=Command.shell(_IN_USE),
             remedy="set services.rabbitmq.stream_fanout to false instead of removing it",
         )

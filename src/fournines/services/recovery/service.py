@@ -89,7 +89,7 @@ class Recovery(Supervised, Monitored):
 
 def repair_command(keys: Iterable[str] = ()) -> Command:
     """For a controller: prints a `Scan`. Without keys it changes nothing."""
-    return Command(awaits="", argv=("python3", _PROGRAM, "repair"), stdin="\n".join(keys), timeout=3600)
+    return Command(argv=("python3", _PROGRAM, "repair"), stdin="\n".join(keys), timeout=3600)
 
 
 def config(cloud: Cloud) -> dict[str, object]:

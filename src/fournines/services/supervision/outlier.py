@@ -26,7 +26,7 @@ from fournines.services.haproxy import service as haproxy
 from fournines.services.openstack.common.uwsgi import DRAIN
 from fournines.services.protocols import Monitored, Networked, Supervised
 from fournines.services.rabbitmq import service as rabbitmq
-from fournines.services.render import daemon, restart_after, template, unit
+from fournines.services.render import daemon, restart_after, server_unit, template
 from fournines.state import Vault
 
 PORT = 9202
@@ -178,15 +178,13 @@ def _units(cloud: Cloud, service: Service) -> Iterable[str]:
 
 
 def _unit() -> str:
-    return unit(
+    return server_unit(
         "Takes this controller out of service while it serves worse than the others",
-        unit=[("After", "network.target pacemaker.service"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("ExecStart", f"/usr/bin/python3 {_PROGRAM} run"),
-            # The next process assumes that the gate is open.
-            ("ExecStopPost", f"-{_GATE} open"),
-            *restart_after("1"),
-            ("OOMScoreAdjust", "-900"),
-            ("Nice", "-10"),
-        ],
+        ("ExecStart", f"/usr/bin/python3 {_PROGRAM} run"),
+        # The next process assumes that the gate is open.
+        ("ExecStopPost", f"-{_GATE} open"),
+        *restart_after("1"),
+        ("OOMScoreAdjust", "-900"),
+        ("Nice", "-10"),
+        after="network.target pacemaker.service",
     )

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import Scheduled
-from fournines.model.resources import File, Resource, Unit
+from fournines.model.resources import File, Resource
 from fournines.model.steps import Check, Command
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
@@ -19,14 +19,13 @@ from fournines.services import services_in
 from fournines.services.openstack.common.base import OpenStack
 from fournines.services.pacemaker import managed
 from fournines.services.protocols import Supervised
-from fournines.services.render import timer, unit
+from fournines.services.render import periodic
 from fournines.services.supervision import stale_heartbeats
 from fournines.state import Vault
 
 _NAME = "watchdog"
 _PROGRAM = f"/usr/local/lib/fournines/{_NAME}.py"
 _CONF = f"/etc/fournines/{_NAME}.json"
-_UNIT = f"/etc/systemd/system/fournines-{_NAME}"
 _GRACE_S = 180
 """How long a daemon is down, by `service_down`, before it is restarted."""
 
@@ -46,7 +45,7 @@ class Watchdog(Scheduled, Supervised):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         runs = 'systemctl is-active "$1.timer" && ! systemctl is-failed --quiet "$1.service"'
-        return Command(awaits="the watchdog's timer to be active", argv=("sh", "-c", runs, "sh", f"fournines-{_NAME}"))
+        return Command.shell(runs, "sh", f"fournines-{_NAME}", awaits="the watchdog's timer to be active")
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         watched = {
@@ -63,23 +62,11 @@ class Watchdog(Scheduled, Supervised):
         yield File(path=_PROGRAM, content=on_host(f"{_NAME}.py"))
         yield File(path=_CONF, content=json.dumps(watched, indent=1) + "\n")
         description = "Starts daemons again that hang"
-        yield File(
-            path=f"{_UNIT}.service",
-            content=unit(
-                description,
-                unit=[("After", "mariadb.service")],
-                service=[
-                    ("Type", "oneshot"),
-                    ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} {down + _GRACE_S} {down}"),
-                    ("StandardInput", f"file:{_CONF}"),
-                    ("Nice", "10"),
-                    ("LogLevelMax", "notice"),
-                ],
-                wanted_by=None,
-            ),
-        )
-        yield File(
-            path=f"{_UNIT}.timer",
-            content=timer(description, "OnActiveSec=60", "OnUnitInactiveSec=60"),
-        )
-        yield Unit(name=f"fournines-{_NAME}.timer", reads=(f"{_UNIT}.timer",))
+        settings = [
+            ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM} {down + _GRACE_S} {down}"),
+            ("StandardInput", f"file:{_CONF}"),
+            ("Nice", "10"),
+            ("LogLevelMax", "notice"),
+        ]
+        when, after = ("OnActiveSec=60", "OnUnitInactiveSec=60"), ("After", "mariadb.service")
+        yield from periodic(f"fournines-{_NAME}", description, *when, needs=after, service=settings)

@@ -432,16 +432,13 @@ def _run(argv: list[str], timeout: float, *, ignore: str = "") -> None:
         raise RuntimeError(f"{argv[0]}: {(done.stderr or done.stdout).strip()[-300:]}")
 
 
-def _reexec(signum: int, frame: object) -> None:
-    os.execv(sys.executable, [sys.executable, *sys.argv])  # noqa: S606 - this program
+def main(program: type[Program], verb: str, *words: str) -> None:
+    if verb != "run":
+        sys.exit(check() if verb == "check" else confirm(*words))
+    signal.signal(signal.SIGHUP, lambda _, __: os.execv(sys.executable, [sys.executable, *sys.argv]))  # noqa: S606
+    with open(CONFIG, encoding="utf-8") as file:
+        program(json.load(file)).forever()
 
 
 if __name__ == "__main__":
-    if sys.argv[1] == "check":
-        sys.exit(check())
-    if sys.argv[1] == "confirm":
-        confirm(sys.argv[2], sys.argv[3])
-        sys.exit(0)
-    signal.signal(signal.SIGHUP, _reexec)
-    with open(CONFIG, encoding="utf-8") as file:
-        Program(json.load(file)).forever()
+    main(Program, *sys.argv[1:])

@@ -6,19 +6,15 @@
    host's own cell database has afterwards.
 """
 
-import json
-import os
-import signal
 import sys
 from collections.abc import Iterable
 from importlib import import_module
 from typing import Any
 
-from fournines.services.instance_ha.onhost.instance_ha import CONFIG, Program
+from fournines.services.instance_ha.onhost.instance_ha import Program, main
 from fournines.services.instance_ha.onhost.instance_ha_apis import DOWN_CELLS, Nova
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
 from fournines.services.instance_ha.onhost.instance_ha_rule import Compute
-from fournines.services.instance_ha.onhost.instance_ha_state import check, confirm
 from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 _GUESTS = (
@@ -104,16 +100,5 @@ class CellsProgram(Program):
         return Compute(name, answers=False, maintained=True)
 
 
-def _reexec(signum: int, frame: object) -> None:
-    os.execv(sys.executable, [sys.executable, *sys.argv])  # noqa: S606 - this program
-
-
 if __name__ == "__main__":
-    if sys.argv[1] == "check":
-        sys.exit(check())
-    if sys.argv[1] == "confirm":
-        confirm(sys.argv[2], sys.argv[3])
-        sys.exit(0)
-    signal.signal(signal.SIGHUP, _reexec)
-    with open(CONFIG, encoding="utf-8") as file:
-        CellsProgram(json.load(file)).forever()
+    main(CellsProgram, *sys.argv[1:])

@@ -11,7 +11,6 @@ from dataclasses import replace
 
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Check, Command, Step
-from fournines.programs import on_host
 from fournines.services import service_as
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.oslo import admin_password
@@ -50,13 +49,7 @@ def step(
         name=name,
         host=database.hosts(cloud)[0].name,
         done=done,
-        run=Command(
-            awaits="",
-            argv=("python3", "-c", on_host(program)),
-            stdin=json.dumps(request),
-            timeout=timeout,
-            secret=True,
-        ),
+        run=Command.python(program, timeout=timeout, secret=True, flags="-c", request=request),
     )
 
 

@@ -169,15 +169,7 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
         reads = list(dict.fromkeys(reads))
         groups = tuple(self.oslo_groups(cloud))
         for path, sections in files.items():
-            yield File(
-                path=path,
-                content=ini(sections),
-                group=self.user,
-                mode=0o640,
-                secret=True,
-                oslo=self.namespaces(path),
-                oslo_groups=groups,
-            )
+            yield File.private(path, ini(sections), group=self.user, oslo=self.namespaces(path), oslo_groups=groups)
         if self.database and self.database.purge:
             description = f"Removal of what was deleted in {self.name} long ago"
             yield from daily(f"{self.name}-purge", description, user=self.user, command=self.database.purge)
@@ -256,7 +248,7 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
         return ()
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        return self.long_jobs(cloud, host, "nines restart")
+        return (*super().disruptions(cloud, host, vault), *self.long_jobs(cloud, host, "nines restart"))
 
     def _ceph_clients(self, cloud: Cloud) -> tuple[ceph.Client, ...]:
         return self.ceph_clients if ceph.used(cloud) else ()

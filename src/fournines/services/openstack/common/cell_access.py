@@ -29,7 +29,7 @@ def client_options(cloud: Cloud, cell: str) -> list[str]:
 def resources(vault: Vault) -> Iterable[Resource]:
     user, password = database.login(vault, _USER)
     content = f"[client]\nhost = 127.0.0.1\nuser = {user}\npassword = {password}\n"
-    yield File(path=_CNF, content=content, mode=0o600, secret=True)
+    yield File.private(_CNF, content)
 
 
 def steps(cell: Cloud, vault: Vault, own: Database) -> Iterable[Step]:

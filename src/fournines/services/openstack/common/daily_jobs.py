@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fournines.model.resources import File, Resource, Unit
-from fournines.services.render import timer, unit
+from fournines.model.resources import Resource
+from fournines.services.render import periodic
 
-_UNITS = "/etc/systemd/system"
 _EXECUTE = (
     "import sys, sqlalchemy; from oslo_config.cfg import CONF; from oslo_db import options;"
     " options.set_defaults(CONF); CONF(sys.argv[1:2]);"
@@ -29,22 +28,6 @@ def daily(name: str, description: str, *, user: str, command: str) -> Iterable[R
     """
     # systemd expands `$` and `%`.
     escaped = command.replace("$", "$$").replace("%", "%%")
-    yield File(
-        path=f"{_UNITS}/{name}.service",
-        content=unit(
-            description,
-            unit=[("After", "network.target haproxy-local.service")],
-            service=[
-                ("Type", "oneshot"),
-                ("User", user),
-                ("ExecStart", f"/bin/sh -c '{escaped}'"),
-                ("Nice", "19"),
-            ],
-            wanted_by=None,
-        ),
-    )
-    yield File(
-        path=f"{_UNITS}/{name}.timer",
-        content=timer(description, "OnCalendar=daily", "RandomizedDelaySec=6h"),
-    )
-    yield Unit(name=f"{name}.timer", reads=(f"{_UNITS}/{name}.timer",))
+    service = [("User", user), ("ExecStart", f"/bin/sh -c '{escaped}'"), ("Nice", "19")]
+    after = ("After", "network.target haproxy-local.service")
+    return periodic(name, description, "OnCalendar=daily", "RandomizedDelaySec=6h", needs=after, service=service)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -10,7 +9,6 @@ from typing import Any
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.steps import CachedResult, Command, PreflightCheck, Step
-from fournines.programs import on_host
 from fournines.services import catalogue
 from fournines.services.external import is_external
 from fournines.services.galera.options import GaleraOptions
@@ -52,12 +50,9 @@ class Database:
     """SQL that runs after a backup was loaded, before the daemons start."""
 
     @classmethod
-    def of(
-        cls, service: str, *, conf: str, migrate: str, purge: str | None = None, after_restore: str | None = None
-    ) -> Database:
-        """The usual case: one schema with the service's name, from the package SERVICE-common."""
-        usual = cls(service=service, schemas=(service,), package=f"{service}-common", conf=conf, migrate=migrate)
-        return replace(usual, purge=purge, after_restore=after_restore)
+    def of(cls, service: str, package: str = "", **fields: Any) -> Database:
+        """The usual case: one schema with the service's name, by default from the package SERVICE-common."""
+        return cls(service=service, schemas=(service,), package=package or f"{service}-common", **fields)
 
 
 def declared(cloud: Cloud) -> list[Database]:
@@ -173,7 +168,7 @@ def create(cloud: Cloud, vault: Vault, database: Database, user: str | None = No
 
 def write(statements: str, *, secret: bool = False) -> Command:
     """Runs SQL on one of `hosts`. The default timeout of 10 s is too short to create Nova's on a busy lab."""
-    return Command(awaits="", argv=("mariadb",), stdin=statements, timeout=120, secret=secret)
+    return Command(argv=("mariadb",), stdin=statements, timeout=120, secret=secret)
 
 
 def sql(awaits: str, query: str, answer: str) -> Command:
@@ -188,9 +183,7 @@ def preflight_checks(cloud: Cloud, query: str, remedy: str) -> Iterable[Prefligh
 
 
 def _batched_query(awaits: str, **wanted: str) -> Command:
-    return Command(
-        awaits=awaits, argv=("python3", "-ISc", on_host("sql_checks.py")), stdin=json.dumps(wanted), batch=True
-    )
+    return Command.python("sql_checks.py", awaits=awaits, batch=True, request=wanted)
 
 
 def facts(awaits: str, cloud: Cloud, host: Host, **queries: str) -> Command | None:
@@ -228,10 +221,8 @@ def migrate(cloud: Cloud, database: Database) -> Step:
     service, package = database.service, database.package
 
     def schema_command(*words: str, timeout: float) -> Command:
-        return Command(
-            awaits=f"the {service} schema to be current",
-            argv=("python3", "-c", on_host("schema.py"), *words),
-            timeout=timeout,
+        return Command.python(
+            "schema.py", *words, awaits=f"the {service} schema to be current", timeout=timeout, flags="-c"
         )
 
     return Step(

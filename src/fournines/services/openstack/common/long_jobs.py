@@ -27,9 +27,9 @@ def wait(cloud: Cloud, host: Host, unit: str, jobs: str, query: str, timeout: fl
     where = database_host(cloud, host)
     # Under Pacemaker, the daemon has the same name on every host.
     script = f"systemctl -q is-active {unit} || exit 0; " * (where == host.name) + _NO_ROWS
-    done = Command(awaits=f"{jobs} to end", argv=("sh", "-c", script), stdin=query)
+    done = Command.shell(script, awaits=f"{jobs} to end", stdin=query)
     # Ends the wait at once, with a warning, if the database cannot be read.
-    return step(host, jobs, done, Command(awaits="", argv=("mariadb",), stdin=query), timeout, where)
+    return step(host, jobs, done, Command(argv=("mariadb",), stdin=query), timeout, where)
 
 
 def step(host: Host, jobs: str, done: Command, run: Command, timeout: float = WAIT_S, where: str = "") -> Step:

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Mapping
 from fournines.model import cells
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command
-from fournines.programs import on_host
 from fournines.services.failover.disk import disk_of
 from fournines.services.rabbitmq import accounts, streams
 from fournines.services.rabbitmq import external as external_broker
@@ -92,11 +91,8 @@ def brokers(cloud: Cloud, cell: str | None = None) -> tuple[tuple[str, ...], int
 
 def broker_connected(cloud: Cloud, units: Iterable[str]) -> Command:
     """Passes when each unit is connected to a broker: the closest to an RPC round trip that one host can check."""
-    return Command(
-        awaits="its daemons to connect to RabbitMQ",
-        argv=("python3", "-IS", "-", str(brokers(cloud)[1]), *units),
-        stdin=on_host("connected.py"),
-        timeout=8,
+    return Command.piped(
+        "connected.py", str(brokers(cloud)[1]), *units, awaits="its daemons to connect to RabbitMQ", timeout=8
     )
 
 

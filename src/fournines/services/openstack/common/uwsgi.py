@@ -96,7 +96,7 @@ def out_of_service(servers: Iterable[str], *, out: bool) -> Command:
     # MAINPID makes drain.py wait as it does in ExecStop. The server keeps running.
     verb = f"MAINPID=1 python3 {DRAIN} drain" if out else f"python3 {DRAIN} open"
     script = "; ".join([*(f"{verb} {server} &" for server in sorted(servers)), "wait"]).replace("&;", "&")
-    return Command(awaits="connections to drain", argv=("sh", "-c", script), timeout=120)
+    return Command.shell(script, awaits="connections to drain", timeout=120)
 
 
 def uwsgi_unit(

@@ -61,7 +61,7 @@ def steps(cloud: Cloud, vault: Vault) -> Iterable[Step]:
         # Workers cache the pool, so their rolling restart must follow.
         when="started",
         done=database.sql("the pool of name servers", query, "1"),
-        run=Command(awaits="", argv=argv, stdin=on_host("designate_pool.py"), timeout=600),
+        run=Command(argv=argv, stdin=on_host("designate_pool.py"), timeout=600),
     )
     # Created in advance: a customer who took a reverse zone first would own the PTR records of all floating IPs.
     zones = [bind.CANARY, *reverse_zones(cloud)]

@@ -72,13 +72,7 @@ class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Sup
     settings: HorizonOptions
     config_format = "django"
     config_files = (_SETTINGS,)
-    database = Database(
-        service="horizon",
-        schemas=("horizon",),
-        package="openstack-dashboard",
-        conf=None,
-        migrate=f"{_MANAGE} migrate --noinput",
-    )
+    database = Database.of("horizon", package="openstack-dashboard", conf=None, migrate=f"{_MANAGE} migrate --noinput")
     upgrade = Upgrade(packages=("openstack-dashboard", *(each.package for each in plugins.PLUGINS)))
     log_units = ("horizon.service", "horizon-clearsessions.service")
     jobs = ("horizon-clearsessions.service",)
@@ -95,13 +89,7 @@ class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Sup
         yield File(path=_SIZE_CHECK, content=uploads.size_check())
         # Debian's file generates a different secret key on each host, in a folder that only www-data may write to.
         yield File(path=_DEBIAN_SETTINGS, content=f"# See {_SETTINGS}.\n")
-        yield File(
-            path=_SETTINGS,
-            content=settings.snippet(cloud, host, vault, options.session_seconds),
-            group="horizon",
-            mode=0o640,
-            secret=True,
-        )
+        yield File.private(_SETTINGS, settings.snippet(cloud, host, vault, options.session_seconds), group="horizon")
         yield File(
             path=_UWSGI,
             content=uwsgi_ini(

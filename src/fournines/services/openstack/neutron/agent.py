@@ -12,7 +12,6 @@ from typing import ClassVar
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import Scheduled
 from fournines.model.resources import File, Resource
-from fournines.model.steps import Disruption
 from fournines.programs import on_host
 from fournines.services import services_in
 from fournines.services.openstack.common import oslo
@@ -60,8 +59,6 @@ class NeutronAgent(OpenStack, Scheduled):
     """The on-host program that replaces upstream's launcher, if any."""
     conf: ClassVar[str]
     """Path of its own configuration file."""
-    restart_impact: ClassVar[str]
-    """What customers notice. Flows, keepalived and dnsmasq outlive their agent."""
 
     @abstractmethod
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
@@ -80,9 +77,6 @@ class NeutronAgent(OpenStack, Scheduled):
         yield from super().resources(cloud, host, vault)
         if _FORK_SERVER.target not in cloud.services:
             yield from fork_server.removal()
-
-    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        yield Disruption(units=(f"{self.binary}.service",), impact=self.restart_impact)
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         files = " ".join(f"--config-file={path}" for path in (_CONF, self.conf, openvswitch.DETECTED_CONF))

@@ -17,7 +17,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services.openstack.neutron.backend import chooses_ovn
 from fournines.services.openstack.patches.startup import startup_hook
-from fournines.services.render import daemon, ini, restart_after, unit
+from fournines.services.render import daemon, ini, restart_after, server_unit
 from fournines.state import Vault
 
 UNIT = "neutron-parent.service"
@@ -76,17 +76,14 @@ def removal() -> Iterable[Resource]:
 
 
 def _unit(preloaded: Iterable[str]) -> str:
-    return unit(
+    return server_unit(
         "Parent of what Neutron's agents start as root",
-        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("Type", "notify"),
-            # Only root may connect.
-            ("RuntimeDirectory", "neutron-parent"),
-            ("RuntimeDirectoryMode", "0700"),
-            ("ExecStart", " ".join(["/usr/bin/python3", _PROGRAM, *preloaded])),
-            # Agents wait for this unit, but also start without it.
-            ("TimeoutStartSec", "120"),
-            *restart_after("1"),
-        ],
+        ("Type", "notify"),
+        # Only root may connect.
+        ("RuntimeDirectory", "neutron-parent"),
+        ("RuntimeDirectoryMode", "0700"),
+        ("ExecStart", " ".join(["/usr/bin/python3", _PROGRAM, *preloaded])),
+        # Agents wait for this unit, but also start without it.
+        ("TimeoutStartSec", "120"),
+        *restart_after("1"),
     )

@@ -8,7 +8,6 @@ from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Resource, Sysctl
 from fournines.model.steps import Command
 from fournines.model.strategies import ROUTED
-from fournines.programs import on_host
 from fournines.services import Options
 from fournines.services.facts import Facts
 from fournines.services.openstack.common.oslo import Sections
@@ -63,7 +62,7 @@ class NeutronL3(NeutronAgent, Monitored):
                     yield Sysctl(key=f"net.{version}.neigh.default.{key}", value=str(limit), optional=version == "ipv6")
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="the router list", argv=("python3", "-IS", "-"), stdin=on_host("l3_facts.py"))
+        return Command.piped("l3_facts.py", awaits="the router list")
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
         options = {"agent_mode": "legacy", "ha_vrrp_advert_int": cloud.timers.vrrp_advert}

@@ -14,7 +14,7 @@ from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.ports import Port
 from fournines.model.protocols import Scheduled
 from fournines.model.resources import File, Resource
-from fournines.model.steps import Check, Command, Disruption, Http
+from fournines.model.steps import Check, Command, Http
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine
@@ -24,14 +24,13 @@ from fournines.services.openstack.neutron.l3 import L3Options, NeutronL3
 from fournines.services.openstack.neutron.onhost.l3_uplink_rule import HEALTHY
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, TUNNEL_BRIDGE, tunnel_address
 from fournines.services.protocols import Drainable, Monitored, Networked
-from fournines.services.render import daemon, restart_after, unit
+from fournines.services.render import daemon, restart_after, server_unit
 from fournines.state import Vault
 
 PORT = switch_restart.MONITOR_PORT
 _UNIT = "l3-uplink.service"
 _PROGRAM = "/usr/local/lib/fournines/l3_uplink.py"
 _CONF = "/etc/fournines/l3-uplink.json"
-_GET = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], timeout=5).read().decode())"
 
 
 class L3Uplink(Scheduled, Networked, Monitored, Drainable):
@@ -44,6 +43,7 @@ class L3Uplink(Scheduled, Networked, Monitored, Drainable):
     ports = (Port(PORT, reach="cluster"),)
     packages = ("iputils-arping",)
     log_units = (_UNIT,)
+    restart_impact = ""
 
     def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:
         return not chooses_ovn(chosen)
@@ -52,14 +52,11 @@ class L3Uplink(Scheduled, Networked, Monitored, Drainable):
         """Not deployed on a single network host, where routers cannot fail over."""
         return found if len(found := super().placed(hosts)) > 1 else ()
 
-    def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
-        yield Disruption(units=(_UNIT,), impact="")
-
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Http(awaits="the uplink monitor to respond", url=f"http://{host.management}:{PORT}/", timeout=5)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
-        return Command(awaits="the uplink's state", argv=("python3", "-ISc", _GET, f"http://{host.management}:{PORT}/"))
+        return Command.get(f"http://{host.management}:{PORT}/", "the uplink's state")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         return uplink_remarks(cloud, facts[self.name])
@@ -125,8 +122,9 @@ def _unnumbered(cloud: Cloud) -> dict[str, dict[str, object]]:
 
 
 def _unit() -> str:
-    return unit(
+    return server_unit(
         "Moves routers away while this host's uplink is dead",
-        unit=[("After", "network.target ovs-vswitchd.service"), ("StartLimitIntervalSec", "0")],
-        service=[("ExecStart", f"/usr/bin/python3 {_PROGRAM}"), *restart_after("1")],
+        ("ExecStart", f"/usr/bin/python3 {_PROGRAM}"),
+        *restart_after("1"),
+        after="network.target ovs-vswitchd.service",
     )

@@ -86,12 +86,7 @@ class OpenVSwitch(Validated, Provisioned, Networked, Supervised, Drainable):
         yield Disruption(units=self.helpers, impact="new ports on the host wait; traffic continues")
 
     def health(self, cloud: Cloud, host: Host) -> Check:
-        return Command(
-            awaits="ovs-vswitchd to respond and its links to be up",
-            argv=("python3", "-IS", "-"),
-            stdin=on_host("openvswitch_links.py"),
-            timeout=8,
-        )
+        return Command.piped("openvswitch_links.py", awaits="ovs-vswitchd to respond and its links to be up", timeout=8)
 
 
 def has_external_bridge(host: Host) -> bool:

@@ -11,14 +11,13 @@ from collections.abc import Iterable
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.steps import Command, Disruption, Step
-from fournines.programs import on_host
 from fournines.services.openstack.neutron import backend
 from fournines.services.openstack.neutron.onhost.openvswitch_flows import CANARY_TABLE
 from fournines.services.ovn import common
 
 MONITOR_PORT = 9203
 """Of the uplink monitors of both backends."""
-_WAIT = Command(awaits="", argv=("true",))
+_WAIT = Command(argv=("true",))
 
 
 def disruption(cloud: Cloud, host: Host, unit: str) -> Disruption:
@@ -84,4 +83,4 @@ def _handover(cloud: Cloud, host: Host, peers: list[Host]) -> tuple[tuple[Step],
 
 
 def _command(awaits: str, program: str, *arguments: str, timeout: float = 60) -> Command:
-    return Command(awaits=awaits, argv=("python3", "-IS", "-", *arguments), stdin=on_host(program), timeout=timeout)
+    return Command.piped(program, *arguments, awaits=awaits, timeout=timeout)

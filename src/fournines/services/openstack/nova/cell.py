@@ -121,5 +121,4 @@ class NovaCell(OpenStack, PerCell, Validated, Monitored):
             yield StatusLine(text, trouble=True, code="NOVA-CELL-DOWN")
 
     def _conductors(self, cloud: Cloud) -> int:
-        options = self.settings
-        return options.conductor_workers or sizes(cloud, self.cell).workers
+        return self.settings.conductor_workers or sizes(cloud, self.cell).workers

@@ -33,9 +33,8 @@ _SUDO_ENV = "/etc/nova/fournines-sudo.env"
 _USER = "nova"
 _PROGRAM = "/usr/local/lib/fournines/nova-compute"
 _STARTED = "$(systemctl show --timestamp=unix -P ExecMainStartTimestamp nova-compute | tr -d @)"
-ACCEPTS_AFFINITY_GROUPS = Command(
-    awaits="",
-    argv=("sh", "-c", f'grep -q accept_affinity_groups {_PROGRAM} && test "$(stat -c %Y {_PROGRAM})" -le "{_STARTED}"'),
+ACCEPTS_AFFINITY_GROUPS = Command.shell(
+    f'grep -q accept_affinity_groups {_PROGRAM} && test "$(stat -c %Y {_PROGRAM})" -le "{_STARTED}"'
 )
 """Passes if the running nova-compute has that patch of `nova_compute.py`. Hosts of earlier releases lack it."""
 
@@ -227,7 +226,7 @@ def _tasks(cloud: Cloud, host: Host) -> str:
 
 
 def _kvm(*words: str) -> Command:
-    return Command(awaits="the state of KVM", argv=("python3", "-IS", "-", *words), stdin=on_host("virtualization.py"))
+    return Command.piped("virtualization.py", *words, awaits="the state of KVM")
 
 
 def _cpu(model: str | None) -> oslo.Options:
@@ -267,9 +266,7 @@ def _discover_hosts(cloud: Cloud) -> Step:
         name="map the compute hosts into the cell",
         host=cloud.services["nova"].hosts[0].name,
         done=database.sql("the compute hosts to be mapped to the cell", mapped, str(len(hosts))),
-        run=Command(
-            awaits="the compute hosts to register with Nova",
-            argv=("sh", "-c", until, "nines", mapped, str(len(hosts))),
-            timeout=120,
+        run=Command.shell(
+            until, "nines", mapped, str(len(hosts)), awaits="the compute hosts to register with Nova", timeout=120
         ),
     )

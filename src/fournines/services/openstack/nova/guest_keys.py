@@ -83,4 +83,4 @@ def _secret(cloud: Cloud, vault: Vault, key: Key) -> Iterable[File]:
     )
     base = f"{_SECRETS}/{key.uuid}"
     yield File(path=f"{base}.xml", content=definition, mode=0o600)
-    yield File(path=f"{base}.base64", content=ceph.client_key(cloud, vault, key.user), mode=0o600, secret=True)
+    yield File.private(f"{base}.base64", ceph.client_key(cloud, vault, key.user))

@@ -24,8 +24,7 @@ def _arguments(cloud: Cloud, host: Host) -> tuple[str, ...]:
 
 
 def _command(*arguments: str, timeout: float = 10) -> Command:
-    argv = ("python3", "-IS", "-", *arguments)
-    return Command(awaits="the huge pages", argv=argv, stdin=on_host("allocate_huge_pages.py"), timeout=timeout)
+    return Command.piped("allocate_huge_pages.py", *arguments, awaits="the huge pages", timeout=timeout)
 
 
 def resources(cloud: Cloud, host: Host) -> Iterable[Resource]:

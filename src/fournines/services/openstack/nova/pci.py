@@ -9,7 +9,6 @@ from fournines.model.cloud import Cloud
 from fournines.model.derived import per_cloud
 from fournines.model.protocols import ConfigError
 from fournines.model.steps import Command, PreflightCheck
-from fournines.programs import on_host
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.nova.options import PciDevice, key_path, options_by_host
 
@@ -63,9 +62,7 @@ def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
             wanted = json.dumps([device.model_dump() for device in options.pci_devices])
             yield PreflightCheck(
                 host=host,
-                found=Command(
-                    awaits="the PCI devices", argv=("python3", "-IS", "-", wanted), stdin=on_host("pci_devices.py")
-                ),
+                found=Command.piped("pci_devices.py", wanted, awaits="the PCI devices"),
                 remedy="prepare the host (docs/deploy/compute.md) or correct its pci_devices, then run nines again",
                 advisory=True,
             )

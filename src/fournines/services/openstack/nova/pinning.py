@@ -7,7 +7,6 @@ from collections.abc import Iterable
 from fournines.model.cloud import Cloud
 from fournines.model.protocols import ConfigError
 from fournines.model.steps import Command, PreflightCheck
-from fournines.programs import on_host
 from fournines.services.openstack.common import database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.nova.options import NovaComputeOptions, cpu_set, key_path, options_by_host
@@ -30,10 +29,9 @@ def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
     hosts = options_by_host(cloud)
     for host, options in hosts.items():
         if cpus := cpu_set(options.dedicated_cpus) | cpu_set(options.shared_cpus):
-            argv = ("python3", "-IS", "-", host, *map(str, sorted(cpus)))
             yield PreflightCheck(
                 host=host,
-                found=Command(awaits="the online CPUs", argv=argv, stdin=on_host("offline_cpus.py")),
+                found=Command.piped("offline_cpus.py", host, *map(str, sorted(cpus)), awaits="the online CPUs"),
                 remedy="correct dedicated_cpus and shared_cpus; `lscpu -e` lists the host's CPUs",
             )
     unpinned = [host for host, options in hosts.items() if not options.dedicated_cpus]

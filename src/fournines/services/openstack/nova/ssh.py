@@ -20,7 +20,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services.openstack.nova.onhost.nova_ssh_command import INSTANCES, SFTP
 from fournines.services.protocols import Networked
-from fournines.services.render import daemon, restart_after, run_as, unit
+from fournines.services.render import daemon, restart_after, run_as, server_unit
 from fournines.state import Vault
 
 PORT = 8022
@@ -86,7 +86,7 @@ def _key_pair(master: bytes, name: str) -> tuple[str, str]:
 
 
 def _private_key(path: str, master: bytes, name: str) -> File:
-    return File(path=path, content=_key_pair(master, name)[0], owner="nova", group="nova", mode=0o600, secret=True)
+    return File.private(path, _key_pair(master, name)[0], "nova")
 
 
 _CLIENT_CONFIG = f"""\
@@ -122,22 +122,19 @@ ForceCommand /usr/bin/python3 -IS {_PROGRAM}
 
 def _unit() -> str:
     hidden = ("/etc/nova", "/etc/ceph", "/run/libvirt", _CLIENT, "/proc")
-    return unit(
+    return server_unit(
         "SSH for Nova's resize and cold migration",
-        unit=[("After", "network.target"), ("StartLimitIntervalSec", "0")],
-        service=[
-            ("Type", "exec"),
-            *run_as("nova"),
-            ("ExecStart", f"/usr/sbin/sshd -D -e -f {_SERVER}/sshd_config"),
-            # SFTP cannot be limited to a folder without root, so the sandbox does that. /proc leads to the root folder
-            # of nova-compute, which runs as the same user.
-            ("NoNewPrivileges", "yes"),
-            ("ProtectSystem", "strict"),
-            ("ProtectHome", "yes"),
-            ("ReadWritePaths", INSTANCES),
-            ("InaccessiblePaths", " ".join(f"-{path}" for path in hidden)),
-            # A running disk copy survives a restart.
-            ("KillMode", "process"),
-            *restart_after("1"),
-        ],
+        ("Type", "exec"),
+        *run_as("nova"),
+        ("ExecStart", f"/usr/sbin/sshd -D -e -f {_SERVER}/sshd_config"),
+        # SFTP cannot be limited to a folder without root, so the sandbox does that. /proc leads to the root folder
+        # of nova-compute, which runs as the same user.
+        ("NoNewPrivileges", "yes"),
+        ("ProtectSystem", "strict"),
+        ("ProtectHome", "yes"),
+        ("ReadWritePaths", INSTANCES),
+        ("InaccessiblePaths", " ".join(f"-{path}" for path in hidden)),
+        # A running disk copy survives a restart.
+        ("KillMode", "process"),
+        *restart_after("1"),
     )
