@@ -190,6 +190,8 @@ class Unit(Resource):
     """Paths for which a reload is enough, mostly certificates."""
     disks: tuple[str, ...] = ()
     """Disks that the unit requires. While one has failed, the unit is neither started nor restarted."""
+    reload_interrupts: bool = False
+    """A reload replaces the process, so it is planned and guarded like a restart."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

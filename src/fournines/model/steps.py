@@ -214,7 +214,8 @@ class HostPart:
 
     def interrupted(self, actions: Mapping[str, str]) -> tuple[str, ...]:
         """The units whose work these actions end."""
-        return tuple(unit for unit, action in actions.items() if action == "restart")
+        replaced = {each.name for each in self.resources if isinstance(each, Unit) and each.reload_interrupts}
+        return tuple(unit for unit, it in actions.items() if it == "restart" or (it == "reload" and unit in replaced))
 
     def disrupted_by(self, units: Collection[str]) -> list[Disruption]:
         """The cost of restarting these units."""

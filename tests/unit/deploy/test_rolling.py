@@ -16,7 +16,7 @@ from fournines.deploy.rolling.phase import Phase, SkipHost
 from fournines.deploy.rolling.runner import Runner
 from fournines.errors import NinesError
 from fournines.events import silent
-from fournines.model.resources import File
+from fournines.model.resources import File, Unit
 from fournines.model.steps import Command, Disruption, HostPart, Stage, Step
 
 
@@ -129,6 +129,12 @@ def test_a_step_is_checked_again_once_its_files_have_changed(built):
 
     assert built.apply(stage("true")).steps == ()
     assert built.apply(stage(f"test -e {flag}")).steps == (("c1", "s"),)
+
+
+def test_a_reload_interrupts_only_a_daemon_that_it_replaces():
+    units = (Unit(name="replaced", reload_interrupts=True), Unit(name="proxy", managed=True), Unit(name="api"))
+    part = HostPart(host="c1", resources=units, health=None)
+    assert part.interrupted({"replaced": "reload", "proxy": "reload", "api": "restart"}) == ("replaced", "api")
 
 
 def test_the_plan_states_the_impact(built):

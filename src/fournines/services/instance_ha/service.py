@@ -116,7 +116,8 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
             yield from ceph.client_files(cloud, host, vault, _USER, "root")
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=path, content=_unit())
-        yield Unit(name=_UNIT, reads=(path,), reload_reads=(_PROGRAM, _CONF, api_authority_file(cloud)))
+        reloaded = (_PROGRAM, _CONF, api_authority_file(cloud))
+        yield Unit(name=_UNIT, reads=(path,), reload_reads=reloaded, reload_interrupts=True)
 
     def health(self, cloud: Cloud, host: Host) -> Command:
         return Command(
