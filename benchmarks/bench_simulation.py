@@ -8,8 +8,6 @@ import time
 from bench import row
 
 from fournines.design.faulttree.downtime import simulate
-from fournines.design.faulttree.renewal import Component
-from fournines.design.faulttree.renewal import simulate as renew
 from fournines.design.faulttree.streams import Fixed, LogNormal, Stream
 
 YEARS = 1_000_000
@@ -31,13 +29,6 @@ def main() -> None:
     row(f"{YEARS:.0e} years of {len(STREAMS)} streams (CPU)", "120 s", f"{wall:.1f} s ({cpu:.1f} s)")
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     row("  peak memory (before the run)", "-", f"{peak / 1024:.0f} MB ({before / 1024:.0f} MB)")
-
-    hosts = [Component(f"h{at}", 2880, 2) for at in range(30)]
-    hours = 1e5 * 8760 / len(hosts)
-    began, cpu = time.monotonic(), time.process_time()
-    renew(hosts, lambda failed: len(failed) >= 2, hours)
-    wall, cpu = time.monotonic() - began, time.process_time() - cpu
-    row("1e5 component-years of 30 hosts (CPU)", "-", f"{wall:.1f} s ({cpu:.1f} s)")
 
 
 if __name__ == "__main__":

@@ -7,11 +7,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from functools import cache, partial
-from importlib import resources
+from functools import partial
 from typing import get_args
 
-from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
 from fournines import __version__
@@ -24,6 +22,7 @@ from fournines.report import formatting
 from fournines.report.document import Document
 from fournines.report.draw import lanes, scatter, strips
 from fournines.report.draw.keys import key
+from fournines.services.render import environment
 
 MAX_EXPANDED = 8
 """At most this many drills are expanded, except that every drill with a failed audit is."""
@@ -35,7 +34,7 @@ def page(report: Document) -> str:
     statuses = Counter(drill.status for drill in drills)
     campaign = report.evidence.campaign
     return (
-        _environment()
+        environment(html=True)
         .get_template("report.html")
         .render(
             report=report,
@@ -63,22 +62,6 @@ def page(report: Document) -> str:
             ruler=strips.ruler,
             scatter=scatter.scatter,
         )
-    )
-
-
-@cache
-def _environment() -> Environment:
-    def load(name: str) -> str:
-        return (resources.files("fournines.report") / "templates" / name).read_text(encoding="utf-8")
-
-    return Environment(
-        loader=FunctionLoader(load),
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-        keep_trailing_newline=True,
-        auto_reload=False,
     )
 
 

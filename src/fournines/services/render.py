@@ -16,15 +16,14 @@ IniValue = str | int | float | bool | Iterable[str]
 
 
 @cache
-def _environment() -> Environment:
+def environment(*, html: bool = False) -> Environment:
+    """Loads templates by file name from every `templates/` folder. `html` escapes values."""
     # Imported lazily: `check` and `predict` load all services but render nothing.
     from jinja2 import Environment, FunctionLoader, StrictUndefined
 
-    def load(name: str) -> str:
-        return files_in("templates")[name].read_text(encoding="utf-8")
-
-    return Environment(  # noqa: S701 - configuration files, not HTML
-        loader=FunctionLoader(load),
+    return Environment(
+        loader=FunctionLoader(lambda name: files_in("templates")[name].read_text(encoding="utf-8")),
+        autoescape=html,  # noqa: S701 - configuration files are not escaped
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
@@ -35,7 +34,7 @@ def _environment() -> Environment:
 
 def template(name: str, **values: object) -> str:
     """Renders the file with that name from any `templates/` folder. An undefined variable is an error."""
-    return _environment().get_template(name).render(**values)
+    return environment().get_template(name).render(**values)
 
 
 def _text(value: IniValue) -> str:

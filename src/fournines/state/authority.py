@@ -70,6 +70,14 @@ def expired(folder: Path, name: str, addresses: Iterable[str]) -> tuple[str, str
     return chain.decode(), private.decode()
 
 
+def _builder(
+    subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, start: dt.datetime, end: dt.datetime
+) -> x509.CertificateBuilder:
+    builder = x509.CertificateBuilder(issuer, subject, key.public_key(), x509.random_serial_number())
+    identifier = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
+    return builder.not_valid_before(start).not_valid_after(end).add_extension(identifier, critical=False)
+
+
 def _issue(
     folder: Path, name: str, addresses: x509.SubjectAlternativeName, not_before: dt.datetime, not_after: dt.datetime
 ) -> tuple[bytes, bytes]:
@@ -77,17 +85,10 @@ def _issue(
     issuer, issuer_key = authority(folder)
     key = ec.generate_private_key(ec.SECP256R1())
     signed = (
-        x509.CertificateBuilder()
-        .subject_name(_name(name))
-        .issuer_name(issuer.subject)
-        .public_key(key.public_key())
-        .serial_number(x509.random_serial_number())
-        .not_valid_before(not_before)
-        .not_valid_after(not_after)
+        _builder(_name(name), issuer.subject, key, not_before, not_after)
         .add_extension(addresses, critical=False)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_USAGE, critical=False)
-        .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()), critical=False)
         .sign(issuer_key, hashes.SHA256())
     )
@@ -139,13 +140,7 @@ def _self_signed(key: ec.EllipticCurvePrivateKey) -> bytes:
     now = dt.datetime.now(dt.UTC)
     subject = _name(f"fournines CA {secrets.token_hex(4)}")
     certificate = (
-        x509.CertificateBuilder()
-        .subject_name(subject)
-        .issuer_name(subject)
-        .public_key(key.public_key())
-        .serial_number(x509.random_serial_number())
-        .not_valid_before(now - _DAY)
-        .not_valid_after(now + 3650 * _DAY)
+        _builder(subject, subject, key, now - _DAY, now + 3650 * _DAY)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(
             x509.KeyUsage(
@@ -161,7 +156,6 @@ def _self_signed(key: ec.EllipticCurvePrivateKey) -> bytes:
             ),
             critical=True,
         )
-        .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )
     return certificate.public_bytes(serialization.Encoding.PEM)

@@ -12,6 +12,7 @@ import select
 import sys
 from pathlib import Path
 
+from fournines.atomic import write_atomic
 from fournines.polling import try_lock, wait_until
 
 ROOT = os.environ.get("NINES_ROOT", "")
@@ -47,12 +48,7 @@ def put(version: str, size: str) -> None:
     if len(sealed) != int(size):
         sys.exit("the state is incomplete")
     STATE.parent.mkdir(parents=True, exist_ok=True)
-    partial = STATE.with_suffix(".partial")
-    with open(os.open(partial, os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600), "wb") as file:
-        file.write(sealed)
-        file.flush()
-        os.fsync(file.fileno())
-    partial.replace(STATE)
+    write_atomic(STATE, sealed, 0o600)
     VERSION.write_text(version)
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple
 
-from fournines.design.predict.visible import offered
-from fournines.model.cloud import Cloud, Host, Needs
+from fournines.design.predict.visible import hard_dependencies, offered
+from fournines.model.cloud import Cloud, Host
 
 Kind = Literal["rack", "feed", "switch"]
 KEYS: Mapping[Kind, str] = {"rack": "rack", "feed": "feeds", "switch": "switches"}
@@ -48,18 +48,5 @@ def affected(cloud: Cloud, services: Iterable[str]) -> tuple[str, ...]:
     return tuple(
         each.title
         for each in offered(cloud)
-        if not down.isdisjoint(_hard_dependencies(cloud, each.needs, changes=each.changes))
+        if not down.isdisjoint(hard_dependencies(cloud, each.needs, changes=each.changes))
     )
-
-
-def _hard_dependencies(cloud: Cloud, needs: tuple[Needs, ...], *, changes: bool) -> set[str]:
-    """The transitive closure of these needs, without the soft ones."""
-    seen: set[str] = set()
-    pending = [*needs]
-    while pending:
-        need = pending.pop()
-        if need.soft or (need.changes and not changes) or need.target in seen or need.target not in cloud.services:
-            continue
-        seen.add(need.target)
-        pending += cloud.services[need.target].needs
-    return seen

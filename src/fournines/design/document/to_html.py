@@ -2,21 +2,12 @@
 
 from __future__ import annotations
 
-from jinja2 import Environment, PackageLoader, StrictUndefined
-
 from fournines.design.document.blocks import Block, Document, spans
+from fournines.services.render import environment
 
 
 def to_html(document: Document) -> str:
-    environment = Environment(
-        loader=PackageLoader("fournines.design.document"),
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-        keep_trailing_newline=True,
-    )
-    return environment.get_template("document.html").render(document=document, spans=spans, kind=_kind)
+    return environment(html=True).get_template("document.html").render(document=document, spans=spans, kind=_kind)
 
 
 def _kind(block: Block) -> str:

@@ -3,6 +3,6 @@
 This package has no knowledge of clouds; `fournines.design.predict` builds the trees. Arrows are imports:
 
     openpsa -> tree <- graph <- bdd <- cut_sets, importance     exact analysis
-    tree <- live <- renewal;  streams <- downtime               Monte Carlo simulation
+    streams <- downtime                                         Monte Carlo simulation
     beta <- coverage                                            failover coverage, estimated from drills
 """

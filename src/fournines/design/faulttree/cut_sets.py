@@ -77,23 +77,6 @@ class CutSets:
                     left[variable[name]] = 0.0
             yield self._sums(left, 0.0, 1.0)[self.diagram.root]
 
-    def upper_bound(self, events: Mapping[str, float] | None = None) -> float:
-        """The min-cut upper bound (MCUB): 1 - product of (1 - P) over all cut sets. For a coherent tree it bounds the
-        top-event probability, often more tightly than `rare_event`.
-        """
-        # log(1 - P) = -(P + P^2/2 + P^3/3 + ...), and each power sum over all cut sets takes one pass.
-        each = variable_probabilities(self.tree, self.diagram, events)
-        if search.max_products(self.diagram, each)[self.diagram.root] == 1.0:
-            return 1.0
-        total, power = 0.0, 0
-        while total < 40.0:
-            power += 1
-            term = self._sums([probability**power for probability in each], 0.0, 1.0)[self.diagram.root] / power
-            total += term
-            if term <= total * 1e-17:
-                break
-        return -math.expm1(-total)
-
     def containing(self) -> dict[str, int]:
         """Basic event -> number of cut sets that contain it."""
         return self._derivatives([1] * len(self.diagram.names), 0, 1)

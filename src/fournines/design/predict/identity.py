@@ -2,20 +2,13 @@
 
 from __future__ import annotations
 
-from fournines.design.predict.visible import Visible, self_hosted
+from fournines.design.predict.visible import Visible, hard_dependencies, self_hosted
 from fournines.model.cloud import Cloud
 
 
 def depends(cloud: Cloud, visible: Visible) -> bool:
     """Whether the user-visible service needs the Keystone of another region."""
-    seen: set[str] = set()
-    pending = list(visible.needs) if cloud.identity else []
-    while pending:
-        need = pending.pop()
-        if need.target in cloud.services.keys() - seen and not need.soft and (visible.changes or not need.changes):
-            seen.add(need.target)
-            pending += cloud.services[need.target].needs
-    return "keystone" in seen
+    return bool(cloud.identity) and "keystone" in hard_dependencies(cloud, visible.needs, changes=visible.changes)
 
 
 def summary(cloud: Cloud) -> str:

@@ -95,3 +95,16 @@ def self_hosted(cloud: Cloud) -> tuple[Visible, ...]:
         return need.target in cloud.services and bool(cloud.services[need.target].hosts)
 
     return tuple(filter(hosted, offered(cloud)))
+
+
+def hard_dependencies(cloud: Cloud, needs: tuple[Needs, ...], *, changes: bool) -> set[str]:
+    """The transitive closure of these needs, without the soft ones."""
+    seen: set[str] = set()
+    pending = [*needs]
+    while pending:
+        need = pending.pop()
+        if need.soft or (need.changes and not changes) or need.target in seen or need.target not in cloud.services:
+            continue
+        seen.add(need.target)
+        pending += cloud.services[need.target].needs
+    return seen

@@ -53,9 +53,6 @@ def same_cut_sets(found: CutSets, expected: set[tuple[str, ...]]) -> None:
     likeliest = found.likeliest(5)
     assert [each.probability for each in likeliest] == pytest.approx(probabilities[:5], rel=1e-12, abs=0.0)
     assert {each.events for each in likeliest} <= expected
-    if all(probability < 0.9 for probability in probabilities):
-        no_cut = math.fsum(math.log1p(-probability) for probability in probabilities)
-        assert found.upper_bound() == pytest.approx(-math.expm1(no_cut), rel=1e-12, abs=0.0)
 
 
 @pytest.mark.parametrize("batch", range(BATCHES))

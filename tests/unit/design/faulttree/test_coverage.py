@@ -6,20 +6,7 @@ import numpy as np
 import pytest
 
 from fournines.design.faulttree.beta import beta_cdf, beta_quantile
-from fournines.design.faulttree.coverage import FailoverClass, coverage, p_slo_met
-
-REFERENCE = {10: 0.43, 30: 0.70, 100: 0.89, 300: 0.96, 1000: 0.99}
-"""Drills per class, none failed -> P(SLO met) for a year with 41 failovers and a budget of 52.56 min.
-
-The model behind these figures is unknown. The parameters of `year` are a fit to them, and not the only one: two classes
-of 21 and 20 failovers with 28 min left round to the same values.
-"""
-LEFT_S = 3153.6 - 41 * 30
-"""The budget that remains after 30 s for each failover."""
-
-
-def year(drills: int, failed: int = 0) -> float:
-    return p_slo_met([FailoverClass(events, drills, failed) for events in (24, 12, 5)], LEFT_S, 3600)
+from fournines.design.faulttree.coverage import coverage
 
 
 @pytest.mark.parametrize("x", [1e-9, 0.01, 0.3, 0.5, 0.77, 0.999])
@@ -61,40 +48,7 @@ def test_coverage_without_drills_is_the_prior() -> None:
     assert (got.low, got.high) == pytest.approx((0.00154, 0.99846), abs=1e-5)
 
 
-@pytest.mark.parametrize(("drills", "met"), REFERENCE.items())
-def test_fitted_model_matches_the_reference_figures(drills: int, met: float) -> None:
-    assert year(drills) == pytest.approx(met, abs=0.005)
-
-
-def test_simpler_models_miss_the_reference_figures() -> None:
-    strict = {drills: p_slo_met([FailoverClass(41, drills)], 0, 3600) for drills in REFERENCE}
-    point = {drills: coverage(drills).mean ** 41 for drills in REFERENCE}
-    for model in (strict, point):
-        assert max(abs(model[drills] - met) for drills, met in REFERENCE.items()) > 0.04
-    # E[c^41] under Beta(n + 1/2, 1/2).
-    exact = math.exp(math.lgamma(51.5) - math.lgamma(52) - math.lgamma(10.5) + math.lgamma(11))
-    assert strict[10] == pytest.approx(exact)
-
-
-def test_p_slo_met_matches_monte_carlo() -> None:
-    rng, samples = np.random.default_rng(2), 400_000
-    failures = sum(rng.binomial(events, rng.beta(2.5, 28.5, samples)) for events in (24, 12, 5))
-    took = 3600 * rng.standard_gamma(failures)
-    assert year(30, 2) == pytest.approx(float(np.mean(took <= LEFT_S)), abs=0.004)
-
-
-def test_p_slo_met_edge_cases() -> None:
-    drilled = [FailoverClass(41, 10)]
-    assert p_slo_met(drilled, -1, 3600) == 0
-    assert p_slo_met(drilled, 1e9, 3600) == pytest.approx(1)
-    assert p_slo_met([], 0, 3600) == 1
-    assert p_slo_met([FailoverClass(5000, 10)], 1e9, 3600) == pytest.approx(1)
-    assert year(1000, 0) > year(1000, 1) > year(1000, 5)
-
-
 def test_invalid_drill_counts_are_rejected() -> None:
     for failed in (-1, 11):
         with pytest.raises(ValueError, match="of 10 drills failed"):
             coverage(10, failed)
-    with pytest.raises(ValueError, match="-1 events"):
-        FailoverClass(-1, 10)

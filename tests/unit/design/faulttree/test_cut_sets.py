@@ -20,7 +20,6 @@ def test_two_of_a_thousand() -> None:
     found = cut_sets(k_of_n(2, 1_000))
     assert (found.count, found.by_order, found.singles()) == (499_500, {2: 499_500}, [])
     assert found.rare_event() == pytest.approx(499_500e-6)
-    assert found.upper_bound() == pytest.approx(-math.expm1(499_500 * math.log1p(-1e-6)), rel=1e-12)
     assert found.likeliest(2, {"e7": 0.5, "e999": 0.25, "e0": 0.1}) == [
         CutSet(("e7", "e999"), 0.125),
         CutSet(("e0", "e7"), 0.05),
@@ -58,19 +57,17 @@ def test_negated_events_are_dropped_from_cut_sets() -> None:
     assert sorted(cut_sets(tree)) == [("a",), ("b",)]
     initially_true = FaultTree("top", {"top": Gate("not", ("a",))}, {"a": 0.1})
     assert list(cut_sets(initially_true)) == [()]
-    assert cut_sets(initially_true).rare_event() == cut_sets(initially_true).upper_bound() == 1.0
+    assert cut_sets(initially_true).rare_event() == 1.0
 
 
 def test_constant_false_has_no_cut_sets() -> None:
     found = cut_sets(FaultTree("top", {"top": Gate("constant", (), 0)}, {"a": 0.1}))
     assert (found.count, found.by_order, found.likeliest(3), list(found), found.rare_event()) == (0, {}, [], [], 0.0)
-    assert found.upper_bound() == 0.0
 
 
 def test_likeliest_of_certain_and_impossible_events() -> None:
     tree = FaultTree("top", {"top": Gate("or", ("a", "b", "c"))}, {"a": 0.0, "b": 1.0, "c": 0.5})
     assert [each.events for each in cut_sets(tree).likeliest(9)] == [("b",), ("c",), ("a",)]
-    assert cut_sets(tree).upper_bound() == 1.0
 
 
 def test_deep_chains() -> None:

@@ -5,9 +5,9 @@ import random
 from collections.abc import Mapping
 
 import pytest
+from live_tree import LiveTree
+from renewal import Component, simulate
 
-from fournines.design.faulttree.live import LiveTree
-from fournines.design.faulttree.renewal import Component, simulate
 from fournines.design.faulttree.tree import FaultTree, Gate, Kind
 
 SERIES = (

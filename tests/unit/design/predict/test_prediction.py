@@ -8,9 +8,9 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 import pytest
+import renewal
 from designs import analysed, cloud, predicted
 
-from fournines.design.faulttree import renewal
 from fournines.design.faulttree.streams import YEAR_S, Exponential, Fixed, expected
 from fournines.design.predict.prediction import Prediction, predict
 

@@ -10,9 +10,9 @@ from random import Random
 import pytest
 from designs import cloud
 from judge import Judge, common_causes, parts
+from live_tree import LiveTree
 
 from fournines.design.faulttree.cut_sets import minimal
-from fournines.design.faulttree.live import LiveTree
 from fournines.design.predict import report
 from fournines.design.predict.prediction import predict
 from fournines.design.predict.structure import Structure, Structures

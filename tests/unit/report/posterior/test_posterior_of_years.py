@@ -9,7 +9,6 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fournines.design.faulttree.coverage import FailoverClass, p_slo_met
 from fournines.design.faulttree.downtime import simulate
 from fournines.design.faulttree.streams import Exponential, Fixed, Stream
 from fournines.report.posterior.takeovers import beta
@@ -88,11 +87,10 @@ def test_a_negative_budget_is_refused() -> None:
 
 @pytest.mark.parametrize("drills", REFERENCE)
 def test_no_failed_failover_in_41_is_a_closed_form(drills: int) -> None:
-    """E[c^41] of Beta(n + 1/2, 1/2), by draws, by year_met and by the beta function."""
+    """E[c^41] of Beta(n + 1/2, 1/2), by draws and by the beta function."""
     closed = math.exp(
         math.lgamma(drills + 41.5) - math.lgamma(drills + 42) - math.lgamma(drills + 0.5) + math.lgamma(drills + 1)
     )
-    assert p_slo_met([FailoverClass(41, drills)], 0, 3600) == pytest.approx(closed, rel=1e-9)
     assert float(np.mean(beta(drills, 0, 20_000, 1, "a") ** 41)) == pytest.approx(closed, abs=0.01)
 
 

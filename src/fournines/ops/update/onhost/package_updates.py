@@ -22,6 +22,7 @@ from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
 from typing import Any
 
+from fournines.atomic import write_atomic
 from fournines.commands import output_of
 
 ROOT = os.environ.get("NINES_ROOT", "")
@@ -138,11 +139,7 @@ def phase() -> str:
 
 
 def write_record(content: "dict[str, Any]") -> None:
-    with open(partial := RECORD.with_suffix(".partial"), "w") as file:
-        json.dump(content, file)
-        file.flush()
-        os.fsync(file.fileno())
-    partial.replace(RECORD)
+    write_atomic(RECORD, json.dumps(content))
 
 
 def processes() -> "Iterator[tuple[str, set[str]]]":

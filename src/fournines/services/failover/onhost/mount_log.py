@@ -13,6 +13,8 @@ import select
 import sys
 import time
 
+from fournines.atomic import write_atomic
+
 KEPT = 100
 
 
@@ -25,11 +27,7 @@ def mounted(device: str, mountinfo: str) -> bool:
 
 
 def save(path: str, periods: "list[list[float]]") -> None:
-    with open(f"{path}.new", "w", encoding="ascii") as file:
-        json.dump(periods[-KEPT:], file)
-        file.flush()
-        os.fsync(file.fileno())
-    os.replace(f"{path}.new", path)
+    write_atomic(path, json.dumps(periods[-KEPT:]))
 
 
 def main(device: str, path: str) -> None:

@@ -30,6 +30,7 @@ from dataclasses import asdict, replace
 from typing import Any
 from uuid import uuid1 as new_uuid
 
+from fournines.atomic import write_atomic
 from fournines.services.galera.onhost.galera_data import GRASTATE, last_view, recover, saved_position, sync_view
 from fournines.services.galera.onhost.galera_drain import EJECTED, LEAVING, Drain, leave
 from fournines.services.galera.onhost.galera_peers import LOST, PORT, configuration, fetch_states
@@ -90,15 +91,6 @@ def sst_port(now: float) -> int:
     return SST_PORTS[int(now / 3) % len(SST_PORTS)]
 
 
-def _write(path: str, text: str) -> None:
-    temporary = path + ".new"
-    with open(temporary, "w", encoding="utf-8") as file:
-        file.write(text)
-        file.flush()
-        os.fsync(file.fileno())
-    os.replace(temporary, path)
-
-
 def start() -> int:
     """Waits until this member may start, then writes mariadbd's options to ENVIRONMENT. Run as the user mysql."""
     had_left = os.path.exists(LEAVING)
@@ -112,7 +104,7 @@ def start() -> int:
     mine = State(name, "waiting", uuid, seqno, view=view, view_size=view_size)
     last = ""
     while True:
-        _write(POSITION, json.dumps(replace(mine, awaits=last).to_dict()))
+        write_atomic(POSITION, json.dumps(replace(mine, awaits=last).to_dict()))
         early = time.monotonic() < bootstrap_after
         states = fetch_states(members, name, mine)
         decision = decide(name, list(states), states)
@@ -131,13 +123,13 @@ def start() -> int:
                 uuid = str(new_uuid())
             with open(GRASTATE, encoding="utf-8") as file:
                 text = re.sub(r"^safe_to_bootstrap:.*$", "safe_to_bootstrap: 1", file.read(), flags=re.M)
-            _write(GRASTATE, re.sub(r"^uuid:.*$", f"uuid: {uuid}", text, flags=re.M))
-        _write(POSITION, json.dumps(State(name, "starting", uuid, seqno, founds=bootstrap).to_dict()))
+            write_atomic(GRASTATE, re.sub(r"^uuid:.*$", f"uuid: {uuid}", text, flags=re.M))
+        write_atomic(POSITION, json.dumps(State(name, "starting", uuid, seqno, founds=bootstrap).to_dict()))
         # Without its recovered position, a crashed member would need a full SST instead of an IST.
         options = [f"--wsrep-start-position={uuid}:{seqno}"] if seqno >= 0 else []
         options += [f"--wsrep-sst-receive-address={address}:{sst_port(time.time())}"]
         options += ["--wsrep-new-cluster"] if bootstrap else []
-        _write(ENVIRONMENT, f"GALERA_OPTIONS={' '.join(options)}\n")
+        write_atomic(ENVIRONMENT, f"GALERA_OPTIONS={' '.join(options)}\n")
         return 0
 
 

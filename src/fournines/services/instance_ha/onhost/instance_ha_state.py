@@ -9,6 +9,7 @@ import subprocess
 import time
 from typing import Any
 
+from fournines.atomic import write_atomic
 from fournines.commands import capture
 
 STATE = "/run/instance-ha/state.json"
@@ -18,9 +19,7 @@ FRESH_S = 15.0
 
 def write_json(path: str, value: dict[str, object]) -> None:
     os.makedirs(os.path.dirname(path), exist_ok=True)
-    with open(f"{path}.new", "w", encoding="utf-8") as file:
-        json.dump({"at": time.time(), **value}, file)
-    os.replace(f"{path}.new", path)
+    write_atomic(path, json.dumps({"at": time.time(), **value}))
 
 
 def confirm(host: str, outage: str) -> None:

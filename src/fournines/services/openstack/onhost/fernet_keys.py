@@ -17,6 +17,8 @@ import os
 import sys
 import time
 
+from fournines.atomic import write_atomic
+
 
 def key(master: bytes, epoch: int) -> str:
     """The Fernet key of an epoch: 32 bytes, URL-safe base64."""
@@ -47,12 +49,7 @@ def sync(repository: str, wanted: dict[str, str]) -> list[str]:
         except FileNotFoundError:
             pass
         # Keystone reads every file in the repository as a key, so the temporary file is outside it.
-        temporary = f"{repository.rstrip('/')}.new"
-        with open(os.open(temporary, os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600), "w", encoding="ascii") as file:
-            file.write(wanted[name])
-            file.flush()
-            os.fsync(file.fileno())
-        os.replace(temporary, path)
+        write_atomic(path, wanted[name], 0o600, f"{repository.rstrip('/')}.new")
         changed.append(name)
     for name in os.listdir(repository):
         if name not in wanted:

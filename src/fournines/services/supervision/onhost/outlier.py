@@ -34,6 +34,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from fournines.atomic import write_atomic
 from fournines.services.onhost.boot_state import is_booting
 from fournines.services.supervision.onhost.outlier_canary import Canary, ForeignProcesses
 from fournines.services.supervision.onhost.outlier_rule import (
@@ -352,9 +353,7 @@ class Outlier:
         if facts == self._written and now - self._written_at < REFRESH_S:
             return
         self._written, self._written_at = facts, now
-        new = FACTS.with_suffix(".new")
-        new.write_text(json.dumps(facts), encoding="utf-8")
-        os.replace(new, FACTS)
+        write_atomic(FACTS, json.dumps(facts))
 
 
 def _free(path: str) -> float:

@@ -26,6 +26,7 @@ import subprocess
 import sys
 from typing import Any
 
+from fournines.atomic import write_atomic
 from fournines.services.onhost.host_links import OWN_PORTS, VXLAN_VETH
 from fournines.services.openstack.neutron.onhost import openvswitch_flows
 from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, primaries, resign
@@ -73,9 +74,7 @@ def datapath(wanted: "dict[str, Any]") -> None:
     # With netdev, internal ports vanish with ovs-vswitchd, along with what agents configured on them. veths survive.
     text = f"[DEFAULT]\novs_use_veth = {str(not kernel).lower()}\n\n[ovs]\ndatapath_type = {datapath_type(kernel)}\n"
     os.makedirs(os.path.dirname(DETECTED_CONF), exist_ok=True)
-    with open(f"{DETECTED_CONF}.new", "w") as file:
-        file.write(text)
-    os.rename(f"{DETECTED_CONF}.new", DETECTED_CONF)
+    write_atomic(DETECTED_CONF, text)
 
 
 def datapath_type(kernel: bool) -> str:

@@ -15,6 +15,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from fournines.atomic import write_atomic
 from fournines.services.openstack.neutron.onhost.openvswitch_commands import vsctl
 
 SAVED, CLAIMED = Path("/run/openvswitch/flows.saved"), Path("/run/openvswitch/flows.claimed")
@@ -29,9 +30,7 @@ def save(active_routers: "list[str]") -> None:
     """Before the switch stops. Standalone bridges need no flows."""
     found = vsctl("--format=json", "--columns=name,protocols,controller", "find", "Bridge", "fail_mode=secure")
     bridges = [_dump(*row) for row in json.loads(found)["data"]]
-    partial = SAVED.with_suffix(".new")
-    partial.write_text(json.dumps({"time": time.monotonic(), "bridges": bridges, "active_routers": active_routers}))
-    partial.rename(SAVED)
+    write_atomic(SAVED, json.dumps({"time": time.monotonic(), "bridges": bridges, "active_routers": active_routers}))
 
 
 def claim() -> "dict[str, Any] | None":

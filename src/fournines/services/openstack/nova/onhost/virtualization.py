@@ -20,6 +20,8 @@ import subprocess
 import sys
 import tempfile
 
+from fournines.atomic import write_atomic
+
 DETECTED_CONF = "/run/fournines-found/virtualization.conf"
 KVM = "/dev/kvm"
 ROOT = "/"
@@ -196,9 +198,7 @@ def probe() -> str:
         elif with_kvm > _MAX_SLOWDOWN * emulated:
             why = f"a test guest takes {with_kvm:.1f} s of CPU under KVM and {emulated:.1f} s by emulation"
     os.makedirs(os.path.dirname(DETECTED_CONF), exist_ok=True)
-    with open(f"{DETECTED_CONF}.{os.getpid()}", "w") as file:
-        file.write(options(why))
-    os.rename(file.name, DETECTED_CONF)
+    write_atomic(DETECTED_CONF, options(why), temporary=f"{DETECTED_CONF}.{os.getpid()}")
     print(f"no usable KVM: {why}" if why else "KVM works")
     return why
 

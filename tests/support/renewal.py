@@ -13,10 +13,10 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 
 import numpy as np
+from live_tree import LiveTree
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from fournines.design.faulttree.live import LiveTree
 from fournines.design.faulttree.tree import FaultTree
 
 BATCHES = 30
