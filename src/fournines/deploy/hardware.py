@@ -1,4 +1,4 @@
-"""Cores, memory and virtualization of real hosts, by which their services are sized and configured.
+"""CPUs, memory and virtualization of real hosts, by which their services are sized and configured.
 
 `plan`, `apply` and `up` gather them. The state folder records them for other verbs, and for hosts that are off. Values
 in the cloud file take precedence.
@@ -7,6 +7,7 @@ in the cloud file take precedence.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection
 from dataclasses import asdict, dataclass, replace
 
@@ -17,7 +18,10 @@ from fournines.model.cloud import Cloud, Host
 from fournines.state import State, write_private
 
 _FILE = "hardware.json"
-_QUERY = "systemd-detect-virt --container; getconf _NPROCESSORS_ONLN; sed -n 's/^MemTotal: *//p' /proc/meminfo"
+_QUERY = (
+    "grep -m1 ^flags /proc/cpuinfo; systemd-detect-virt --quiet --vm && echo virtual: yes; "
+    "systemd-detect-virt --container; getconf _NPROCESSORS_ONLN; sed -n 's/^MemTotal: *//p' /proc/meminfo"
+)
 _MEMORY_TOLERANCE = 0.03
 """A kernel update changes reserved memory by less than this fraction, which must not restart a database."""
 
@@ -27,6 +31,8 @@ class Hardware:
     cores: int
     memory_bytes: int
     container: bool
+    virtual: bool = False
+    cpu_flags: str = ""
 
 
 def gather(cloud: Cloud, fleet: Fleet, state: State, only: Collection[str] | None = None) -> Cloud:
@@ -57,14 +63,18 @@ def _with(host: Host, found: Hardware) -> Host:
         cores=host.cores or found.cores,
         memory_gigabytes=host.memory_gigabytes or max(1, round(found.memory_bytes / 2**30)),
         container=found.container,
+        virtual=found.virtual,
+        cpu_flags=frozenset(found.cpu_flags.split()),
     )
 
 
 def _query(fleet: Fleet, name: str) -> Hardware | None:
     try:
+        output = run(fleet[name], ("sh", "-c", _QUERY), timeout=30)
         # A login script may print something first.
-        kind, cores, kilobytes, _ = run(fleet[name], ("sh", "-c", _QUERY), timeout=30).split()[-4:]
-        return Hardware(int(cores), int(kilobytes) << 10, kind != "none")
+        kind, cores, kilobytes, _ = output.split()[-4:]
+        flags = "".join(re.findall(r"^flags\s*: (.*)", output, re.M))
+        return Hardware(int(cores), int(kilobytes) << 10, kind != "none", "virtual: yes" in output, flags)
     except (HostError, ValueError):
         return None
 

@@ -62,7 +62,8 @@ def preflight(
             *mixed_versions(stages, {host: state.versions for host, state in states.items()}),
         ]
     )
-    return states, tuple("; ".join(filter(None, (error.message, error.remedy))) for error in advisory)
+    warnings = ["; ".join(filter(None, (error.message, error.remedy))) for error in advisory]
+    return states, (*warnings, *(each for stage in stages for each in stage.warnings))
 
 
 def bmc_checks(fleet: Fleet, without: Collection[str] = ()) -> BmcChecks:

@@ -147,6 +147,7 @@ def _stage(cloud: Cloud, vault: Vault, placement: Placement) -> Stage:
         steps=tuple(_with_bound(cloud, step) for step in steps),
         preflight_checks=tuple(Validated.of(service).preflight_checks(cloud, vault)),
         timeout=cloud.timers.member_start,
+        warnings=tuple(Validated.of(service).warnings(cloud)),
     )
 
 

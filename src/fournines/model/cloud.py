@@ -195,6 +195,10 @@ class Host:
     """Its DNS domain. `name` never includes it."""
     cell: str | None = None
     """One of `Cloud.cells`; None in the first cell, and outside any."""
+    virtual: bool = False
+    """The host runs under a hypervisor."""
+    cpu_flags: frozenset[str] = frozenset()
+    """Those of /proc/cpuinfo; empty if unknown."""
 
     def __hash__(self) -> int:
         return hash(self.name)
@@ -356,9 +360,9 @@ class Cloud:
 
     @property
     @per_cloud
-    def fidelity(self) -> Literal["container", "metal"]:
+    def fidelity(self) -> Literal["container", "vm", "metal"]:
         shared_kernel = not self.profile.operator_hosts or any(host.container for host in self.hosts)
-        return "container" if shared_kernel else "metal"
+        return "container" if shared_kernel else "vm" if any(host.virtual for host in self.hosts) else "metal"
 
     def host(self, name: str) -> Host:
         """The host of that name. Raises KeyError."""

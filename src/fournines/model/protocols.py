@@ -138,6 +138,10 @@ class Validated(Capability):
         """Errors in a cloud file that is valid key by key but not as a whole. Reported before any other work."""
         return ()
 
+    def warnings(self, cloud: Cloud) -> Iterable[str]:
+        """For `plan` and `apply`: risks that the hosts' gathered hardware shows."""
+        return ()
+
     def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
         """Preflight checks for changes that are unsafe on a running cloud, such as removing a host that has guests."""
         return ()

@@ -250,3 +250,4 @@ class Stage:
     """Timeout in seconds for a member to become healthy after its start."""
     start: Literal["parallel", "serial"] = "parallel"
     """How members that are not running are started; running ones are always restarted one at a time."""
+    warnings: tuple[str, ...] = ()

@@ -58,8 +58,12 @@ def _all(evidence: Evidence, services: Sequence[ServiceVerdict], calibration: Ca
             "They share the kernel, clock, page cache and cores. Disks that ignore fsync, clock jumps and failing "
             "network cards cannot occur.",
         )
+    if "vm" in evidence.fidelities:
+        yield Weakness(
+            "Hosts are VMs", "They have their own kernels, but no server's firmware, disks or network cards."
+        )
     if len(evidence.fidelities) > 1:
-        yield Weakness("Mixed host types", "This page pools containers and bare metal. Report them separately.")
+        yield Weakness("Mixed host types", "This page pools several fidelities. Report them separately.")
     if len(evidence.connections) > 1:
         yield Weakness("Mixed connection modes", "This page pools fresh and kept connections. Report them separately.")
     yield Weakness(

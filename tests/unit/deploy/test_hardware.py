@@ -70,3 +70,14 @@ def test_a_damaged_record_is_rewritten(cloud, state):
     (state.folder / "hardware.json").write_text("[")
     assert hardware.recall(cloud, state) == cloud
     assert gathered(cloud, state, "none\n8\n33000000 kB\n").hosts[0].cores == 8
+
+
+def test_vms_are_never_reported_as_metal(cloud, state):
+    gathered(cloud, state, "flags\t\t: fpu svm\nvirtual: yes\nnone\n2\n8388608 kB\n")
+    found = hardware.recall(cloud, state)
+    assert (found.fidelity, found.hosts[0].cpu_flags) == ("vm", {"fpu", "svm"})
+
+
+def test_a_record_without_cpu_flags_still_opens(cloud, state):
+    (state.folder / "hardware.json").write_text('{"ctl1": {"cores": 8, "memory_bytes": 1, "container": false}}')
+    assert hardware.recall(cloud, state).hosts[0].cores == 8

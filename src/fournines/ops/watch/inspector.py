@@ -38,7 +38,7 @@ class Inspector:
         self.running = False
         self._check, self._clock = check, clock
         names = [host.name for host in sorted(cloud.hosts, key=lambda host: host.compute_only)]
-        size = AT_ONCE if cloud.fidelity == "metal" else 1
+        size = AT_ONCE if cloud.fidelity != "container" else 1
         self._batches = [names[start : start + size] for start in range(0, len(names), size)]
         self._batch_s: dict[int, float] = {}
         self._results: dict[str, Inspection] = {}

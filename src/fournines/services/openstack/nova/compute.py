@@ -20,7 +20,7 @@ from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
 from fournines.services.openstack.common.uwsgi import ARENAS
 from fournines.services.openstack.neutron import openvswitch
-from fournines.services.openstack.nova import cell_mappings, guest_keys, huge_pages, libvirt, pci, pinning
+from fournines.services.openstack.nova import cell_mappings, cpus, guest_keys, huge_pages, libvirt, pci, pinning
 from fournines.services.openstack.nova import service as nova
 from fournines.services.openstack.nova.departures import unfinished_migrations
 from fournines.services.openstack.nova.onhost.virtualization import REMEDY
@@ -183,6 +183,7 @@ class NovaCompute(OpenStack, Validated, Monitored):
                 yield from huge_pages.validate(cloud, host, reserved_memory(cloud, host))
 
     def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
+        yield from cpus.preflight_checks(cloud)
         yield from pinning.preflight_checks(cloud)
         yield from pci.preflight_checks(cloud)
         for host in cloud.services[self.name].hosts:
@@ -192,6 +193,9 @@ class NovaCompute(OpenStack, Validated, Monitored):
         if not may_emulate(cloud):
             for host in cloud.services[self.name].hosts:
                 yield PreflightCheck(host=host.name, found=_kvm("lacks", host.name), remedy=REMEDY)
+
+    def warnings(self, cloud: Cloud) -> Iterable[str]:
+        return cpus.migration_warnings(cloud)
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return _kvm("facts")

@@ -121,7 +121,7 @@ class NovaComputeOptions(Options):
     """Memory that each host withholds from guests. Default 1024 in a lab. On real hosts, the sum of 4096 (at most a
     quarter of its memory), 5% of its memory for the guests' overhead, and what its OSDs and control plane use."""
     cpu_model: str | None = None
-    """The CPU model that guests see, such as Cascadelake-Server. With mixed CPU generations choose the oldest, or
+    """The CPU model that guests see, such as Cascadelake-Server-noTSX. With mixed generations choose the oldest, or
     guests that started on a newer host cannot migrate to an older one. Or one of Nova's CPU modes: host-model (the
     default: the model of the host where a guest starts), host-passthrough (live migration needs identical hosts),
     none."""
@@ -149,7 +149,7 @@ class NovaComputeOptions(Options):
             if not re.fullmatch(r" *(?!host|passthrough|(?:custom|none|maximum) *$)[a-z0-9][a-z0-9_.-]* *", name):
                 raise ValueError(
                     f"{value!r} is neither a CPU mode ({', '.join(CPU_MODES)}) nor a model such as "
-                    "Cascadelake-Server; `virsh cpu-models x86_64` lists the models"
+                    "Cascadelake-Server-noTSX; `virsh cpu-models x86_64` lists the models"
                 )
         return value
 

@@ -129,10 +129,13 @@ def _read(path: str) -> str:
         return ""
 
 
+def cpu_flags() -> "list[str]":
+    return next((line for line in _read("proc/cpuinfo").splitlines() if line.startswith("flags")), "").split()
+
+
 def module() -> "str | None":
     """The KVM module for this CPU, or None if it has no virtualization extensions."""
-    flags = next((line for line in _read("proc/cpuinfo").splitlines() if line.startswith("flags")), "").split()
-    return next((name for flag, name in _MODULES.items() if flag in flags), None)
+    return next((name for flag, name in _MODULES.items() if flag in cpu_flags()), None)
 
 
 def unusable() -> str:
