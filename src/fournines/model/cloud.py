@@ -329,7 +329,7 @@ class Cloud:
     """Region -> cloud, for the other regions that use this cloud's Keystone and Horizon."""
 
     def network(self, purpose: str) -> Network:
-        """The network that carries this traffic: `tunnel`, `storage` and `replication` have defaults."""
+        """The network that carries this traffic: those in `FALLBACK` have defaults."""
         return self.networks[purpose] if purpose in self.networks else self.network(FALLBACK[purpose])
 
     @property

@@ -8,7 +8,7 @@ from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 
 EXTERNAL = "external"
-FALLBACK = {"tunnel": "management", "storage": "management", "replication": "storage"}
+FALLBACK = {"tunnel": "management", "storage": "management", "replication": "storage", "migration": "management"}
 """An undeclared network -> the one that carries its traffic."""
 
 

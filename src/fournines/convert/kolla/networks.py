@@ -15,6 +15,7 @@ from fournines.model.spec.placeholders import FILL_IN
 _NETWORKS = {
     "tunnel": ("tunnel_interface", {"network", "compute"}),
     "storage": ("storage_interface", {"control", "compute", "storage"}),
+    "migration": ("migration_interface", {"compute"}),
 }
 """Network -> the variable that names its interface, and the roles that are on it."""
 

@@ -149,9 +149,12 @@ def _addresses(root: Mapping, lab: bool) -> Iterator[Problem]:
         if on and isinstance(on.value, Mapping):
             if "management" not in on.value.entries:
                 yield Problem(on.key, f"hosts.{host}.networks.management is required", code="FILE-MISSING-KEY")
-            if "replication" in networks and "storage" in _roles(node) and "replication" not in on.value.entries:
-                message = f"hosts.{host}.networks.replication is required: Ceph's OSDs replicate over it"
-                yield Problem(on.key, message, code="FILE-MISSING-KEY")
+            for name, role, why in (
+                ("replication", "storage", "Ceph's OSDs replicate over it"),
+                ("migration", "compute", "guests live-migrate over it"),
+            ):
+                if name in networks and role in _roles(node) and name not in on.value.entries:
+                    yield Problem(on.key, f"hosts.{host}.networks.{name} is required: {why}", code="FILE-MISSING-KEY")
         for network, (network_key, value) in entries(on.value if on else None).items():
             where = f"hosts.{host}.networks.{network}"
             if network not in get_args(NetworkName):

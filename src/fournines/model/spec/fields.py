@@ -13,7 +13,7 @@ from pydantic import AfterValidator, Field, WithJsonSchema
 
 from fournines.model.spec.ranges import RANGE
 
-NetworkName = Literal["management", "tunnel", "storage", "replication", "external", "public"]
+NetworkName = Literal["management", "tunnel", "storage", "replication", "migration", "external", "public"]
 RoleName = Literal["control", "network", "compute", "storage", "cell"]
 StrategyName = Literal["active-active", "active-backup", "quorum", "external"]
 

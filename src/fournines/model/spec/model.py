@@ -196,7 +196,8 @@ class Spec(Model):
     """Racks by name. A name may contain a range, such as r[1-3]."""
     networks: dict[NetworkName, Network]
     """Networks by name: management (required; APIs and cluster traffic), tunnel (tenant networks) and storage (Ceph),
-    both by default on management; replication (between Ceph's OSDs), by default on storage; external (routers and
+    both by default on management; replication (between Ceph's OSDs), by default on storage; migration (of running
+    guests), by default on management; external (routers and
     floating IPs); public (the public VIP)."""
     physical_networks: dict[PhysicalName, Annotated[PhysicalNetwork, BeforeValidator(none_as_empty)]] = {}
     """Interfaces without an address that carry provider networks or projects' VLANs, by name."""

@@ -159,6 +159,6 @@ def knet_networks(cloud: Cloud, hosts: Iterable[Host]) -> tuple[str, ...]:
     """Up to two networks that all members share, management first. One link per failure domain is enough."""
     common = [name for name in cloud.networks if all(name in host.addresses for host in hosts)]
     # Corosync cannot change a link while it runs, so a network that is added later must not displace another.
-    rank = {"management": 0, "storage": 1, "replication": 3, "public": 4}
+    rank = {"management": 0, "storage": 1, "replication": 3, "public": 4, "migration": 5}
     ordered = sorted(common, key=lambda name: (rank.get(name, 2), name))
     return tuple(ordered[:2])

@@ -18,10 +18,11 @@ _TRAFFIC = {
     "tunnel": "Tunnels between guests",
     "storage": "Ceph clients",
     "replication": "Ceph replication",
+    "migration": "live migration",
     "external": "routers and floating IPs",
     "public": "customers' API requests",
 }
-_USED_BY = {"tunnel": "openvswitch", "storage": "ceph-osd", "replication": "ceph-osd"}
+_USED_BY = {"tunnel": "openvswitch", "storage": "ceph-osd", "replication": "ceph-osd", "migration": "libvirt"}
 
 
 def racks(subject: Subject) -> Iterator[Block]:

@@ -148,7 +148,7 @@ class NovaCompute(OpenStack, Validated, Monitored):
                 },
                 "libvirt": {
                     "live_migration_scheme": "tls",
-                    "live_migration_inbound_addr": host.management,
+                    "live_migration_inbound_addr": libvirt.migration_address(cloud, host),
                     "live_migration_with_native_tls": True,
                     "live_migration_permit_auto_converge": True,
                     "live_migration_permit_post_copy": False,

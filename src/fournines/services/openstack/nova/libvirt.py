@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Host
 from fournines.model.ports import Port
@@ -26,7 +27,6 @@ from fournines.state import Vault
 DETECTED_CONF = "/run/fournines-found/virtualization.conf"
 """Options for nova-compute that depend on the result of `PROBE`."""
 UNIT = "libvirtd.service"
-"""The Ceph users that open guest disks: one for Nova's pool, one for volumes."""
 _TLS_PORT = 16514
 _MIGRATION_PORTS = (49152, 49215)
 _CONSOLE_PORTS = (6100, 6799)
@@ -59,7 +59,10 @@ class Libvirt(Provisioned, Networked, Supervised):
     primary = "guests"
 
     def listens(self, cloud: Cloud) -> Iterable[Port]:
-        return (*self.ports[:-1], Port(_CONSOLE_PORTS[0], last=_last_console_port(cloud)))
+        migration = (
+            replace(port, reach="links") if "migration" in cloud.networks else port for port in self.ports[:-1]
+        )
+        return (*migration, Port(_CONSOLE_PORTS[0], last=_last_console_port(cloud)))
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         # Debian's default network, which has its own DHCP server.
@@ -69,7 +72,7 @@ class Libvirt(Provisioned, Networked, Supervised):
         settings: Mapping[str, str | int | list[str]] = {
             "listen_tls": 1,
             "listen_tcp": 0,
-            "listen_addr": host.management,
+            "listen_addr": _listen_address(cloud, host),
             # Access to libvirtd equals root, and other daemons have certificates from the same CA.
             "tls_allowed_dn_list": [f"CN={_certificate_name('*')}"],
             # Some batches of machines share one SMBIOS UUID, and libvirt then refuses to migrate "to the same host".
@@ -100,6 +103,7 @@ class Libvirt(Provisioned, Networked, Supervised):
         They are separate because a guest escape exposes QEMU's. That one is in the folder that AppArmor lets QEMU read.
         """
         names = (host.management, host.name, "127.0.0.1", "localhost")
+        names += (migration_address(cloud, host),) if "migration" in cloud.networks else ()
         return (
             Certificate(_certificate_name(host.name), names, f"{_PKI}/fournines.pem", _TLS_PORT),
             Certificate(f"qemu-{host.name}", names, f"{_PKI}/qemu/fournines.pem", None),
@@ -107,6 +111,16 @@ class Libvirt(Provisioned, Networked, Supervised):
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(awaits="libvirtd to respond", argv=("virsh", "-q", "list"))
+
+
+def migration_address(cloud: Cloud, host: Host) -> str:
+    """Nova connects to it for both libvirt's control connection and QEMU's stream."""
+    return str(host.addresses[cloud.network("migration").name])
+
+
+def _listen_address(cloud: Cloud, host: Host) -> str:
+    """libvirt takes only one. It must start without the migration network's link, and before Nova uses that network."""
+    return "0.0.0.0" if "migration" in cloud.networks else host.management  # noqa: S104 - the firewall admits only hosts
 
 
 def _certificate_name(host: str) -> str:
@@ -150,7 +164,7 @@ def _qemu(cloud: Cloud, host: Host) -> Mapping[str, str | int | list[str]]:
     return {
         # Many Ceph volumes need many connections. A container cannot raise the limit.
         **(in_container if host.container else {"max_files": 32768}),
-        "migration_address": host.management,
+        "migration_address": _listen_address(cloud, host),
         "migration_port_min": _MIGRATION_PORTS[0],
         "migration_port_max": _MIGRATION_PORTS[1],
         "default_tls_x509_cert_dir": f"{_PKI}/qemu",
