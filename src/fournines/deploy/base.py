@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fournines.deploy import connectivity, firewall, package_source
+from fournines.deploy import connectivity, firewall, kernel, package_source
 from fournines.model import regions
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Directory, File, Identity, Package, Resource, Sysctl
@@ -74,6 +74,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
             *(_trust_step(host.name, path, pem) for host in cloud.hosts for path, pem in authorities.items()),
             *(firewall.loaded(cloud, host) for host in cloud.hosts),
             *(_clock_step(cloud, host) for host in own_clock),
+            *(kernel.keep_vips(host) for host in own_clock if "control" in host.roles),
             *(connectivity.steps(cloud) if cloud.profile.operator_hosts else ()),
         ),
         preflight_checks=tuple(
@@ -95,11 +96,11 @@ def _operator_host_resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
         addresses=tuple(addresses.items()),
         bridged=external,
         devices=tuple((device, each.mtu, each.name) for each in physical if (device := each.devices.get(host.name))),
+        vlans=tuple(_guest_vlans(cloud, host)),
         routes=tuple(connectivity.routes(cloud, host)),
     )
     if not host.container:
-        # By default a host stays down after a kernel panic, and nothing fences storage hosts.
-        yield Sysctl(key="kernel.panic", value="30")
+        yield from kernel.resources(host)
     # Debian's cloud images rewrite /etc/hosts at each boot, and brokers could then not resolve each other.
     yield File(path="/etc/cloud/cloud.cfg.d/99-fournines.cfg", content="manage_etc_hosts: false\n")
     own = {name for each in cloud.services.values() if host in each.hosts for name in catalogue()[each.name].packages}
@@ -112,6 +113,15 @@ def _operator_host_resources(cloud: Cloud, host: Host) -> Iterable[Resource]:
         f"Unattended-Upgrade::Package-Blacklist {{\n{blocked}}};\n"
         '// For the security updates in `nines status`.\nAPT::Periodic::Update-Package-Lists "1";\n',
     )
+
+
+def _guest_vlans(cloud: Cloud, host: Host) -> Iterable[tuple[str, int, int, str]]:
+    for name, physical in cloud.physical_networks.items():
+        if device := physical.devices.get(host.name):
+            yield from ((device, *each, f"physical_networks.{name}.tenant_vlans") for each in physical.tenant_vlans)
+            for each in cloud.provider_networks.values():
+                if each.physical == name and each.vlan:
+                    yield device, each.vlan, each.vlan, f"provider_networks.{each.name}.vlan"
 
 
 def hosts_file(cloud: Cloud) -> str:

@@ -1,7 +1,7 @@
 """Each host's firewall: one nftables table with input rules, derived from the ports that services declare.
 
-Outgoing and forwarded traffic and other tables are left alone. Refused connections get a TCP reset on the management
-network, so that mistakes show at once, and are dropped elsewhere.
+Outgoing and forwarded traffic is not filtered, and other tables are left alone. Refused connections get a TCP reset on
+the management network, so that mistakes show at once, and are dropped elsewhere.
 
 Only the first packet of a connection is refused. Later packets of an unknown connection (after the VIP has moved here
 from a dead host) must reach the kernel, whose reset makes the client reconnect at once.
@@ -255,6 +255,7 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
     return [
         *_addresses("control", dict.fromkeys(other.management for other in control)),
         *_sets_of_all_hosts(cloud),
+        *([] if host.container else _untracked(ports)),
         "chain input {",
         "    type filter hook input priority filter; policy drop;",
         "    iif lo accept",
@@ -279,6 +280,14 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
         "    counter",
         "}",
     ]
+
+
+def _untracked(ports: Iterable[Port]) -> Iterable[str]:
+    """Tunnels would take a conntrack entry for each connection of a guest, and Corosync must survive a full table."""
+    for rule in _accepted((port for port in ports if port.protocol == "udp"), "links", "ip saddr @links "):
+        for hook in ("prerouting", "output"):
+            yield from (f"chain {hook} {{", f"    type filter hook {hook} priority raw;")
+            yield from (rule.replace("accept", "notrack"), "}")
 
 
 def _accepted(ports: Iterable[Port], reach: Reach, match: str) -> list[str]:

@@ -21,6 +21,7 @@ from fournines.hosts import Fleet
 from fournines.hosts.ssh import BmcSshHost
 from fournines.model.resources import Package
 from fournines.model.steps import Stage
+from fournines.services.instance_ha.onhost.instance_ha_guests import SKEW_S
 from fournines.services.tls import CA_FILE_PREFIX
 from fournines.state.masking import mask
 
@@ -117,7 +118,9 @@ def _built_elsewhere(states: Mapping[str, HostState]) -> list[NinesError]:
 
 def clock_skew_errors(off: Mapping[str, float]) -> list[NinesError]:
     """Errors for skewed clocks. `off`: host -> seconds that its clock is ahead of this machine's."""
-    wrong = {host: by for host, by in off.items() if abs(by) > MAX_CLOCK_SKEW}
+    # Instance HA tolerates less between hosts. That is measurable only if this machine agrees with most of them.
+    limit = SKEW_S if 2 * sum(abs(by) < 0.5 for by in off.values()) > len(off) else MAX_CLOCK_SKEW
+    wrong = {host: by for host, by in off.items() if abs(by) > limit}
     if len(off) > 1 and len(wrong) == len(off) and max(off.values()) - min(off.values()) <= MAX_CLOCK_SKEW:
         by = -sum(off.values()) / len(off)
         return [

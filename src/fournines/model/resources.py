@@ -164,6 +164,8 @@ class Identity(Resource):
     """Each interface without an address, with its minimum MTU and its physical network."""
     routes: tuple[tuple[str, str, str, str], ...] = ()
     """For each subnet behind a router: the host's address, a peer there, the subnet, and the host's gateway."""
+    vlans: tuple[tuple[str, int, int, str], ...] = ()
+    """Each range of guests' VLANs: the device, the first and last ID, and its key in the cloud file."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -142,3 +142,11 @@ def test_the_base_stage_of_a_routed_site(tmp_path: Path) -> None:
     assert list(tested["management"]["peers"]) == ["a2", "a3"]
     assert tested["management 10.75.1.0/24"]["routed"] == {"router": "10.75.0.1", "back": "10.75.0.0/24 via 10.75.1.1"}
     assert "\n10.75.1.41 g1 g1.example.net\n" in base.hosts_file(cloud)
+
+
+@pytest.mark.parametrize(("device", "first", "count"), [("bond1", 20, 1), ("bond1", 21, 0), ("bond0", 20, 0)])
+def test_a_vlan_of_both_the_host_and_guests_is_refused(inside: LocalHost, device, first, count) -> None:
+    prepare(inside, "ctl1")
+    inside.put("/proc/net/vlan/config", "VLAN Dev name\t | VLAN ID\nbond1.20       | 20  | bond1\n")
+    seen = inside.look(Identity(name="ctl1", addresses=(), vlans=((device, first, 99, "tenant_vlans"),)))
+    assert [each["code"] for each in seen] == ["PREFLIGHT-SHARED-NIC"] * count

@@ -24,6 +24,7 @@ from fournines.deploy.agent.ports import endpoints_in_journal, listening
 from fournines.deploy.apply import apply
 from fournines.deploy.gather import clock_off
 from fournines.deploy.plan import plan
+from fournines.deploy.preflight import clock_skew_errors
 from fournines.deploy.transport import Progress
 from fournines.errors import HostError, NinesError
 from fournines.events import silent
@@ -387,3 +388,8 @@ def test_a_rotation_may_add_and_remove_a_ca(cloud: Cloud, tmp_path: Path) -> Non
     old, new = (Vault(tmp_path / name).ca() for name in ("old", "new"))
     for trusted in (old, old + new, new):
         assert cloud.apply(cloud.stage(*DB, File(path=f"{CA_FILE_PREFIX}lab.crt", content=trusted)))
+
+
+@pytest.mark.parametrize(("others", "own", "refused"), [(0, 3, ["g1"]), (0, -3, ["g1"]), (0, 1.5, []), (3, 3, [])])
+def test_hosts_must_agree_as_closely_as_instance_ha_assumes(others, own, refused):
+    assert [error.host for error in clock_skew_errors({"c1": others, "c2": others, "g1": own})] == refused

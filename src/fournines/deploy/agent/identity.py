@@ -40,7 +40,7 @@ def diff_identity(machine: Machine, wanted: Data) -> Differences:
             problems.append((problem, remedy, "PREFLIGHT-MTU"))
     if wanted["bridged"]:
         problems += _shared(wanted, links)
-    problems += _routes(wanted, links, new)
+    problems += _routes(wanted, links, new) + _vlans(machine, wanted)
     for device, mtu, network in wanted["devices"]:
         problems += _device(machine, own, device, mtu, network, links)
     return [("refuse", f"{problem}\n{remedy}", code) for problem, remedy, code in problems]
@@ -58,6 +58,21 @@ def _routes(wanted: Data, links: dict[str, Data], new: bool) -> list[tuple[str, 
         route = f"ip route add {subnet} via {gateway} dev {link['ifname']}"
         problems.append((problem, f"add this route to the host's network configuration: {route}", "PREFLIGHT-ADDRESS"))
     return problems
+
+
+def _vlans(machine: Machine, wanted: Data) -> list[tuple[str, str, str]]:
+    """A VLAN interface of the host receives its frames before Open vSwitch's kernel datapath could."""
+    table = (machine.read("/proc/net/vlan/config") or b"").decode()
+    return [
+        (
+            f"{name} takes VLAN {number} of {device}, so guests on that VLAN would receive nothing",
+            f"remove {name}, or leave {number} out of {key}",
+            "PREFLIGHT-SHARED-NIC",
+        )
+        for name, number, parent in re.findall(r"^([^\s|]+) *\| (\d+) *\| (\S+)", table, re.MULTILINE)
+        for device, first, last, key in wanted["vlans"]
+        if parent == device and first <= int(number) <= last
+    ]
 
 
 def _source(peer: str) -> str | None:

@@ -19,17 +19,17 @@ def interfaces(bridge: str, address: str) -> "list[str]":
     """
     done = _run("ovs-vsctl", "--timeout=5", "list-ports", bridge)
     if VXLAN_VETH in done.stdout.split():
-        return [holder for holder in _holders(address) if holder != bridge]
+        return [holder for holder in holders(address) if holder != bridge]
     if done.returncode == 0:
         return [port for port in done.stdout.split() if (INTERFACES / port).exists() and not port.startswith(OWN_PORTS)]
     if "no bridge named" not in done.stderr:
         sys.exit(done.stderr.strip()[-300:] or "ovs-vsctl: no response")
-    holders = _holders(address) if address else []
+    found = holders(address) if address else []
     # When several networks share one interface, another bridge may hold all their addresses.
-    return holders if bridge in holders else [port for holder in holders for port in interfaces(holder, address)]
+    return found if bridge in found else [port for holder in found for port in interfaces(holder, address)]
 
 
-def _holders(address: str) -> "list[str]":
+def holders(address: str) -> "list[str]":
     output = _run("ip", "-json", "address", "show", "to", address).stdout
     return [each["ifname"] for each in json.loads(output or "[]") if each]
 

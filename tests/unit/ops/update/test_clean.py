@@ -62,3 +62,8 @@ def test_only_kernels_that_nobody_wants_are_purged(tmp_path, monkeypatch):
     with pytest.raises(SystemExit, match=r"^locked$"):
         updates.clean()
     assert purged == [plain]
+
+
+def test_the_digits_of_a_flavor_do_not_order_kernels():
+    names = ["6.1.0-9-amd64", "6.1.0-37-amd64", "6.12.115+deb13-amd64", "6.12.115+deb13.1-amd64"]
+    assert sorted(reversed(names), key=updates.kernel_version) == names

@@ -62,7 +62,7 @@ def pending(timeout: "float | None" = None) -> "list[dict[str, Any]]":
 
 
 def kernel_version(name: str) -> "list[int]":
-    return [int(number) for number in re.findall(r"\d+", name)]
+    return [int(number) for number in re.findall(r"\d+", name.removesuffix(flavor(name)))]
 
 
 def flavor(name: str) -> str:

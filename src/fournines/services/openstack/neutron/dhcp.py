@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from fournines.model.cloud import Cloud, Host
+from fournines.model.resources import Resource, Sysctl
 from fournines.model.strategies import SPREAD
 from fournines.services.openstack.common.base import Worker
 from fournines.services.openstack.common.oslo import Sections
@@ -29,6 +30,12 @@ class NeutronDhcp(NeutronAgent):
     packages = (binary,)
     restart_impact = "new guests wait for DHCP; existing ones are still served"
     log_units = (f"{binary}.service",)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        yield from super().resources(cloud, host, vault)
+        # Each network's dnsmasq needs one of root's instances, of which there are 128 by default.
+        if not host.container:
+            yield Sysctl(key="fs.inotify.max_user_instances", value="32768")
 
     def sections(self, cloud: Cloud, host: Host, vault: Vault) -> Sections:
         options = _options(cloud)

@@ -203,6 +203,8 @@ def _unit(host: Host) -> str:
             # A container cannot raise the limit.
             *([] if host.container else [("LimitMEMLOCK", "infinity")]),
             ("TasksMax", "32768"),
-            ("OOMScoreAdjust", "-900"),
+            # No OOMScoreAdjust: guests would inherit it, and the OOM killer would end agents and OSDs instead. Guests
+            # from earlier releases still have one.
+            ("ExecStartPost", "-/bin/sh -c 'grep -sh . /run/libvirt/qemu/instance-*.pid | xargs -rn1 choom -n 0 -p'"),
         ],
     )

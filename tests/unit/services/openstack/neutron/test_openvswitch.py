@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from fournines.programs import on_host
-from fournines.services.openstack.neutron.onhost import openvswitch, openvswitch_commands
+from fournines.services.openstack.neutron.onhost import openvswitch, openvswitch_addresses, openvswitch_commands
 
 VSCTL = """#!/bin/sh
 case "$*" in
@@ -98,8 +98,10 @@ def test_all_addresses_and_routes_move_to_the_bridge(monkeypatch: pytest.MonkeyP
 
     def run(*argv: str, check: bool = True) -> str:
         ran.append(" ".join(argv))
-        return '[{"dst": "default", "gateway": "10.20.0.1"}]' if "route show" in ran[-1] else ""
+        return "default via 10.20.0.1 dev eno1 " if "-4 route show" in ran[-1] else ""
 
+    monkeypatch.setattr(openvswitch_addresses, "run", run)
+    monkeypatch.setattr(openvswitch_addresses.networkd, "network_file", lambda _: "")
     for module in (openvswitch, openvswitch_commands):
         monkeypatch.setattr(module, "run", run)
         monkeypatch.setattr(module, "links", lambda: next(polls, {"eno1": port, "br-external": {}}))
@@ -107,13 +109,13 @@ def test_all_addresses_and_routes_move_to_the_bridge(monkeypatch: pytest.MonkeyP
     assert ran[ran.index("ip address flush dev eno1 scope global") + 1 :] == [
         f"ip address replace {OWN}/24 brd + dev br-external",
         f"ip address replace {MANAGEMENT}/16 dev br-external",
-        "ip route replace default via 10.20.0.1 dev br-external",
+        "ip -4 route append default via 10.20.0.1 dev br-external",
     ]
 
 
-@pytest.mark.parametrize(("kernel", "expected"), [(True, []), (False, ["r1", "r2"])])
-def test_routers_fail_over_when_a_userspace_switch_starts(
-    kernel: bool, expected: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("kernel", [True, False])
+def test_routers_fail_over_when_the_switch_starts_without_flows(
+    kernel: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for router in ("r1", "r2"):
         (tmp_path / f"{router}.pid.keepalived").write_text("1")
@@ -128,5 +130,5 @@ def test_routers_fail_over_when_a_userspace_switch_starts(
     monkeypatch.setattr(openvswitch, "vsctl", vsctl)
     monkeypatch.setattr(openvswitch, "resign", resigned.extend)
     openvswitch.datapath({"host": "n1"})
-    assert sorted(resigned) == expected
+    assert sorted(resigned) == ["r1", "r2"]
     assert ("netdev" in (tmp_path / "found" / "openvswitch.conf").read_text()) is not kernel

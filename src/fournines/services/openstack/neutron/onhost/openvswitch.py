@@ -3,15 +3,15 @@
     openvswitch.py datapath   before ovs-vswitchd starts: detect the datapath, and write it for Neutron's agents to
                               /run/fournines-found/openvswitch.conf
     openvswitch.py bridges    once it runs: restore its flows, and create the bridges that hold the host's interfaces
+    openvswitch.py attach     in the background: wait for an address that was missing, and attach its interface
     openvswitch.py save       before it stops: save its flows (`openvswitch_flows.py`)
 
-The kernel datapath is detected by creating one. Without it ovs-vswitchd forwards in userspace (`netdev`), which has two
-consequences:
+The kernel datapath is detected by creating one. Without it ovs-vswitchd forwards in userspace (`netdev`), and sees only
+traffic on its own bridges, so the tunnel address must be on a bridge too.
 
-- It sees only traffic on its own bridges, so the tunnel address must be on a bridge too.
-- While it is down, so are the routers' networks. Another host takes the routers over before Neutron's agent restores
-  the tunnels, and both would answer for the same addresses (8 to 10 s of outage, up to 36 s, instead of 3.5 s). So this
-  host gives up its routers when ovs-vswitchd starts after a crash.
+After a crash the switch starts without flows, and flushes the kernel's too. Another host takes the routers over before
+Neutron's agent restores the tunnels, and both would answer for the same addresses (8 to 10 s of outage, up to 36 s,
+instead of 3.5 s). So this host gives up its routers then.
 
 In a clean restart, with either datapath, active routers stay: they may have no standby. Standby routers stop, or they
 would become active for lack of advertisements.
@@ -24,18 +24,22 @@ import json
 import os
 import subprocess
 import sys
+import time
 from typing import Any
 
 from fournines.atomic import write_atomic
+from fournines.polling import wait_until
 from fournines.services.onhost.host_links import OWN_PORTS, VXLAN_VETH
 from fournines.services.openstack.neutron.onhost import openvswitch_flows
 from fournines.services.openstack.neutron.onhost.l3_keepalived import CONFIGURATIONS, primaries, resign
+from fournines.services.openstack.neutron.onhost.openvswitch_addresses import move_addresses
 from fournines.services.openstack.neutron.onhost.openvswitch_beside import VXLAN_PORT, attach_beside, detach_beside
 from fournines.services.openstack.neutron.onhost.openvswitch_commands import (
     add_bridge,
     await_interface_with,
     await_link,
     global_addresses,
+    interface_with,
     links,
     ports_of,
     run,
@@ -47,6 +51,10 @@ CONFIGURATION = "/etc/fournines/openvswitch.json"
 DETECTED_CONF = "/run/fournines-found/openvswitch.conf"
 TUNNEL_BRIDGE = "br-underlay"
 _TEST_DATAPATH = "nines-trial"
+_ATTACH_UNIT = "fournines-bridge-attach.service"
+ADDRESS_WAIT_S = 30
+ZONE_LIMIT = 1 << 18
+"""Connections in one conntrack zone: a network's guests, or with OVN a port. They share the host's table."""
 
 
 def has_kernel_datapath() -> bool:
@@ -60,9 +68,8 @@ def has_kernel_datapath() -> bool:
 def datapath(wanted: "dict[str, Any]") -> None:
     snapshot = openvswitch_flows.claim()
     kernel = detected_datapath() == "system" if snapshot else has_kernel_datapath()
-    if snapshot or not kernel:
-        routers = {each.name.partition(".")[0] for each in CONFIGURATIONS.glob("*.pid.keepalived")}
-        resign(routers.difference(snapshot["active_routers"] if snapshot else ()))
+    routers = {each.name.partition(".")[0] for each in CONFIGURATIONS.glob("*.pid.keepalived")}
+    resign(routers.difference(snapshot["active_routers"] if snapshot else ()))
     settings = (
         # TSO passes guests' TCP segments whole. Without it, nothing fills in their offloaded checksums.
         f"other_config:userspace-tso-enable={str(not kernel).lower()}",
@@ -92,20 +99,6 @@ def interface_in(bridge: str) -> "str | None":
     return next((each for each in ports if each in links()), None)
 
 
-def move_addresses(link: "dict[str, Any]", target: str, first: str = "") -> None:
-    """Moves the link's addresses and routes to `target`, where `first` (with its prefix) precedes them."""
-    source = link["ifname"]
-    others = [each for each in global_addresses(link) if each["local"] != first.partition("/")[0]]
-    routes = [each for each in json.loads(run("ip", "-json", "route", "show", "dev", source)) if "gateway" in each]
-    run("ip", "address", "flush", "dev", source, "scope", "global")
-    if first:
-        run("ip", "address", "replace", first, "brd", "+", "dev", target)
-    for each in others:
-        run("ip", "address", "replace", f"{each['local']}/{each['prefixlen']}", "dev", target)
-    for route in routes:
-        run("ip", "route", "replace", route["dst"], "via", route["gateway"], "dev", target)
-
-
 def ensure_bridge(name: str, address: str, prefix: int, kind: str) -> None:
     """Ensures that the bridge has the address, and has the interface that held the address as a port."""
     port = interface_in(name) or await_interface_with(address)
@@ -118,6 +111,18 @@ def ensure_bridge(name: str, address: str, prefix: int, kind: str) -> None:
     run("ip", "link", "set", name, "mtu", str(link["mtu"]), "up")
     run("ip", "link", "set", port, "up")
     move_addresses(link, name, f"{address}/{prefix}")
+
+
+def attach_or_defer(name: str, address: str, prefix: int, kind: str) -> None:
+    """systemd-networkd assigns no address without carrier. One dead cable must not stop the host's other bridges."""
+    if interface_in(name) or wait_until(lambda: interface_with(address), ADDRESS_WAIT_S, 0.2):
+        ensure_bridge(name, address, prefix, kind)
+        return
+    print(f"no interface has the address {address}: {name} stays empty until one does")
+    add_bridge(name, kind, "02:" + os.urandom(5).hex(":"))
+    options = ("--no-block", "--collect", f"--unit={_ATTACH_UNIT}", "--property=Restart=on-failure")
+    # Fails if it still waits since an earlier start.
+    run("systemd-run", *options, sys.executable, "-IS", sys.argv[0], "attach", check=False)
 
 
 def ensure_tunnel_bridge(
@@ -146,7 +151,7 @@ def bridges(wanted: "dict[str, Any]") -> None:
     release_devices(devices)
     for name, bridge in sorted(wanted["bridges"].items()):
         if not bridge["netdev_only"]:
-            ensure_bridge(name, bridge["address"], bridge["prefix"], kind)
+            attach_or_defer(name, bridge["address"], bridge["prefix"], kind)
         elif kind == "netdev":
             ensure_tunnel_bridge(
                 bridge["address"],
@@ -159,6 +164,23 @@ def bridges(wanted: "dict[str, Any]") -> None:
     if kind == "netdev":
         # The default is 15 minutes, for which a peer that returns with another MAC address would be unreachable.
         run("ovs-appctl", "tnl/neigh/aging", "30", check=False)
+    else:
+        # The datapath exists only with a bridge, and a compute host has none before its agent starts.
+        run("ovs-dpctl", "add-dp", "ovs-system", check=False)
+        run("ovs-dpctl", "ct-set-limits", "system@ovs-system", f"default={ZONE_LIMIT}", check=False)
+
+
+def attach(wanted: "dict[str, Any]") -> None:
+    for name, bridge in wanted["bridges"].items():
+        if not bridge["netdev_only"] and not interface_in(name):
+            while not (port := interface_with(bridge["address"])):
+                time.sleep(1)
+            # Its routes follow the address.
+            time.sleep(2)
+            # The datapath ID would change with the MAC address, and Neutron's agent would lose the bridge.
+            pinned = f"other-config:datapath-id={vsctl('get', 'Bridge', name, 'datapath_id')}"
+            vsctl("set", "Bridge", name, pinned, f'other-config:hwaddr="{links()[port]["address"]}"')
+            ensure_bridge(name, bridge["address"], bridge["prefix"], detected_datapath())
 
 
 def save(_: "dict[str, Any]") -> None:
@@ -170,4 +192,4 @@ def save(_: "dict[str, Any]") -> None:
 if __name__ == "__main__":
     with open(CONFIGURATION) as file:
         content = json.load(file)
-    {"datapath": datapath, "bridges": bridges, "save": save}[sys.argv[1]](content)
+    {"datapath": datapath, "bridges": bridges, "attach": attach, "save": save}[sys.argv[1]](content)

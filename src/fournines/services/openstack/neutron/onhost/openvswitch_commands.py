@@ -27,12 +27,17 @@ def global_addresses(link: "dict[str, Any]") -> "list[dict[str, Any]]":
     return [each for each in link["addr_info"] if each["scope"] == "global"]
 
 
+def interface_with(address: str, besides: str = "") -> str:
+    """Empty if none has the address."""
+    found = (name for name, link in links().items() if any(each.get("local") == address for each in link["addr_info"]))
+    return next((name for name in found if name != besides), "")
+
+
 def await_interface_with(address: str, besides: str = "") -> str:
     """Waits for an interface with the address: at boot it may not be configured yet."""
     for _ in attempts(30, 0.2):
-        for name, link in links().items():
-            if name != besides and any(each.get("local") == address for each in link["addr_info"]):
-                return name
+        if name := interface_with(address, besides):
+            return name
     sys.exit(f"no interface has the address {address}")
 
 

@@ -18,7 +18,9 @@ def main() -> None:
     with open(CONFIGURATION) as file:
         wanted = json.load(file)
     bridges = wanted["bridges"]
-    found = [name for bridge in bridges for name in interfaces(bridge, bridges[bridge]["address"])]
+    found: list[str] = []
+    for bridge, each in bridges.items():
+        found += interfaces(bridge, each["address"]) or sys.exit(f"link down: no interface has {each['address']}")
     for bridge, each in wanted.get("devices", {}).items():
         if each["device"] not in interfaces(bridge, ""):
             sys.exit(f"{each['device']} is not in {bridge}: it is missing, or had an address when {UNIT} started")
