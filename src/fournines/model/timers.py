@@ -115,6 +115,9 @@ class Timers(BaseModel):
     """Seconds before a health check of a compute host times out."""
     guest_check_fall: Count
     """Consecutive failed health checks before a compute host is fenced and its guests are evacuated."""
+    boot_grace: Annotated[int, Field(ge=0, le=3600)] = 600
+    """After a power cut: seconds from the boot of most compute hosts until one that is still missing is fenced. It has
+    no effect in a lab, whose hosts boot no kernel."""
     guest_start: Estimate
     """Assumed estimate: seconds from fencing until an evacuated guest responds, including scheduling, port binding and
     boot. One run in a lab under full probe load took 49 s."""

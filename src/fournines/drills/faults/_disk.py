@@ -14,18 +14,19 @@ from fournines.drills.faults._daemon import DaemonFault
 from fournines.drills.faults._resource_pressure import PressureFault
 from fournines.errors import DrillError
 from fournines.hosts import Host, run
+from fournines.services.ceph.onhost.ceph_osd_backoff import ABORTS
 
 
 class DiskFault(PressureFault, DaemonFault):
     """Affects the first running OSD of each target. `arguments` is the action of strace's `--inject`.
 
-    Heal: strace ends, and systemd restarts the OSD if it has exited.
+    Heal: strace ends, and systemd restarts the OSD if it has exited, without a backoff.
     """
 
     target = "storage"
     units = "ceph-osd@*.service"
     program = "tamper_disk.py"
-    properties = ("Type=notify", "NotifyAccess=all")
+    properties = ("Type=notify", "NotifyAccess=all", f"ExecStopPost=/bin/sh -c 'rm -f {ABORTS.format('*')}'")
 
     def clashes(self, other: Fault) -> bool:
         return isinstance(other, DaemonFault) and other.units == self.units

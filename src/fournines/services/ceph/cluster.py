@@ -21,6 +21,7 @@ from fournines.services.ceph import classes, external
 from fournines.services.ceph.external import keyring_path as keyring_path
 from fournines.services.ceph.external import pool_name as pool_name
 from fournines.services.ceph.external import user_name as user_name
+from fournines.services.ceph.onhost.ceph_osd_backoff import ABORTS
 from fournines.services.ceph.onhost.ceph_rules import rule_name
 from fournines.services.ceph.options import MIN_MEMORY_MB, is_external
 from fournines.services.ceph.options import CephOptions as CephOptions
@@ -41,6 +42,7 @@ LIBRARY = "/usr/local/lib/fournines"
 CREATE_RUN_DIR = ("ExecStartPre", "/usr/bin/install -d -m 0770 -o ceph -g ceph /run/ceph")
 """Unit directive that creates the admin sockets' folder. Not RuntimeDirectory, which is briefly owned by root whenever
 a daemon starts: another daemon that has already dropped its privileges then cannot create its socket."""
+_RECORD_ABORT = f"""-/bin/sh -c '[ "$$EXIT_STATUS" != ABRT ] || cat /proc/uptime >>{ABORTS.format("%i")}'"""
 PROJECT_GIGABYTES = 1000
 """Default quota of a project for images, and again for objects; equal to Cinder's for volumes. Glance and RGW are
 unlimited by default, and one project that fills Ceph blocks all writes."""
@@ -335,6 +337,7 @@ def daemon_unit(
         CREATE_RUN_DIR,
         *([("ExecStartPre", prepare)] if prepare else []),
         ("ExecStart", f"/usr/bin/{kind} -f --cluster ceph --id %i --setuser ceph --setgroup ceph"),
+        *([("ExecStopPost", _RECORD_ABORT)] if kind == "ceph-osd" else []),
         ("ExecReload", "/bin/kill -HUP $MAINPID"),
         ("LimitNOFILE", "1048576"),
         ("TasksMax", "infinity"),

@@ -8,7 +8,8 @@ import pytest
 
 from fournines.services.instance_ha.onhost import instance_ha
 from fournines.services.instance_ha.onhost.instance_ha_apis import Nova
-from fournines.services.instance_ha.onhost.instance_ha_rule import decide
+from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch, still_booting
+from fournines.services.instance_ha.onhost.instance_ha_rule import Compute, decide
 from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 HOSTS = [f"g{number}" for number in range(1, 9)]
@@ -87,3 +88,21 @@ def test_earlier_failures_do_not_prevent_fencing(watched: Watched) -> None:
     for _ in range(30):
         watched.second(lost)
     assert [watched.second({*lost, "g1"}) for _ in range(6)][-1] == ["g1"]
+
+
+@pytest.mark.parametrize(
+    ("boots", "last_response", "barred", "verb"),
+    [
+        pytest.param((900, 950), {"responded": 500}, False, "wait", id="power cut"),
+        pytest.param((900, 950), {}, False, "wait", id="also of the controllers"),
+        pytest.param((300, 350), {}, False, "fence", id="the grace is over"),
+        pytest.param((900, 950), {"responded": 980}, False, "fence", id="it came back and then died"),
+        pytest.param((100, 950), {"responded": 900}, False, "fence", id="another host rebooted"),
+        pytest.param((900, 950), {}, True, "fence", id="its evacuation had begun"),
+    ],
+)
+def test_a_slow_boot_after_a_power_cut_is_not_fenced(boots, last_response, barred, verb):
+    hosts = {f"g{at}": Watch("", report={}, booted=at, responded=1000) for at in boots}
+    computes = [*(Compute(name, answers=True) for name in hosts), Compute("slow", answers=False, barred=barred)]
+    hosts["slow"] = Watch("", missed=9, **last_response)
+    assert [each.verb for each in decide(computes, 2, booting=still_booting(hosts, since=400))] == [verb]

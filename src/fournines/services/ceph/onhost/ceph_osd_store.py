@@ -11,6 +11,7 @@ import subprocess
 import sys
 from typing import Any
 
+from fournines.services.ceph.onhost import ceph_osd_backoff
 from fournines.services.ceph.onhost.ceph_db_shares import allocate, divided, node
 
 HOME = "/var/lib/ceph/osd"
@@ -73,6 +74,7 @@ def db_path(wanted: "dict[str, Any]", *, new: bool) -> "str | None":
 
 
 def main(number: str) -> int:
+    ceph_osd_backoff.wait(number)
     folder = f"{HOME}/ceph-{number}"
     with open(f"{folder}/fournines.json", encoding="utf-8") as file:
         wanted = json.load(file)

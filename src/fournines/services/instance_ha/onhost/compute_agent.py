@@ -31,7 +31,7 @@ import threading
 import time
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -58,6 +58,7 @@ class Report:
     crashed    ids of the guests whose process exited without a shutdown or destroy request
     off        ids of all inactive libvirt domains
     nova       uptime of nova-compute in seconds; None if it is not running
+    uptime     seconds since the kernel booted
     """
 
     boot: str
@@ -66,6 +67,7 @@ class Report:
     crashed: list[str]
     off: list[str]
     nova: float | None
+    uptime: float = field(default_factory=time.monotonic)
 
 
 def boot_id() -> str:

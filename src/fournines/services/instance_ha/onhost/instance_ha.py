@@ -28,7 +28,7 @@ from typing import Any
 
 from fournines.services.instance_ha.onhost.instance_ha_apis import Masakari, Nova, RecoveryState
 from fournines.services.instance_ha.onhost.instance_ha_evacuation import Evacuations, log
-from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
+from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch, still_booting
 from fournines.services.instance_ha.onhost.instance_ha_policy import Policy, failed_to_build
 from fournines.services.instance_ha.onhost.instance_ha_rule import (
     GUESTS_REMAIN,
@@ -103,12 +103,13 @@ class Program:
                 list(pool.map(Watch.poll, self.hosts.values(), repeat(float(self.config["timeout"]))))
                 self.take_confirmations()
                 reconnecting = self.reconnecting()
+                booting = still_booting(self.hosts, began - self.config.get("boot_grace", 0))
                 problem = ""
                 actions: list[Action] = []
                 computes: list[Compute] = []
                 try:
                     computes = self.observe()
-                    actions = decide(computes, int(self.config["most"]), reconnecting=reconnecting)
+                    actions = decide(computes, int(self.config["most"]), reconnecting=reconnecting, booting=booting)
                     problem = self.carry_out_all(actions, {each.name: each for each in computes})
                     self._start_crashed()
                 except (ApiError, RuntimeError) as error:

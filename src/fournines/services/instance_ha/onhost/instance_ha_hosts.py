@@ -3,10 +3,11 @@
 import hmac
 import http.client
 import json
+import math
 import time
 import urllib.request
 import uuid
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -40,6 +41,9 @@ class Watch:
     """Random id of the current outage; empty while the host responds."""
     confirmed: bool = False
     """The operator confirmed during this outage that the host is powered off."""
+    booted: float = -math.inf
+    responded: float = -math.inf
+    """Both by the local monotonic clock."""
 
     def poll(self, timeout: float) -> None:
         try:
@@ -48,6 +52,8 @@ class Watch:
             self.nova_started = time.time() - report["nova"] if report.get("nova") else 0.0
             self.report, self.missed, self.fenced, self.in_vain = report, 0, False, False
             self.outage, self.fence_error, self.confirmed = "", "", False
+            self.responded = time.monotonic()
+            self.booted = self.responded - report.get("uptime", math.inf)
         except (OSError, ValueError, http.client.HTTPException):
             self.missed += 1
             self.outage = self.outage or uuid.uuid4().hex
@@ -69,3 +75,11 @@ class Watch:
             urllib.request.urlopen(call, timeout=5).close()  # noqa: S310 - ours
         except OSError as error:
             raise ApiError(f"{verb} request to the compute agent at {self.address} failed: {error}") from error
+
+
+def still_booting(hosts: Mapping[str, Watch], since: float) -> set[str]:
+    """The hosts that a power cut may explain: most responding hosts have booted after both `since` and the host's last
+    response."""
+    boots = sorted(each.booted for each in hosts.values() if each.responding())
+    median = boots[(len(boots) - 1) // 2] if boots else -math.inf
+    return {name for name, each in hosts.items() if median > max(since, each.responded)}

@@ -5,7 +5,7 @@
    `forced_down` set by someone else is enough.
 2. If more than half of the hosts are unresponsive or suspect, none is fenced: a network fault is more likely. A host
    that is already forced down does not count, as it may stay down for days. A network recovers host by host, so the
-   last hosts to reconnect get a grace period.
+   last hosts to reconnect get a grace period. After a power cut it lasts minutes, since boot times differ that much.
 3. Only a limited number of hosts is recovered at a time. A host is done once the evacuation of each guest was tried.
    Hosts whose fencing failed go last: a BMC that died with its host may stay dead, and must not delay other guests.
 4. A returning host is admitted only when none of its guests can still start elsewhere, and it runs no guest of another
@@ -15,7 +15,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
@@ -75,10 +75,13 @@ def counted(computes: Sequence[Compute]) -> list[Compute]:
     return [each for each in computes if not each.maintained and (each.answers or not each.barred)]
 
 
-def decide(computes: Sequence[Compute], max_hosts: int, *, reconnecting: bool = False) -> list[Action]:
+def decide(
+    computes: Sequence[Compute], max_hosts: int, *, reconnecting: bool = False, booting: Collection[str] = ()
+) -> list[Action]:
     """The next action for each host that is not healthy.
 
     `max_hosts`: hosts that may be recovered concurrently. `reconnecting`: a majority was recently unresponsive.
+    `booting`: hosts that may still be booting after a power cut.
 
     Invariants:
     - A host is evacuated only when it is unresponsive, fenced and barred.
@@ -122,6 +125,8 @@ def decide(computes: Sequence[Compute], max_hosts: int, *, reconnecting: bool = 
             actions.append(
                 Action("wait", each.name, "most hosts were just unresponsive: the network may be recovering")
             )
+        elif each.name in booting and not each.barred:
+            actions.append(Action("wait", each.name, "most hosts have just booted: it may still be booting"))
         elif busy >= max_hosts:
             actions.append(Action("wait", each.name, f"queued behind {busy} other hosts"))
         else:
