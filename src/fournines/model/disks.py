@@ -45,6 +45,7 @@ class Disk:
     """None: Ceph detects hdd or ssd."""
     db_slots: int | None = None
     """The number of shares of `db`; None: one for each disk that names it."""
+    encrypted: bool = False
 
 
 def resolve_disks(host: str, disks: Mapping[str, DiskSpec], *, lab: bool) -> tuple[Disk, ...]:
@@ -64,7 +65,14 @@ def _real_disk(name: str, disk: DiskSpec) -> Disk:
     assert disk.device is not None  # noqa: S101 - guaranteed by spec/disks.py
     size = disk.gigabytes * 10**9 if disk.gigabytes else None
     return Disk(
-        name, disk.device, disk.serial, disk.db, size=size, device_class=disk.device_class, db_slots=disk.db_slots
+        name,
+        disk.device,
+        disk.serial,
+        disk.db,
+        size=size,
+        device_class=disk.device_class,
+        db_slots=disk.db_slots,
+        encrypted=disk.encrypted,
     )
 
 

@@ -138,7 +138,8 @@ class Disk(Resource):
     serial: str | None
     """The drive's serial number; None: any."""
     ours: str | tuple[str, ...]
-    """The signature at the start of a disk that the daemon has already initialised, or each possible one."""
+    """The signature at the start of a disk that the daemon has already initialised, or each possible one. That of
+    a LUKS2 volume is the lines `LUKS` and its label."""
     called: str
     """The name by which the operator allows wiping the disk (`--wipe`)."""
     had: str
@@ -146,6 +147,8 @@ class Disk(Resource):
     that is not rejected."""
     wipe: bool = False
     """Foreign data on the disk may be destroyed, unless the disk is in use."""
+    other_encryption: tuple[str, ...] = ()
+    """The daemon's signatures with the opposite encryption setting. Such a disk is neither used nor wiped."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

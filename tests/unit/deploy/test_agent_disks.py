@@ -186,3 +186,16 @@ def test_a_disk_whose_partition_is_mounted(disk: Path, tmp_path: Path, monkeypat
     assert (action, code) == ("refuse", "DEVICE-IN-USE")
     assert " dos " in why
     assert f"({disk}1 is mounted at /)" in why
+
+
+@pytest.mark.parametrize("wipe", [False, True])
+def test_a_change_of_encryption_never_wipes_an_osd(disk: Path, tmp_path: Path, wipe: bool) -> None:
+    machine, luks = Machine(str(tmp_path)), "LUKS\nlabel\n"
+    plain = wanted(disk, tmp_path, wipe=wipe, other_encryption=(luks,))
+    encrypted = plain | {"ours": luks, "other_encryption": [OURS]}
+    header = b"LUKS\xba\xbe\0\2".ljust(24, b"\1") + b"label".ljust(48, b"\0")
+    for first, same, other in ((OURS.encode(), plain, encrypted), (header, encrypted, plain)):
+        write(disk, first)
+        assert diff_disk(machine, same) == []
+        with pytest.raises(Refusal, match="cannot change"):
+            apply_disk(machine, other)

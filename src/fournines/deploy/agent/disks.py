@@ -59,6 +59,13 @@ def data_to_wipe(machine: Machine, wanted: Data) -> str:
         serial = machine.check_output("lsblk", "--nodeps", "--noheadings", "--output", "SERIAL", path).strip()
         if serial != wanted["serial"]:
             raise Refusal(f"serial number is {serial or 'empty'}, not {wanted['serial']}", code="DEVICE-UNSUITABLE")
+    if head.startswith(b"LUKS\xba\xbe\0\2"):
+        head = b"LUKS\n" + head[24:72].rstrip(b"\0") + b"\n"
+    if any(head.startswith(each.encode()) for each in wanted["other_encryption"]):
+        raise Refusal(
+            "`encrypted` cannot change on an existing OSD. Apply without the disk, then add it under a new name",
+            code="DEVICE-IN-USE",
+        )
     ours = [wanted["ours"]] if isinstance(wanted["ours"], str) else wanted["ours"]
     if any(head.startswith(each.encode()) for each in ours):
         return ""

@@ -47,6 +47,8 @@ class Disk(Model):
     more to leave room for later disks."""
     device_class: DeviceClass | None = Field(default=None, alias="class")
     """The CRUSH device class, such as nvme or hdd; see `services.ceph.classes`."""
+    encrypted: bool = False
+    """Real hosts only: encrypt the disk and its `db` with dm-crypt. Fixed once the OSD exists."""
     gigabytes: Annotated[int, Field(ge=MIN_DISK_GIGABYTES, le=1_000_000)] | None = None
     """Disk size. On real hosts: GB, for the capacity checks of `nines check`. In a lab: GiB of the sparse file, 8 by
     default and at most 64."""
@@ -72,7 +74,7 @@ def check(root: Mapping, lab: bool) -> Iterator[Problem]:
         taken: dict[str, str] = {}
         for name, (disk_key, disk) in disks.items():
             where, disk_fields = f"hosts.{host}.disks.{name}", entries(disk)
-            for field in ("device", "serial", "db", "db_slots") if lab else ("db_gigabytes",):
+            for field in ("device", "serial", "db", "db_slots", "encrypted") if lab else ("db_gigabytes",):
                 if field in disk_fields and not disk_fields[field].empty:
                     other = "on real hosts (`provider: {kind: ssh}`)" if lab else "in a lab"
                     yield Problem(disk_fields[field].key, f"{where}.{field}: only {other}", code="FILE-MISPLACED-KEY")

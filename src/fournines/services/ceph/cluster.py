@@ -66,8 +66,11 @@ class Osd:
 
     @property
     def label(self) -> str:
-        """The first bytes of its devices."""
-        return f"bluestore block device\n{self.uuid}\n"
+        """The signature of its devices."""
+        return self.signature(encrypted=self.disk.encrypted)
+
+    def signature(self, *, encrypted: bool) -> str:
+        return f"{'LUKS' if encrypted else 'bluestore block device'}\n{self.uuid}\n"
 
 
 @dataclass(frozen=True, slots=True)

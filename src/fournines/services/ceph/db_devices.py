@@ -44,6 +44,7 @@ class DbDevice:
             called=f"{self.osds[0].host.name}:{self.path}",
             had=had,
             wipe=self.osds[0].disk.wipe_db,
+            other_encryption=tuple(osd.signature(encrypted=not osd.disk.encrypted) for osd in self.osds),
         )
 
 

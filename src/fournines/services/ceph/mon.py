@@ -18,7 +18,7 @@ from fournines.model.steps import Check, Command, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, QUORUM
 from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine
-from fournines.services.ceph import classes, external
+from fournines.services.ceph import classes, encryption, external
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CONF, LIBRARY
 from fournines.services.ceph.options import CephOptions, is_external
@@ -75,9 +75,16 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
     config_format = "ceph"
     config_files = (CONF,)
 
+    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
+        return encryption.SERVER_PACKAGES if encryption.hosts(cloud) else ()
+
+    def listens(self, cloud: Cloud) -> Iterable[Port]:
+        return (*self.ports, encryption.PORT) if encryption.hosts(cloud) else self.ports
+
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.conf_files(cloud, host, vault)
         yield from ceph.admin_files(vault)
+        yield from encryption.server_resources(cloud, host, vault)
         yield File.private(_KEYRING, _initial_keyring(vault), "ceph")
         network = ceph.network(cloud)
         mons = {mon.name: f"v2:{mon.addresses[network]}:{ceph.MON_PORT}" for mon in cloud.services[self.name].hosts}

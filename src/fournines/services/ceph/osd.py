@@ -14,13 +14,13 @@ from fournines.model.cloud import Cloud, Host, Needs, Spread
 from fournines.model.derived import per_cloud
 from fournines.model.disks import shared_db_devices
 from fournines.model.ports import Port
-from fournines.model.protocols import FailsOver, Scheduled, Validated
+from fournines.model.protocols import ConfigError, FailsOver, Scheduled, Validated
 from fournines.model.resources import Directory, Disk, File, Resource, Sysctl, Unit
 from fournines.model.spec.model import MIN_DISK_GIGABYTES
 from fournines.model.steps import Check, Command, Disruption, OkToStop, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, REPLICATED
 from fournines.programs import on_host
-from fournines.services.ceph import classes, db_devices, pools
+from fournines.services.ceph import classes, db_devices, encryption, pools
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph.cluster import CONF, LIBRARY, Osd
 from fournines.services.ceph.onhost.ceph_retire import DRAIN_S
@@ -54,7 +54,10 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         hosts = cloud.having("storage")
         divides = any(shared_db_devices(host.disks) or any(disk.db_slots for disk in host.disks) for host in hosts)
-        return ("fdisk",) if divides else ()
+        return (*(("fdisk",) if divides else ()), *(encryption.CLIENT_PACKAGES if encryption.hosts(cloud) else ()))
+
+    def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
+        return encryption.validate(cloud)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         own = _osds_on(cloud, host, vault)
@@ -76,7 +79,8 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
             yield File.private(f"{_folder(osd)}/keyring", ceph.keyring(vault, f"osd.{osd.id}"), "ceph")
             wanted = {"uuid": osd.uuid, "block": osd.disk.path, "block.db": osd.disk.db}
             shares = {"db_shares": plan} if osd.disk.db and (plan := plans[osd.disk.db]) else {}
-            yield File(path=_device_file(osd), content=json.dumps({**wanted, **shares}) + "\n")
+            encrypted = {"encrypted": True} if osd.disk.encrypted else {}
+            yield File(path=_device_file(osd), content=json.dumps({**wanted, **shares, **encrypted}) + "\n")
             yield Unit(name=osd.unit, reads=(CONF, _UNIT), disks=_paths(osd))
 
     def health(self, cloud: Cloud, host: Host) -> Check:
@@ -114,6 +118,7 @@ class CephOsd(Scheduled, FailsOver, Validated, Provisioned, Networked, Supervise
         return Command.python("ceph_osd_facts.py", mode, _WANTED, awaits=awaits, timeout=10)
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        yield from encryption.steps(cloud, vault)
         # With classes the managers' stage has registered them.
         if cloud.services[self.name].hosts and not ceph.options(cloud).classes:
             yield registration(cloud, vault)
@@ -176,6 +181,7 @@ def _disk(osd: Osd) -> Disk:
         called=disk.serial or f"{osd.host.name}:{disk.path}",
         had=_device_file(osd),
         wipe=disk.wipe,
+        other_encryption=(osd.signature(encrypted=not disk.encrypted),),
     )
 
 

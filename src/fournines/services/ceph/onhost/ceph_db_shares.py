@@ -85,14 +85,14 @@ def allocate(device: str, plan: "dict[str, Any]") -> None:
     with _locked(device):
         first = head(device)
         if not first.strip(b"\0"):
-            _write(device, 0, plan["signature"].encode())
+            write_at(device, 0, plan["signature"].encode())
         elif not first.startswith(plan["signature"].encode()):
             sys.exit(f"{device} holds other data than this host's block.db shares: not touched")
         taken = shares(device)
         free = free_shares(device_size(device), list(taken.values()), plan["slots"])
         for uuid, share in zip([each for each in plan["osds"] if each not in taken], free, strict=False):
             # A former owner's label would make the share look foreign.
-            _write(device, share.start, bytes(MIB))
+            write_at(device, share.start, bytes(MIB))
             line = f"start={share.start >> 10}KiB, size={share.size >> 10}KiB, type={_TYPE}, uuid={uuid}\n"
             if not shares(device):
                 output_of(*_SFDISK, device, stdin="label: gpt\n")
@@ -119,12 +119,12 @@ def release(device: str, uuid: str) -> None:
             return
         if _kernel_node(device, share):
             output_of("partx", "--delete", "--nr", str(share.number), device)
-        _write(device, share.start, bytes(MIB))
+        write_at(device, share.start, bytes(MIB))
         if taken:
             output_of(*_SFDISK, "--delete", device, str(share.number))
         else:
-            _write(device, device_size(device) - MIB, bytes(MIB))
-            _write(device, 0, bytes(MIB))
+            write_at(device, device_size(device) - MIB, bytes(MIB))
+            write_at(device, 0, bytes(MIB))
 
 
 def can_be_divided(device: str) -> bool:
@@ -161,7 +161,7 @@ def _locked(device: str) -> Generator[None, None, None]:
         yield
 
 
-def _write(device: str, offset: int, data: bytes) -> None:
+def write_at(device: str, offset: int, data: bytes) -> None:
     with open(device, "r+b") as disk:
         disk.seek(offset)
         disk.write(data)

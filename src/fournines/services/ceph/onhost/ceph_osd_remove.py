@@ -13,8 +13,9 @@ import subprocess
 import sys
 import time
 
+from fournines.services.ceph.onhost import ceph_luks
 from fournines.services.ceph.onhost.ceph_client import admin_socket
-from fournines.services.ceph.onhost.ceph_db_shares import release
+from fournines.services.ceph.onhost.ceph_db_shares import divided, node, release
 
 HOME = "/var/lib/ceph/osd"
 
@@ -42,6 +43,15 @@ def wipe_label(path: str, uuid: str) -> None:
         print(f"{os.path.realpath(path)} was not wiped: {error.strerror}")
 
 
+def erase_volume(device: str, uuid: str, role: str) -> None:
+    ceph_luks.lock(uuid, role)
+    try:
+        if volume := node(device, uuid) if divided(device) else device:
+            ceph_luks.erase(volume, uuid)
+    except OSError as error:
+        print(f"{device} was not erased: {error.strerror}")
+
+
 def remove(number: int) -> None:
     while left := pg_count(number):
         print(f"osd.{number} still stores {left} placement groups", flush=True)
@@ -54,6 +64,8 @@ def remove(number: int) -> None:
             wanted = json.load(file)
         for name in ("block", "block.db"):
             wipe_label(f"{HOME}/ceph-{number}/{name}", wanted["uuid"])
+            if wanted.get("encrypted") and wanted[name]:
+                erase_volume(wanted[name], wanted["uuid"], name)
         if device := wanted.get("block.db"):
             try:
                 release(device, wanted["uuid"])

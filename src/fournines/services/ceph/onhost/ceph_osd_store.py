@@ -11,7 +11,7 @@ import subprocess
 import sys
 from typing import Any
 
-from fournines.services.ceph.onhost import ceph_osd_backoff
+from fournines.services.ceph.onhost import ceph_luks, ceph_osd_backoff
 from fournines.services.ceph.onhost.ceph_db_shares import allocate, divided, node
 
 HOME = "/var/lib/ceph/osd"
@@ -78,8 +78,13 @@ def main(number: str) -> int:
     folder = f"{HOME}/ceph-{number}"
     with open(f"{folder}/fournines.json", encoding="utf-8") as file:
         wanted = json.load(file)
+    new = not os.path.exists(f"{folder}/ready")
+    if wanted.get("encrypted"):
+        wanted["block"] = ceph_luks.unlock(wanted["block"], wanted["uuid"], "block", new=new)
     formatted = has_label(wanted["block"], wanted["uuid"]) and complete(wanted["block"])
-    db = db_path(wanted, new=not formatted and not os.path.exists(f"{folder}/ready"))
+    db = db_path(wanted, new=new and not formatted)
+    if db and wanted.get("encrypted"):
+        db = ceph_luks.unlock(db, wanted["uuid"], "block.db", new=new and not formatted)
     links = {"block": wanted["block"], **({"block.db": db} if db else {})}
     if not formatted:
         wipe_incomplete(folder, wanted["block"], db, wanted["uuid"])
