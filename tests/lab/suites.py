@@ -123,6 +123,10 @@ SUITES = {
         "DRBD's failover and split-brain in two QEMU guests",
         ("drbd",),
     ),
+    "kernel": (
+        "KVM, kernel Open vSwitch and encrypted OSDs on two VMs",
+        ("kernel",),
+    ),
     "ovn": (
         "OVN and load balancers, with ten drills",
         ("ovn",),

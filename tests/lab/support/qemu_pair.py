@@ -176,14 +176,15 @@ def _image(packages):
 
 
 @contextmanager
-def _bmcs(pair):
-    loop, tls = asyncio.new_event_loop(), redfish._tls(*pair.state.vault().certificate("bmc", {"10.0.2.2"}))
+def bmcs(guests, vault, address, password):
+    """A Redfish BMC for each guest, on its `bmc_port`."""
+    loop, tls = asyncio.new_event_loop(), redfish._tls(*vault.certificate("vm-bmc", {address}))
     runners = []
-    for guest in pair.guests.values():
-        endpoint = Endpoint(guest.name, "127.0.0.1", guest.bmc_port, SYSTEM, "fence")
-        runners.append(web.AppRunner(redfish.application(endpoint, guest, "password"), handle_signals=False))
+    for guest in guests:
+        endpoint = Endpoint(guest.name, address, guest.bmc_port, SYSTEM, "fence")
+        runners.append(web.AppRunner(redfish.application(endpoint, guest, password), handle_signals=False))
         loop.run_until_complete(runners[-1].setup())
-        loop.run_until_complete(web.TCPSite(runners[-1], "127.0.0.1", guest.bmc_port, ssl_context=tls).start())
+        loop.run_until_complete(web.TCPSite(runners[-1], address, guest.bmc_port, ssl_context=tls).start())
     thread = threading.Thread(target=loop.run_forever, daemon=True)
     thread.start()
     try:
@@ -204,7 +205,7 @@ def booted(folder):
     base = _image(stages.packages_by_host(pair.stages())["c1"])
     shutil.copy(base / "key", folder / "key")
     try:
-        with _bmcs(pair):
+        with bmcs(pair.guests.values(), pair.state.vault(), "127.0.0.1", "password"):
             for guest in pair.guests.values():
                 backing = ("-b", base / "root.img", "-F", "raw", folder / f"{guest.name}.qcow2")
                 subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", *backing], check=True)

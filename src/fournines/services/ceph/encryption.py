@@ -1,6 +1,6 @@
 """The keys of encrypted OSDs: network-bound disk encryption with Tang and Clevis.
 
-Each monitor's host runs Tang. A storage host stores its disks' key only sealed to the other hosts' Tang servers, of which
+Each monitor's host runs Tang. A storage host has its disks' key only sealed to the other hosts' Tang servers, of which
 any one unseals it. An OSD needs a majority of the monitors anyway, so this adds no dependency. Ceph's own scheme does
 not fit: it keeps keys in the monitors' store, which is usually on the storage hosts themselves.
 """

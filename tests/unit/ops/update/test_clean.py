@@ -66,4 +66,4 @@ def test_only_kernels_that_nobody_wants_are_purged(tmp_path, monkeypatch):
 
 def test_the_digits_of_a_flavor_do_not_order_kernels():
     names = ["6.1.0-9-amd64", "6.1.0-37-amd64", "6.12.115+deb13-amd64", "6.12.115+deb13.1-amd64"]
-    assert sorted(reversed(names), key=updates.kernel_version) == names
+    assert sorted([names[at] for at in (3, 1, 2, 0)], key=updates.kernel_version) == names
