@@ -212,7 +212,7 @@ def test_real_hosts_raise_kernel_limits_for_many_guests_and_disks(lab: Cloud, va
 
     metal = as_provider(lab, "ssh")
     neighbours = {f"net.{version}.neigh.default.gc_thresh{step}" for version in ("ipv4", "ipv6") for step in (2, 3)}
-    assert raised_limits(metal, "n1") == neighbours
+    assert raised_limits(metal, "n1") == neighbours | {"fs.inotify.max_user_instances"}
     assert raised_limits(metal, "s1") == {"fs.aio-max-nr"}
     assert raised_limits(metal, "g1") == set()
     assert raised_limits(lab, "n1") == raised_limits(lab, "s1") == set(), "a lab shares these limits with its machine"

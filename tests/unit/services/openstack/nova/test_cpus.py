@@ -44,7 +44,7 @@ def test_a_model_that_the_host_cannot_provide_is_refused(model, no_kvm, expected
 
 def test_guests_cannot_move_from_a_newer_cpu_to_an_older_one():
     (warning,) = cpus.migration_warnings(cloud_with("host-model", OLD, NEW))
-    assert "start on cmp02 cannot live-migrate to cmp01: missing avx512" in warning
+    assert "start on cmp02 cannot live-migrate to cmp01: missing abm, avx512" in warning
 
 
 def test_a_common_model_does_not_bridge_vendors():
