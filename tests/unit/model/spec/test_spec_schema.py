@@ -49,7 +49,7 @@ def test_every_field_is_described() -> None:
 
 def test_editors_complete_network_names() -> None:
     schema = json_schema()
-    names = ["management", "tunnel", "storage", "replication", "external", "public"]
+    names = ["management", "tunnel", "storage", "replication", "migration", "external", "public"]
     assert list(schema["properties"]["networks"]["properties"]) == names
     assert list(schema["$defs"]["Host"]["properties"]["networks"]["properties"]) == names
 
