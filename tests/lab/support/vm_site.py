@@ -70,7 +70,9 @@ def prepare():
 def install():
     """v1 has ifupdown. v2 has systemd-networkd, and a CPU without one instruction set."""
     site, image = prepare()
-    RACK.install()
+    # With --keep it is installed, and installing it again would remove the servers' taps.
+    if RACK.machine("c1").definition() is None:
+        RACK.install()
     serve_time(RACK, image)
     for vm, manager, target, masked in (
         (Vm(RACK, "v1", 41, image), "ifupdown", "/etc/network", "systemd-networkd"),

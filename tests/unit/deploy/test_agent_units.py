@@ -6,10 +6,12 @@ import json
 import os
 import threading
 import time
+from types import SimpleNamespace
 
 import pytest
 from deploy_support import LocalHost, words
 
+from fournines.deploy.agent import unit_actions
 from fournines.deploy.agent.machine import Refusal
 from fournines.deploy.transport import call
 from fournines.errors import HostError
@@ -292,3 +294,9 @@ def test_refusals_carry_host_path_and_code(host: LocalHost) -> None:
     with pytest.raises(HostError, match=r"^c1: absent /etc/full: Directory not empty$") as caught:
         host.ask("write", resources=[{"kind": "absent", "path": "/etc/full"}])
     assert caught.value.code == "DEPLOY-WRITE-FAILED"
+
+
+def test_a_failed_start_does_not_blame_a_unit_that_started(monkeypatch):
+    states = {"good.socket": {"ActiveState": "active"}, "looping.service": {"ActiveState": "activating"}}
+    monkeypatch.setattr(unit_actions, "unit_states", lambda _: states)
+    assert unit_actions.unit_failures([*states], "start", SimpleNamespace(exit=1)) == ["looping.service"]

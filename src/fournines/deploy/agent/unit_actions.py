@@ -123,7 +123,7 @@ def unit_failures(names: list[str], action: str, result: Result) -> list[str]:
     if result.exit == 0 or down:
         return down
     # An error although no unit is down: a failed reload, or a start that timed out.
-    return names
+    return [name for name in names if action == "start" and states[name].get("ActiveState") != "active"] or names
 
 
 def failure_report(name: str, action: str, result: Result, timeout: float, check: Data, own: set[str]) -> Data:

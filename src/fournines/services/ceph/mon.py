@@ -67,7 +67,8 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
     external_options = external.REQUIRED
     at_most = 5
     ports = (Port(ceph.MON_PORT, reach="links"),)
-    packages = ("ceph-mon", *ceph.CLIENT_PACKAGES)
+    # ceph-base has monmaptool, but only ceph-osd depends on it.
+    packages = ("ceph-mon", "ceph-base", *ceph.CLIENT_PACKAGES)
     masked = ("ceph-crash.service",)
     log_units = ("ceph-mon@*.service",)
     primary = "mon-leader"
