@@ -127,6 +127,10 @@ SUITES = {
         "KVM, kernel Open vSwitch and encrypted OSDs on two VMs",
         ("kernel",),
     ),
+    "kvm": (
+        "OpenStack on those VMs: reboots, panics, a new kernel",
+        ("kvm",),
+    ),
     "ovn": (
         "OVN and load balancers, with ten drills",
         ("ovn",),

@@ -105,7 +105,7 @@ def check_health(
     API response took 2.4 and 2.9 s with two at a time, and 0.8 and 1.0 s with one.
     """
     tasks = {host.name: partial(_health_view, cloud, host, fleet) for host in cloud.hosts if host.name in hosts}
-    return _run_with_progress(tasks, AT_ONCE if cloud.fidelity != "container" else 1, observer)
+    return _run_with_progress(tasks, 1 if cloud.has_containers else AT_ONCE, observer)
 
 
 def read_facts(cloud: Cloud, fleet: Fleet, hosts: Collection[str], services: Collection[str]) -> Mapping[str, HostView]:

@@ -47,7 +47,7 @@ def monitoring(cloud: Cloud, state: State, note: Callable[[str], None], file: Pa
     Does nothing for real hosts, which have their own CPUs. Containers reached over SSH may share this machine's CPUs
     but have no lab cgroups, so only the total usage is recorded for them.
     """
-    if cloud.fidelity != "container":
+    if not cloud.has_containers:
         yield
         return
     lab = None if cloud.profile.operator_hosts else Group(Names.of(state).scope).unified

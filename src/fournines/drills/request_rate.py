@@ -19,7 +19,7 @@ def now(cloud: Cloud) -> float:
     Containers are assumed to share this machine's CPUs, even over SSH. If they do not, a drill only waits longer and
     probes less often than it could.
     """
-    return pace() if cloud.fidelity == "container" else 1.0
+    return pace() if cloud.has_containers else 1.0
 
 
 def default_rate(cloud: Cloud, cores: float | None = None) -> float:
@@ -27,7 +27,7 @@ def default_rate(cloud: Cloud, cores: float | None = None) -> float:
 
     `cores` defaults to this machine's core count times its current relative speed.
     """
-    if cloud.fidelity != "container":
+    if not cloud.has_containers:
         return 1.0
     if cores is None:
         cores = (os.cpu_count() or 1) * pace()

@@ -129,6 +129,8 @@ class FaultSequence:
     def _recovery(self, healed: float) -> Verdict:
         phases = self.phases
         limit = max(self.windows.healthy, QUORUM_S if self.fault.letter == "X" else 0)
+        if self.cloud.fidelity != "container":
+            limit = max(limit, self.cloud.timers.member_start)
 
         late = LateFences(self.hosts)
 

@@ -361,8 +361,14 @@ class Cloud:
     @property
     @per_cloud
     def fidelity(self) -> Literal["container", "vm", "metal"]:
-        shared_kernel = not self.profile.operator_hosts or any(host.container for host in self.hosts)
-        return "container" if shared_kernel else "vm" if any(host.virtual for host in self.hosts) else "metal"
+        """`vm` also beside containers, and `metal` only if every host is."""
+        if self.profile.operator_hosts and any(host.virtual and not host.container for host in self.hosts):
+            return "vm"
+        return "container" if self.has_containers else "metal"
+
+    @property
+    def has_containers(self) -> bool:
+        return not self.profile.operator_hosts or any(host.container for host in self.hosts)
 
     def host(self, name: str) -> Host:
         """The host of that name. Raises KeyError."""

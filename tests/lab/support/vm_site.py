@@ -1,11 +1,11 @@
-"""The cloud of `vm/cloud.yaml`, deployed up to the services that depend on the kernel."""
+"""The hosts of the clouds in `vm/`, and the deployment of only those services that depend on the kernel."""
 
 import shutil
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import vm_image
-from bare_hosts import BareHost, Rack
+from bare_hosts import DISK, BareHost, Rack
 from running_lab import RunningLab, wait_until, write_edited
 from vm_hosts import Vm, serve_time
 
@@ -17,7 +17,7 @@ from fournines.errors import NinesError
 from fournines.hosts import run
 from fournines.state import State
 
-RACK = Rack("vm-rack", 93, (BareHost("c1", 11, ("management",)),))
+RACK = Rack("vm-rack", 93, (BareHost("c1", 11, ("management",), (DISK,)), BareHost("s1", 31, ("management",), (DISK,))))
 FOLDER = Path(__file__).parents[1] / "vm"
 SERVICES = ("ceph-osd", "openvswitch", "libvirt")
 
@@ -42,6 +42,10 @@ class VmSite(RunningLab):
     def sh(self, host, script, stdin=""):
         return run(self.fleet[host], ("sh", "-ec", script), stdin=stdin, timeout=300).strip()
 
+    def apparmor_denials(self, host):
+        log = self.sh(host, "journalctl -q _TRANSPORT=kernel + _TRANSPORT=audit | grep apparmor=")
+        return [line for line in log.splitlines() if "DENIED" in line]
+
     def eventually(self, host, script):
         self._retry(lambda: self.sh(host, script) is not None, f"{script} on {host}")
 
@@ -59,24 +63,24 @@ class VmSite(RunningLab):
         wait_until(holds, what, 900, 10)
 
 
-def prepare():
+def prepare(file):
     """The site without hosts, and its servers' image."""
     RACK.write_passwords()
     secrets = ("key: SSH_KEY", f"key: {RACK.ssh_key}"), ("file: BMC_PASSWORD_FILE", f"file: {RACK.bmc_password_file}")
-    site = VmSite(write_edited((FOLDER / "cloud.yaml").read_text(), RACK.state.folder / "vm.yaml", *secrets))
-    return site, vm_image.ensure(stages.packages_by_host(site.stages(gather=False))["v1"])
+    site = VmSite(write_edited((FOLDER / file).read_text(), RACK.state.folder / "vm.yaml", *secrets))
+    return site, vm_image.ensure(stages.packages_by_host(stages.stages(site.cloud, site.state.vault()))["v1"])
 
 
-def install():
-    """v1 has ifupdown. v2 has systemd-networkd, and a CPU without one instruction set."""
-    site, image = prepare()
+def install(file, cpu):
+    """v1 has ifupdown. v2 has systemd-networkd, and that CPU."""
+    site, image = prepare(file)
     # With --keep it is installed, and installing it again would remove the servers' taps.
     if RACK.machine("c1").definition() is None:
         RACK.install()
     serve_time(RACK, image)
     for vm, manager, target, masked in (
         (Vm(RACK, "v1", 41, image), "ifupdown", "/etc/network", "systemd-networkd"),
-        (Vm(RACK, "v2", 42, image, "EPYC,-sse4a"), "networkd", "/etc/systemd/network", "networking"),
+        (Vm(RACK, "v2", 42, image, cpu), "networkd", "/etc/systemd/network", "networking"),
     ):
         files = {f"{target}/{path.name}": path.read_text() for path in (FOLDER / "network" / manager).iterdir()}
         vm.install(files | {f"/etc/systemd/system/{masked}.service": ""})

@@ -1,4 +1,4 @@
-"""Two emulated servers and a container, shared by all tests of this folder."""
+"""Two emulated servers and a container, shared by the tests of a module."""
 
 import pytest
 import vm_site
@@ -11,7 +11,7 @@ def site(lab_state, request):
     if not keep:
         vm_site.remove()
     try:
-        found = vm_site.install()
+        found = vm_site.install(request.module.CLOUD_FILE, request.module.CPU_OF_V2)
         with bmcs(found.vms.values(), rack.state.vault(), rack.gateway, rack.bmc_password_file.read_text().strip()):
             yield found
     finally:

@@ -16,6 +16,7 @@ from fournines.services.openstack.nova import cpus, huge_pages
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 
+CLOUD_FILE, CPU_OF_V2 = "cloud.yaml", "EPYC,-sse4a"
 VMS = ("v1", "v2")
 MARKER = "customers-secret"
 GUEST = """<domain type='kvm'><name>instance-1</name><memory unit='MiB'>32</memory>
@@ -170,5 +171,4 @@ def test_an_encrypted_osd_cannot_be_converted_but_can_be_removed(site, tmp_path)
 
 @pytest.mark.parametrize("host", VMS)
 def test_apparmor_denied_nothing(site, host):
-    log = site.sh(host, "journalctl -q _TRANSPORT=kernel + _TRANSPORT=audit | grep apparmor=")
-    assert [line for line in log.splitlines() if "DENIED" in line] == []
+    assert site.apparmor_denials(host) == []

@@ -33,7 +33,7 @@ def power(
 ) -> None:
     """Power a host on or off, or test its BMC.
 
-    on: waits until the host accepts SSH. A fenced compute host stays off until this or `nines up`.
+    on: waits until the host accepts SSH. By default a fenced compute host stays off until this or `nines up`.
 
     off: cuts the power without a shutdown. Refused (exit 1) unless the host is in maintenance and every quorum holds
     without it.

@@ -1,4 +1,4 @@
-"""Fill the file system of a host's database (real hosts only).
+"""Fill the file system of a host's database, or else of /var/lib (real hosts only).
 
 The member cannot commit, and may wait for space forever. No timer bounds the outage: the member stays in the cluster
 until its host takes itself out of service (`outlier.py`).
@@ -20,7 +20,7 @@ class DiskFull(PressureFault):
     hangs = True
     bounded = False
     program = "fill_disk.py"
-    arguments = ("/var/lib/mysql",)
+    arguments = ("/var/lib/mysql", "/var/lib")
     properties = ("Type=notify", "NotifyAccess=all")
 
     def possible(self, targets: Sequence[Host]) -> None:

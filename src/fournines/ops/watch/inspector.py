@@ -38,7 +38,7 @@ class Inspector:
         self.running = False
         self._check, self._clock = check, clock
         names = [host.name for host in sorted(cloud.hosts, key=lambda host: host.compute_only)]
-        size = AT_ONCE if cloud.fidelity != "container" else 1
+        size = 1 if cloud.has_containers else AT_ONCE
         self._batches = [names[start : start + size] for start in range(0, len(names), size)]
         self._batch_s: dict[int, float] = {}
         self._results: dict[str, Inspection] = {}

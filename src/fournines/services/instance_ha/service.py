@@ -51,6 +51,9 @@ class InstanceHaOptions(Options):
     """Guest ID or project ID -> priority, by default 0. A failed host's guests are evacuated highest first."""
     exclude: list[str] = Field(default_factory=list[str])
     """IDs of guests or projects that are never evacuated. They stay down until their host returns."""
+    power_on: bool = False
+    """Power a fenced host on once it is evacuated, so that it returns unattended from a reboot or a kernel panic. A
+    host that fails again within a day stays off."""
 
     @field_validator("priorities", "exclude")
     @classmethod
@@ -144,7 +147,8 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
                     left = sum(len(compute.get(kind, ())) for kind in ("waiting", "tried", "moving", "unclear"))
                     guests = f"{left} guests left to evacuate" if left else "no guests remain"
                     how = "was confirmed off" if compute.get("confirmed") else "was fenced"
-                    off = f"; it stays off until nines power on {compute['name']}" if compute.get("fenced") else ""
+                    until = "if it does not return:" if self.settings.power_on else "it stays off until"
+                    off = f"; {until} nines power on {compute['name']}" if compute.get("fenced") else ""
                     yield StatusLine(
                         f"guests: {compute['name']} {how}; {guests}{off}", trouble=True, code="INSTANCE-HA-HOST-DOWN"
                     )
@@ -191,6 +195,7 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
             "most": options.hosts_at_a_time,
             "priorities": options.priorities,
             "excluded": options.exclude,
+            **({"power_on": True} if options.power_on else {}),
             "interval": timers.guest_check_interval,
             "timeout": timers.guest_check_timeout,
             "fall": timers.guest_check_fall,

@@ -68,8 +68,8 @@ _REMOVED_NODES = """crm_node --list | cut -d' ' -f2 | grep -vxF "$(printf '%s\\n
 
 class PacemakerOptions(Options):
     fence_action: Literal["off", "reboot"] | None = None
-    """What fencing does to a controller. Default: off in a lab, reboot on real hosts, so that it returns by itself. A
-    fenced compute host always stays off until `nines power on HOST` or `nines up`."""
+    """What fencing does to a controller. Default: off in a lab, reboot on real hosts, so that it returns by itself. For
+    compute hosts, see `instance-ha.power_on`."""
     supervises: tuple[str, ...] = ()
     """Active-active OpenStack services whose daemons Pacemaker runs as clones, with a deep monitor."""
 

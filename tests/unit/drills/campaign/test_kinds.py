@@ -105,7 +105,7 @@ def test_a_cloud_without_storage_and_guests_skips_their_faults() -> None:
     faults = list(dict.fromkeys(kind.fault for kind in possible))
     of_hosts = ["blackhole", "deaf", "host-isolate", "mute", "packet-loss", "partition", "power-loss"]
     of_hosts += ["bandwidth", "clock-step", "cpu-starvation", "dns-gone", "fence-device-dead", "memory-pressure"]
-    of_hosts += ["blackout", "controller-partition"]
+    of_hosts += ["blackout", "bond-link-loss", "controller-partition", "kernel-panic"]
     of_daemons = ["bad-configuration", "certificate-expired", "disk-full", "freeze", "kill"]
     assert faults == sorted([*of_hosts, *of_daemons, "null", "standby", "controller-disks-loss", "data-loss"])
     why = {each.fault: each.why for each in skipped}

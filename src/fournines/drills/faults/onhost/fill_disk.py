@@ -1,4 +1,4 @@
-"""`fill_disk.py FOLDER` fills the folder's file system, including space freed later, until it is killed.
+"""`fill_disk.py FOLDER...` fills the file system of the first folder that exists, and keeps it full until killed.
 
 The file is unnamed, so the space is freed however the program ends, even by a power loss. Notifies systemd when the
 file system is full.
@@ -41,4 +41,4 @@ def main(folder: str) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(next(filter(os.path.isdir, sys.argv[1:])))

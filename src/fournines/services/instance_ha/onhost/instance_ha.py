@@ -37,6 +37,7 @@ from fournines.services.instance_ha.onhost.instance_ha_rule import (
     Compute,
     counted,
     decide,
+    to_power_on,
 )
 from fournines.services.instance_ha.onhost.instance_ha_state import STATE, check, confirm, take_confirmation, write_json
 from fournines.services.openstack.common.onhost.openstack_client import ApiError
@@ -85,6 +86,7 @@ class Program:
     queried_at: float = -NOVA_CACHE_S
     majority_lost_at: float = -math.inf
     """When a majority of hosts was last unresponsive."""
+    powered_on_at: dict[str, float] = field(default_factory=dict[str, float])
 
     def __post_init__(self) -> None:
         self.nova = Nova(self.config, self.config["nova"])
@@ -112,6 +114,7 @@ class Program:
                     actions = decide(computes, int(self.config["most"]), reconnecting=reconnecting, booting=booting)
                     problem = self.carry_out_all(actions, {each.name: each for each in computes})
                     self._start_crashed()
+                    self.power_on_evacuated(computes)
                 except (ApiError, RuntimeError) as error:
                     problem = str(error)
                 self.rearm()
@@ -276,7 +279,7 @@ class Program:
         watch = self.hosts[host]
         watch.in_vain = True
         try:
-            # Always power off, regardless of `stonith-action`: a failed host must not get guests again unattended.
+            # Always power off, regardless of `stonith-action`: the host must stay down while it is evacuated.
             _run(["stonith_admin", "--fence", host, "--timeout", str(timeout)], timeout + 10)
         except RuntimeError as error:
             watch.fence_error = str(error)
@@ -284,6 +287,18 @@ class Program:
         self._mark_off(host)
         log(f"{host}: powered off after {time.monotonic() - began:.1f} s")
         self._bar(host)
+
+    def power_on_evacuated(self, computes: list[Compute]) -> None:
+        now = time.monotonic()
+        for host in to_power_on(computes, {name: now - at for name, at in self.powered_on_at.items()}):
+            if self.config.get("power_on") and host not in {*self.busy, *self.unknown}:
+                self.powered_on_at[host] = now
+                self._in_background(host, self._power_on)
+
+    def _power_on(self, host: str) -> None:
+        timeout = int(self.config["fence_timeout"])
+        _run(["stonith_admin", "--unfence", host, "--timeout", str(timeout)], timeout + 10)
+        log(f"{host}: powered on after its evacuation")
 
     def _mark_off(self, host: str) -> None:
         watch = self.hosts[host]

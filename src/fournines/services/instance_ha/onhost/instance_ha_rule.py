@@ -15,7 +15,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
@@ -23,6 +23,7 @@ MAINTAINED = "nines maintain"
 """Prefix of Nova's `disabled_reason` for a host in maintenance."""
 GUESTS_REMAIN = f"{MAINTAINED}: drained, guests remain"
 """The reason once the operator has been told which guests cannot move. They start again with their host."""
+POWER_ON_INTERVAL_S = 86400.0
 
 
 @dataclass(frozen=True)
@@ -133,6 +134,20 @@ def decide(
             busy += 1
             actions.append(Action("fence", each.name, "compute agent is unresponsive"))
     return actions
+
+
+def to_power_on(computes: Sequence[Compute], since_last: Mapping[str, float]) -> list[str]:
+    """The fenced hosts that may boot again. `since_last`: host -> seconds since this function last returned it.
+
+    Never one that an operator has taken over, whose guests are still being evacuated, or that failed again within a day.
+    """
+    return [
+        each.name
+        for each in computes
+        if each.fenced and each.barred and not (each.answers or each.confirmed or each.maintained)
+        if not (each.waiting or each.moving or each.unclear)
+        if since_last.get(each.name, POWER_ON_INTERVAL_S) >= POWER_ON_INTERVAL_S
+    ]
 
 
 def _busy(host: Compute) -> bool:
