@@ -18,12 +18,9 @@ from fournines.errors import HostError
 from fournines.events import Event, Observer, silent
 from fournines.hosts import Fleet, Sharing
 from fournines.model.cloud import Cloud, Host
-from fournines.model.steps import Check, Command, Tls
 from fournines.parallel import AT_ONCE
-from fournines.programs import on_host
-from fournines.services import service_as, services_in
-from fournines.services.pacemaker import managed
-from fournines.services.protocols import External, Monitored, Networked, Replicated, Supervised
+from fournines.services import inspection, service_as
+from fournines.services.protocols import Monitored
 
 BOUND = 30.0
 """Seconds after which a host counts as unreachable."""
@@ -163,29 +160,7 @@ def _health_view(cloud: Cloud, host: Host, fleet: Fleet) -> HostView:
 def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = False) -> HostView:
     if host.name in cloud.away:
         return HostView(reachable=False, why="skipped by --without", services={})
-    checks: dict[str, Check] = {"host": _host_check(cloud, host)} if thorough else {}
-    here: list[str] = []
-    for name, placement in cloud.services.items():
-        if host not in (placement.hosts or service_as(cloud, name, External).client_hosts(cloud)):
-            continue
-        here.append(name)
-        service = services_in(cloud)[name]
-        health, facts = managed.health(cloud, service, host), Monitored.of(service).facts(cloud, host)
-        if health is not None:
-            parts = set(Replicated.of(service).parts(cloud, host))
-            disks = [path for disk in host.disks if disk.name in parts for path in (disk.path, disk.db) if path]
-            watched = tuple((unit, *disks) for unit in service.log_units if unit not in Supervised.of(service).jobs)
-            checks[f"health {name}"] = replace(health, watched=watched)
-        if not thorough:
-            continue
-        if facts is not None:
-            checks[f"facts {name}"] = facts
-        for one in Networked.of(service).certificates(cloud, host):
-            if one.port is None:
-                continue
-            served = Tls(awaits=f"the certificate {one.name}", address=one.addresses[0], port=one.port, own=one.path)
-            checks[f"certificate {one.name}"] = served
-    data = {key: check.as_data() for key, check in checks.items()}
+    data = {key: check.as_data() for key, check in inspection.checks(cloud, host, thorough=thorough).items()}
     try:
         seen, off = _evaluate(fleet, host, data, _CHECKS_S, patient=retry)
     except HostError as error:
@@ -195,10 +170,16 @@ def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = 
         longer = {key: {**data[key], "timeout": data[key]["timeout"] * _RETRY_FACTOR} for key in late}
         with contextlib.suppress(HostError):
             seen |= _evaluate(fleet, host, longer, _RETRY_S)[0]
+    return view_of(cloud, host, seen, off)
+
+
+def view_of(cloud: Cloud, host: Host, seen: Mapping[str, CheckResult], off: float) -> HostView:
+    """From the results of `inspection.checks`, and the offset of the host's clock."""
+    here = inspection.services_on(cloud, host)
     views = {name: _service_view(seen.get(f"health {name}"), seen.get(f"facts {name}")) for name in here}
     served = {key.removeprefix("certificate "): one for key, one in seen.items() if key.startswith("certificate ")}
     return HostView(
-        True, "", views, served, host_problems=_host_problems(seen["host"]) if thorough else (), clock_off=off
+        True, "", views, served, host_problems=_host_problems(seen["host"]) if "host" in seen else (), clock_off=off
     )
 
 
@@ -230,20 +211,6 @@ def _json_object(text: str) -> Mapping[str, Any] | None:
     except ValueError:
         return None
     return cast(Mapping[str, Any], parsed) if isinstance(parsed, dict) else None
-
-
-def _host_check(cloud: Cloud, host: Host) -> Command:
-    """The command that runs `onhost/host_facts.py`."""
-    addresses = (f"{network}={address}" for network, address in host.addresses.items())
-    own = (name for name, placement in cloud.services.items() if host in placement.hosts)
-    argv = (
-        "python3",
-        "-IS",
-        "-",
-        *addresses,
-        *(job for name in own for job in service_as(cloud, name, Supervised).jobs),
-    )
-    return Command(awaits="the host's own state", argv=argv, stdin=on_host("host_facts.py"), timeout=10)
 
 
 def _host_problems(result: CheckResult) -> tuple[str, ...]:

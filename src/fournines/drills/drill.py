@@ -34,6 +34,7 @@ from fournines.clients.verify.run import BOUND, Verified, verify
 from fournines.deploy.inspect import check_health, inspect
 from fournines.deploy.lock import cloud_lock
 from fournines.drills import logs
+from fournines.drills.alerts import AlertAudit
 from fournines.drills.audits import Evidence, Verdict, audit_all
 from fournines.drills.bounds import bound, floor
 from fournines.drills.faults import Fault, undo_all
@@ -60,6 +61,8 @@ from fournines.events import Event, Observer, silent
 from fournines.hosts import Fleet
 from fournines.model.budgets import budget
 from fournines.model.cloud import Cloud
+from fournines.ops import status
+from fournines.ops.alerts.client import Alerting
 from fournines.ops.facts import Views
 from fournines.ops.maintain.site import Site
 from fournines.services.openstack.common import database
@@ -82,6 +85,7 @@ def drill(
     requested: Collection[str] = (),
     focus: str | None = None,
     workload: Workload | None = None,
+    alerts: bool = False,
 ) -> Report:
     """Run one drill and return its report. Takes the cloud's lock, so the caller must not hold it.
 
@@ -89,6 +93,7 @@ def drill(
     evidence folder, by default a new one. `on_forecast` receives the expected outages just before the fault. `aside`
     returns the hosts in maintenance. `connections`: how API clients connect. `requested`: names of opt-in probes.
     `focus`: a service or probe to measure finely, at the expense of the others. `workload`: customers' operations.
+    `alerts`: audit the fault's alert.
 
     Blocks. In the main thread, SIGINT, SIGTERM and SIGHUP raise KeyboardInterrupt. Raises DrillError (unhealthy cloud,
     host in maintenance, unknown target, errors in the baseline, dead prober), LockedError, or HostError (the fault
@@ -129,6 +134,11 @@ def drill(
             neighbours=lambda note, file: monitoring(cloud, state, note, file),
             on_target=on_target,
             workload=lambda folder: prepared(Site(cloud, fleet, vault, observer), workload, folder),
+            alerts=AlertAudit(
+                cloud, Alerting(cloud, fleet), lambda: status.lines(cloud, vault, inspect(cloud, fleet)), observer
+            )
+            if alerts
+            else None,
         )
         return run()
 
@@ -183,6 +193,7 @@ class Run:
     on_target: Callable[[Sequence[str], Path], None] = lambda names, folder: None
     """Receives the target hosts and the evidence folder."""
     workload: Callable[[Path], AbstractContextManager[WorkloadRun | None]] = lambda folder: nullcontext()
+    alerts: AlertAudit | None = None
 
     def __call__(self) -> Report:
         # Check before healing, which would power on a host that an operator has powered off.
@@ -268,6 +279,7 @@ class Run:
                     heal=self._heal,
                     observer=self.observer,
                     emit=self._emit,
+                    alerts=self.alerts,
                 )
                 marks, audits = sequence.run(failover, on_forecast, workload)
                 t0, noise, books = probing.t0, probing.stop(), probing.books
@@ -294,6 +306,8 @@ class Run:
             seen = self.look()
         evidence = Evidence(self.cloud, self.fleet, seen, acknowledged, self.api, books, since)
         audits = [*audit_all(evidence, self.look), *audits, trips]
+        if self.alerts:
+            audits.append(self.alerts.verdict(harmless=not fault.injures))
         if fault.blocks and stops_storage(self.cloud, names):
             if "copies" in lost:
                 stores = {probe.name for probe in probes if probe.all_copies}

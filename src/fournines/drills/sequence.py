@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from fournines.clients.prober.samples import Sample
 from fournines.drills import minority
+from fournines.drills.alerts import AlertAudit
 from fournines.drills.audits import Verdict
 from fournines.drills.faults import Fault, booted
 from fournines.drills.healthy import await_healthy
@@ -47,6 +48,7 @@ class FaultSequence:
     heal: Callable[[], None]
     observer: Observer
     emit: Callable[..., None]
+    alerts: AlertAudit | None = None
     notes: list[str] = field(default_factory=list[str])
     """For the report."""
 
@@ -70,6 +72,8 @@ class FaultSequence:
         split_brain = self._hold(injected, failover)
         if workload:
             workload.members.stop()
+        if self.alerts:
+            self.alerts.hold(inject)
         early = workload.audit() if workload and workload.options.before_heal else []
         self.notes += [
             f"{name} was rebooted by its fence before the heal: its return counts as failover, not as recovery"

@@ -96,3 +96,16 @@ class LivenessProbe:
     """ADDRESS:PORT or a socket path. `{management}` is the host's management address, `{pid}` the daemon's pid."""
     question: str
     """A request that the daemon answers without depending on any other daemon."""
+
+
+@dataclass(frozen=True, slots=True)
+class Exporter:
+    """Where a member's Prometheus metrics are, in a cloud with monitoring."""
+
+    job: str
+    port: int
+    package: str = ""
+    """Of a separate exporter. Empty: the daemon serves its metrics itself."""
+    command: tuple[str, ...] = ()
+    """Its program, whose name is also that of Debian's unit, with arguments."""
+    user: str = "prometheus"

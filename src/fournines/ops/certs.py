@@ -6,7 +6,7 @@ import datetime as dt
 import json
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from fournines.deploy.inspect import HostView
 from fournines.model.cloud import Cloud
@@ -14,12 +14,19 @@ from fournines.services import StatusLine, service_as
 from fournines.services.protocols import Networked
 from fournines.state import Vault
 
+if TYPE_CHECKING:
+    from cryptography import x509
+
 WARN = 30
 """Days before expiry from which a certificate is a problem. `nines apply` renews it from then on, if all hosts are
 reachable."""
 _DAY = 86400
 _VERIFY_FAILED = re.compile(r"CERTIFICATE_VERIFY_FAILED\] certificate verify failed: ([^(]*[^( ])")
 """Python's ssl error for a certificate that fails verification. The group is the reason."""
+
+
+class Issuer(Protocol):
+    def certificates(self) -> Mapping[str, x509.Certificate]: ...
 
 
 def names(cloud: Cloud) -> dict[str, dict[str, str]]:
@@ -45,7 +52,7 @@ def of(cloud: Cloud, vault: Vault, views: Mapping[str, HostView]) -> dict[str, d
 
 
 def check(
-    cloud: Cloud, vault: Vault, views: Mapping[str, HostView]
+    cloud: Cloud, vault: Issuer, views: Mapping[str, HostView]
 ) -> tuple[dict[str, dict[str, Any]], list[StatusLine]]:
     """The state of each certificate by name (the CA as `ca`), and all problems with their codes. Issues nothing.
 

@@ -25,7 +25,7 @@ from fournines.ops.update import pending
 from fournines.parallel import parallel
 from fournines.services import StatusLine, service_as
 from fournines.services.protocols import Monitored
-from fournines.state import State, Vault
+from fournines.state import State
 
 Views = Mapping[str, HostView]
 _NOTICE_AFTER_S = 6.0
@@ -76,7 +76,7 @@ def of(
     }
 
 
-def lines(cloud: Cloud, vault: Vault, views: Views) -> list[StatusLine]:
+def lines(cloud: Cloud, vault: certs.Issuer, views: Views) -> list[StatusLine]:
     """The lines that follow from an inspection, each with its subject and hosts."""
     hosts = {host.name: _host(host, views[host.name], None) for host in cloud.hosts}
     return _with_hosts(cloud, _lines(cloud, views, hosts, certs.check(cloud, vault, views)[1]))

@@ -10,7 +10,7 @@ from fournines.model.cloud import Cloud, Host, Placement, Spread
 from fournines.model.columns import Letter
 from fournines.model.managed import Managed
 from fournines.model.overrides import Objection
-from fournines.model.ports import LivenessProbe, Mesh, Port, Proxy, Serving
+from fournines.model.ports import Exporter, LivenessProbe, Mesh, Port, Proxy, Serving
 from fournines.model.protocols import Configurable
 from fournines.model.resources import Resource
 from fournines.model.service import Capability
@@ -109,6 +109,8 @@ class Supervised(Capability):
 
 class Monitored(Capability):
     """Reports more than its health to `nines status`."""
+
+    exporter: ClassVar[Exporter | None] = None
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         """A command that prints the state of the member on that host as one JSON object, for `nines status` and

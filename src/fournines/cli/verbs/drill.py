@@ -63,6 +63,9 @@ def drill(
     before_heal: Annotated[
         bool, typer.Option("--audit-before-heal", help="Audit the workload while the host is still powered off.")
     ] = False,
+    alerts: Annotated[
+        bool, typer.Option("--alerts", help="Hold the fault until its alert reaches a receiver, and audit that.")
+    ] = False,
 ) -> None:
     """Inject a fault under load, heal it, and measure the outage.
 
@@ -102,6 +105,7 @@ def drill(
             requested=probe or (),
             focus=focus,
             workload=Workload(seed, before_heal) if workload else None,
+            alerts=alerts,
         )
     if as_json:
         typer.echo(json.dumps(report.as_json()))

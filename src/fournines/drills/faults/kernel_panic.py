@@ -1,6 +1,6 @@
 """Crash a host's kernel (real hosts only).
 
-The host goes silent with its links up and its BMC reporting On. It reboots by `kernel.panic`, unless it is fenced first.
+The host goes silent with its links up and its BMC reporting On. It reboots by `kernel.panic`, or is fenced first.
 """
 
 from __future__ import annotations

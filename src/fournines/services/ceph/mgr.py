@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from fournines.model.cloud import Cloud, Host, Needs
-from fournines.model.ports import Port
+from fournines.model.ports import Exporter, Port
 from fournines.model.protocols import FailsOver, Scheduled
 from fournines.model.resources import Directory, File, Link, Resource, Unit
 from fournines.model.steps import Check, Command, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.programs import on_host
-from fournines.services import FactsByHost, StatusLine
+from fournines.services import FactsByHost, StatusLine, monitoring
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import osd, pools
 from fournines.services.ceph.cluster import CONF, LIBRARY
@@ -45,6 +45,7 @@ class CephMgr(Scheduled, FailsOver, Provisioned, Networked, Monitored):
     ports = (Port(ceph.MGR_PORTS[0], last=ceph.MGR_PORTS[1], reach="links"),)
     packages = ("ceph-mgr",)
     log_units = ("ceph-mgr@*.service",)
+    exporter = Exporter("ceph", 9283)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.conf_files(cloud, host, vault)
@@ -54,9 +55,12 @@ class CephMgr(Scheduled, FailsOver, Provisioned, Networked, Monitored):
         yield Directory(path=_PYTHON)
         yield File(path=f"{_PYTHON}/bcrypt.py", content=on_host("ceph_mgr_bcrypt.py"))
         yield Directory(path=_MODULES)
-        for name in _MODULE_FILES:
+        monitored = monitoring.NAME in cloud.services
+        for name in (*_MODULE_FILES, *["prometheus"] * monitored):
             yield Link(path=f"{_MODULES}/{name}", target=f"/usr/share/ceph/mgr/{name}")
-        content = ceph.daemon_unit(cloud, "ceph-mgr", "Ceph's manager", environment=f"PYTHONPATH={_PYTHON}")
+        # The changed unit restarts the manager, which finds its modules only when it starts.
+        description = "Ceph's manager and exporter" if monitored else "Ceph's manager"
+        content = ceph.daemon_unit(cloud, "ceph-mgr", description, environment=f"PYTHONPATH={_PYTHON}")
         yield File(path=_UNIT, content=content)
         yield Unit(name=f"ceph-mgr@{host.name}.service", reads=(CONF, _UNIT, f"{_PYTHON}/bcrypt.py"))
 
@@ -77,3 +81,13 @@ class CephMgr(Scheduled, FailsOver, Provisioned, Networked, Monitored):
         managers = {f"mgr.{host.name}": caps for host in cloud.services[self.name].hosts}
         # The manager would create this pool with the default rule, which may put two replicas in one rack.
         yield ceph.provide(cloud, vault, self.name, pools=[pools.MGR], users=managers)
+
+    def last_steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        if monitoring.NAME in cloud.services and self.placement.hosts:
+            yield Step(
+                name="enable Ceph's exporter",
+                host=next(host.name for host in cloud.services["ceph"].hosts if host.name not in cloud.away),
+                done=Command.shell("ceph mgr module ls | grep '^prometheus *on'", awaits="Ceph's exporter", timeout=30),
+                run=Command(argv=("ceph", "mgr", "module", "enable", "prometheus"), timeout=60),
+                retry_delays=(10, 30, 60),
+            )

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
 from fournines.model.columns import Letter
-from fournines.model.ports import Port, Proxy
+from fournines.model.ports import Exporter, Port, Proxy
 from fournines.model.protocols import ConfigError
 from fournines.model.steps import PreflightCheck
 from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
@@ -62,6 +62,13 @@ class MariaDB(Stateful):
     leaves = ("mariadb.service",)
     leaves_first = True
     primary = "writer"
+    exporter = Exporter(
+        "mysql",
+        9104,
+        "prometheus-mysqld-exporter",
+        ("prometheus-mysqld-exporter", "--mysqld.address=unix:///run/mysqld/mysqld.sock", "--mysqld.username=mysql"),
+        "mysql",
+    )
 
     def fault_class(self, unit: str) -> Letter:
         return "C" if unit == "mariadb.service" else "A"

@@ -14,7 +14,7 @@ from ipaddress import IPv4Network
 from pydantic import Field
 
 from fournines.model.cloud import Cloud, Host, Needs, Placement, Public
-from fournines.model.ports import LivenessProbe, Port
+from fournines.model.ports import Exporter, LivenessProbe, Port
 from fournines.model.protocols import ConfigError, LoadBalanced, Validated
 from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
 from fournines.model.steps import Check, Disruption, Http
@@ -24,6 +24,7 @@ from fournines.services import (
     FactsByHost,
     Options,
     StatusLine,
+    monitoring,
     public_name,
     service_as,
     services_in,
@@ -37,10 +38,11 @@ from fournines.services.tls import authority_file, pem_file
 from fournines.state import Vault
 
 HEALTH_PORT = 8404
+_EXPORTER = Exporter("haproxy", 9101)
 _CFG = "/etc/haproxy/haproxy.cfg"
 _DROP_IN = "/etc/systemd/system/haproxy.service.d/fournines.conf"
 _CERTIFICATE = "/etc/haproxy/tls/api.pem"
-_PUBLIC = "/etc/haproxy/tls/public.pem"
+PUBLIC_CERTIFICATE = "/etc/haproxy/tls/public.pem"
 """The operator's certificate for the public name, selected by SNI. The cloud's own daemons send no SNI."""
 
 
@@ -66,9 +68,10 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
     leaves = ()
     primary = "vip"
     letter = "B"
+    exporter = _EXPORTER
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        by_name = (_PUBLIC,) if _public_with_certificate(cloud) else ()
+        by_name = (PUBLIC_CERTIFICATE,) if _public_with_certificate(cloud) else ()
         placements = [_balanced(cloud, placement) for placement in cloud.services.values() if placement.endpoints]
         # Keep the loopback's VIP out of ARP: neither answer for it nor use it as a source address.
         yield Sysctl(key="net.ipv4.conf.all.arp_ignore", value="1")
@@ -90,13 +93,14 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
                 authority=authority_file(cloud),
                 tls_check_port=_tls_port(cloud),
                 maxconn=_maxconn(cloud),
+                metrics=f"{host.management}:{_EXPORTER.port}" if monitoring.NAME in cloud.services else "",
             ),
         )
         yield Directory(path="/etc/haproxy/tls", mode=0o700)
         for certificate in self.certificates(cloud, host):
             yield pem_file(vault, certificate)
         if public := _public_with_certificate(cloud):
-            yield File.private(_PUBLIC, public_name.certificate(public))
+            yield File.private(PUBLIC_CERTIFICATE, public_name.certificate(public))
         yield Directory(path="/etc/systemd/system/haproxy.service.d")
         yield File(path=_DROP_IN, content=_drop_in(cloud.vip))
         if cloud.public_vips:

@@ -14,7 +14,7 @@ from xml.etree.ElementTree import Element
 
 from fournines.errors import NinesError
 from fournines.model.cloud import Bmc, Cloud, Host, Needs
-from fournines.model.ports import Serving
+from fournines.model.ports import Exporter, Serving
 from fournines.model.protocols import ConfigError, Validated
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Disruption, OkToStop, Step
@@ -102,6 +102,7 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
     log_units = ("pacemaker.service",)
     leaves = ()
     primary = "vip"
+    exporter = Exporter("pacemaker", 9664, "prometheus-hacluster-exporter", ("ha_cluster_exporter",), "root")
 
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         return ipmi.packages(cloud)

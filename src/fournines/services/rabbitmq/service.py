@@ -11,13 +11,13 @@ from dataclasses import replace
 
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Failover, Host, Placement, Spread
-from fournines.model.ports import Port
+from fournines.model.ports import Exporter, Port
 from fournines.model.protocols import ConfigError
 from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Check, Command, Disruption, OkToStop, PreflightCheck, Step
 from fournines.model.strategies import EXTERNAL, QUORUM, SHARED_DISK
 from fournines.programs import on_host
-from fournines.services import Certificate, FactsByHost, Service, SplitBrainCheck, StatusLine
+from fournines.services import Certificate, FactsByHost, Service, SplitBrainCheck, StatusLine, monitoring
 from fournines.services.external import stray_options, switch_obstacles
 from fournines.services.facts import Facts
 from fournines.services.failover import drbd, group
@@ -68,6 +68,7 @@ class Broker(Stateful, Replicated):
     options = RabbitmqOptions
     log_units = ("rabbitmq-server.service",)
     letter = "E"
+    exporter = Exporter("rabbitmq", 15692)
 
     def spread(self, cloud: Cloud) -> Spread:
         """Each queue has its leader on one broker. An operation passes about three queues: call, reply, next cast."""
@@ -129,7 +130,7 @@ class BrokerFacts(Facts):
 
 class _Server(Broker):
     def _node(self, cloud: Cloud, host: Host, vault: Vault, disk: FailoverDisk | None) -> Iterable[Resource]:
-        placement = self.placement
+        placement, monitored = self.placement, monitoring.NAME in cloud.services
         address, members = (disk.address, []) if disk else (host.management, [each.name for each in placement.hosts])
         options, (user, password) = settings(cloud, self.cell), accounts.login(vault, accounts.PROBE)
         yield File(
@@ -146,6 +147,7 @@ class _Server(Broker):
                 reconciliation_ms=RECONCILIATION_INTERVAL_S * 1000,
                 authority=authority_file(cloud),
                 pem=node.PEM,
+                metrics=host.management if monitored else "",
             ),
         )
         yield File.private(node.DEFINITIONS, accounts.definitions(cloud, vault, self.cell), group="rabbitmq")
@@ -155,7 +157,7 @@ class _Server(Broker):
         yield File(path=node.DISTRIBUTION, content=node.distribution(authority_file(cloud)))
         yield File(path=_ADVANCED, content=node.advanced(cloud))
         yield File(path=_ENV, content=node.environment(host, options, disk))
-        yield File(path=_PLUGINS, content="[].\n")
+        yield File(path=_PLUGINS, content="[rabbitmq_prometheus].\n" if monitored else "[].\n")
         yield File.private(_COOKIE, vault.password(cells.name_in("erlang cookie", self.cell)), "rabbitmq", mode=0o400)
         yield File.private(
             _CHECK,

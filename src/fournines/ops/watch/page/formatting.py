@@ -29,3 +29,8 @@ def clock(when: float) -> str:
 
 def date(when: float) -> str:
     return f"{datetime.fromtimestamp(when, UTC):%Y-%m-%d}"
+
+
+def usage(resource: str, used: float, limit: float) -> str:
+    figures = f"{used:.0f} of {limit:.0f}" if "cpus" in resource else f"{used / 2**30:.1f} of {limit / 2**30:.1f} GiB"
+    return f"{figures} used ({100 * used / limit:.0f} %)"

@@ -139,7 +139,7 @@ def decide(
 def to_power_on(computes: Sequence[Compute], since_last: Mapping[str, float]) -> list[str]:
     """The fenced hosts that may boot again. `since_last`: host -> seconds since this function last returned it.
 
-    Never one that an operator has taken over, whose guests are still being evacuated, or that failed again within a day.
+    Never one that an operator has taken over, that is still being evacuated, or that failed again within a day.
     """
     return [
         each.name

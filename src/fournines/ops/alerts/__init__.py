@@ -1,0 +1,1 @@
+"""Turns the problems of `nines status` into alerts, and reads them back; see `services/monitoring/`."""

@@ -1,0 +1,102 @@
+"""Which problems page, which are tickets, and which are inhibited by their cause. Pure.
+
+Invariants (tests/unit/ops/alerts/test_alert_rule.py):
+
+1. Every problem is an alert. An inhibited one has the severity `none`, and names its cause.
+2. An outage of a service is never inhibited by a host that is down or in maintenance.
+3. Nor is a failed health check of another host: the first host may stay down for a week.
+
+Alertmanager's own inhibitions cannot express these, and a site's Alertmanager would lack them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Literal
+
+from fournines.model.cloud import Cloud
+from fournines.services import StatusLine
+
+HOST_DOWN, _UNHEALTHY, _NO_QUORUM = "HOST-UNREACHABLE", "SERVICE-UNHEALTHY", "SERVICE-NO-QUORUM"
+OUTAGES = frozenset(
+    (
+        *(_NO_QUORUM, "VIP-NOT-ACTIVE", "VIP-DUPLICATE", "GALERA-AWAITS-MEMBER", "NOVA-CELL-DOWN", "DRBD-STANDALONE"),
+        *("INSTANCE-HA-FENCE-FAILED", "PG_AVAILABILITY", "PG_DAMAGED", "OBJECT_UNFOUND", "OSD_FULL", "POOL_FULL"),
+    )
+)
+"""Codes, and Ceph's health checks."""
+_TICKETS = frozenset(
+    (
+        *("BACKUP-STALE", "CERT-EXPIRING", "CERT-CA-EXPIRING", "CERT-MISMATCH", "PUBLIC-CERT-EXPIRING"),
+        *(
+            "CEPH-HEALTH-CHECK",
+            "CEPH-RECOVERY-NO-SPACE",
+            "CEPH-DISK-DEAD",
+            "COROSYNC-LINK-DOWN",
+            "METERING-POLL-FAILED",
+        ),
+    )
+)
+_MEMBER_LOST = {"MON_DOWN": "ceph"} | dict.fromkeys(
+    ("OSD_DOWN", "OSD_HOST_DOWN", "OSD_RACK_DOWN", "PG_DEGRADED"), "ceph-osd"
+)
+"""Ceph's health check -> the service whose lost member explains it."""
+_OF_EACH_HOST = (_UNHEALTHY, "SERVICE-NO-BACKEND", "HEARTBEAT-STALE", "PACEMAKER-CANNOT-FENCE", "KVM-UNAVAILABLE")
+"""Lines that list hosts with separate problems. In others, such as a link's, the loss of one host explains it all."""
+
+
+@dataclass(frozen=True, slots=True)
+class Alert:
+    code: str
+    subject: str
+    host: str
+    severity: Literal["page", "ticket", "none"]
+    cause: str = ""
+    summary: str = field(default="", compare=False)
+
+
+def alerts(cloud: Cloud, lines: Iterable[StatusLine], down: Mapping[str, str], drained: Collection[str]) -> set[Alert]:
+    """`down`: host -> summary, for those that are unreachable or have not yet recovered. `drained`: in maintenance."""
+    problems = [line for line in lines if line.trouble and line.code != HOST_DOWN]
+    out = {*down, *drained}
+    failed = {(line.subject, host) for line in problems if line.code == _UNHEALTHY for host in line.hosts}
+    lost = {line.subject for line in problems if line.code == _NO_QUORUM} | {
+        name
+        for name, _ in failed
+        if all(it.name in out or (name, it.name) in failed for it in cloud.services[name].hosts)
+    }
+
+    def causes(line: StatusLine, host: str) -> Iterator[str]:
+        yield from sorted(out.intersection((host,) if line.code in _OF_EACH_HOST else line.hosts))
+        service = line.subject if line.code == "DRBD-DEGRADED" else _MEMBER_LOST.get(line.subject)
+        if service in cloud.services:
+            yield from (each.name for each in cloud.services[service].hosts if each.name in out)
+        if line.code in (_UNHEALTHY, "SERVICE-NO-BACKEND", "HEARTBEAT-STALE"):
+            yield from (it.subject for it in problems if it.code == _NO_QUORUM and it.subject == line.subject)
+            yield from _failed_needs(cloud, line.subject, host, lost, failed)
+
+    found = {
+        Alert(HOST_DOWN, "", host, "none" if host in drained else "page", "maintenance" * (host in drained), summary)
+        for host, summary in down.items()
+    }
+    for line in problems:
+        if OUTAGES & {line.code, line.subject}:
+            # Without its hosts, which change during an outage.
+            found.add(Alert(line.code, line.subject, "", "page", "", line.text))
+            continue
+        for host in line.hosts or ("",):
+            cause = next(causes(line, host), "")
+            severity = "none" if cause else "ticket" if line.code in _TICKETS else "page"
+            found.add(Alert(line.code, line.subject, host, severity, cause, line.text))
+    return found
+
+
+def _failed_needs(
+    cloud: Cloud, service: str, host: str, lost: Collection[str], failed: Collection[tuple[str, str]]
+) -> Iterator[str]:
+    for need in cloud.services[service].needs if service in cloud.services else ():
+        if not need.soft:
+            yield from _failed_needs(cloud, need.target, host, lost, failed)
+            if need.target in lost or (need.alive == "local" and (need.target, host) in failed):
+                yield need.target
