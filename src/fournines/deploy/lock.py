@@ -20,7 +20,7 @@ import sys
 import threading
 from collections.abc import Collection, Generator, Sequence
 
-from fournines.deploy import shared_state
+from fournines.deploy import audit, shared_state
 from fournines.errors import HostError, LockedError
 from fournines.hosts import Fleet, Host, Remote
 from fournines.model.cloud import Cloud
@@ -49,7 +49,8 @@ def cloud_lock(cloud: Cloud, state: State, fleet: Fleet, purpose: str) -> Genera
     with state.lock(purpose), held(hosts, holder, cloud.name) as stored, power:
         if version := shared_state.adopt(state, stored):
             _say(f"updated the vault to the state of {version.author}; that run's cloud file: {state.cloud_file}")
-        yield
+        with audit.recorded(cloud, state, fleet, purpose):
+            yield
 
 
 @contextlib.contextmanager
@@ -62,6 +63,7 @@ def recovery_lock(cloud: Cloud, state: State, fleet: Fleet, purpose: str, hosts:
             if not admits(holder := error.message.partition("another run: ")[2], hosts):
                 raise
             stack.enter_context(_power_lock(cloud, state, fleet, purpose))
+            stack.enter_context(audit.recorded(cloud, state, fleet, purpose))
             _say(f"running beside {holder}")
         yield
 

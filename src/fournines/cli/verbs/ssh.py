@@ -26,6 +26,7 @@ def ssh(
     """Log in to a host, or run a command on it."""
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
+    from fournines.deploy import audit
     from fournines.hosts import Remote
 
     words = command or []
@@ -34,11 +35,13 @@ def ssh(
     elif words and words[0].startswith("-"):
         # A `--cloud` here would be ignored, and the command would run in the default cloud.
         raise typer.BadParameter(f"{words[0]} must come before the host: nines ssh {words[0]} ... {host}")
-    _, _, fleet = connect(cloud)
+    resolved, state, fleet = connect(cloud)
     words = words or ["bash", "-l"]
     if len(words) == 1:
         words = ["bash", "-c", words[0]]
     target = find_host(fleet, host)
+    # Not the command, which may hold a password.
+    audit.record(resolved, state, fleet, f"ssh {host}")
     if sys.stdin.isatty() and sys.stdout.isatty():
         # Commands on hosts get a clean environment; without TERM they would assume a dumb terminal.
         words = ["env", f"TERM={os.environ.get('TERM', 'dumb')}", *words]

@@ -24,6 +24,7 @@ from fournines.services import (
     FactsByHost,
     Options,
     StatusLine,
+    logs,
     monitoring,
     public_name,
     service_as,
@@ -93,6 +94,7 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
                 authority=authority_file(cloud),
                 tls_check_port=_tls_port(cloud),
                 maxconn=_maxconn(cloud),
+                audited=("radosgw",) if logs.NAME in cloud.services else (),
                 metrics=f"{host.management}:{_EXPORTER.port}" if monitoring.NAME in cloud.services else "",
             ),
         )

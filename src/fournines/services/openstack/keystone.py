@@ -26,7 +26,7 @@ from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.daily_jobs import daily, delete_orphans
 from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
-from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
+from fournines.services.openstack.common.uwsgi import audited, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.protocols import External, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, ini, timer, unit
@@ -159,6 +159,7 @@ class Keystone(
         yield File(
             path=_UWSGI,
             content=uwsgi_ini(
+                audit_name=audited(cloud, self.name),
                 wsgi_file=_APPLICATION,
                 address=host.management,
                 port=PORT,

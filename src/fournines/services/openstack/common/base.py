@@ -25,7 +25,7 @@ from fournines.services.openstack.common import database, oslo, serving
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
-from fournines.services.openstack.common.uwsgi import ARENAS, server_programs, uwsgi_ini, uwsgi_unit
+from fournines.services.openstack.common.uwsgi import ARENAS, audited, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches.startup import startup_hook, startup_module
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.pacemaker.managed import moved_units
@@ -182,6 +182,7 @@ class OpenStack(LoadBalanced, Overridable, Provisioned, Supervised, PacemakerMan
             yield File(
                 path=ini_path,
                 content=uwsgi_ini(
+                    audit_name=audited(cloud, api.endpoint),
                     wsgi_file=api.application,
                     address=host.management,
                     port=ports[api.endpoint],

@@ -12,12 +12,14 @@ from fournines.model.cloud import ALIVE, Cloud
 from fournines.model.resources import File, Resource
 from fournines.model.steps import Command
 from fournines.programs import on_host
+from fournines.services import logs
 from fournines.services.render import START_TIMEOUT, IniValue, ini, restart_after, run_as, unit
 
 ARENAS = "MALLOC_ARENA_MAX=2"
 """glibc's default of one malloc arena per thread wastes memory with many threads."""
 DRAIN = "/usr/local/lib/fournines/drain.py"
 _LOADER = "/usr/local/lib/fournines/application.py"
+_AUDIT = "/usr/local/lib/fournines/audit_api.py"
 _NO_OPTIONS: Mapping[str, IniValue] = {}
 
 
@@ -29,11 +31,13 @@ def uwsgi_ini(
     processes: int,
     threads: int,
     warm_up: str = "",
+    audit_name: str = "",
     options: Mapping[str, IniValue] = _NO_OPTIONS,
 ) -> str:
     """The INI file of a server that speaks plain HTTP to HAProxy. The host needs `server_programs`.
 
     `wsgi_file` defines `application`. `warm_up` is the request of `onhost/warm_up.py`. `options` are added as they are.
+    `audit_name`: see `audited`.
     """
     return ini(
         {
@@ -43,7 +47,8 @@ def uwsgi_ini(
                 "route": f"^{ALIVE}$ return:200",
                 # The loader imports `application`.
                 "wsgi-file": _LOADER,
-                "application": wsgi_file,
+                "application": _AUDIT if audit_name else wsgi_file,
+                **({"audited": wsgi_file, "audit-name": audit_name} if audit_name else {}),
                 **({"first": warm_up} if warm_up else {}),
                 "http-socket": f"{address}:{port}",
                 "master": True,
@@ -67,6 +72,8 @@ def uwsgi_ini(
                 "listen": 100,
                 "disable-logging": True,
                 "log-5xx": True,
+                # The default has the query string, which may be signed.
+                "log-format": "%(method) %(var.PATH_INFO) %(status) in %(msecs) ms",
                 # A client disconnect is not an application error.
                 "ignore-sigpipe": True,
                 "ignore-write-errors": True,
@@ -77,6 +84,11 @@ def uwsgi_ini(
     )
 
 
+def audited(cloud: Cloud, name: str) -> str:
+    """The API's name in the audit trail; empty in a cloud without one."""
+    return name if logs.NAME in cloud.services else ""
+
+
 def drain_program() -> Iterable[Resource]:
     """Installs `drain.py`, which the units run so that a stop or start loses no request."""
     yield File(path=DRAIN, content=on_host("drain.py"))
@@ -85,6 +97,8 @@ def drain_program() -> Iterable[Resource]:
 def server_programs(cloud: Cloud) -> Iterable[Resource]:
     """What a host needs for `uwsgi_unit` and `uwsgi_ini`."""
     yield from drain_program()
+    if logs.NAME in cloud.services:
+        yield File(path=_AUDIT, content=on_host("audit_api.py"))
     if cloud.profile.resource_patches:
         yield File(path=_LOADER, content=on_host("application.py"))
     else:

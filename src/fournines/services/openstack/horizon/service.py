@@ -22,7 +22,7 @@ from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.base import NEEDS
 from fournines.services.openstack.common.daily_jobs import daily
 from fournines.services.openstack.common.database import Database
-from fournines.services.openstack.common.uwsgi import server_programs, uwsgi_ini, uwsgi_unit
+from fournines.services.openstack.common.uwsgi import audited, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.horizon import plugins, settings, uploads
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.protocols import Overridable, PacemakerManaged, Provisioned, Sized, Supervised
@@ -93,6 +93,7 @@ class Horizon(Scheduled, LoadBalanced, Upgradable, Overridable, Provisioned, Sup
         yield File(
             path=_UWSGI,
             content=uwsgi_ini(
+                audit_name=audited(cloud, self.name),
                 wsgi_file="/usr/share/openstack-dashboard/wsgi.py",
                 address=host.management,
                 port=PORT,

@@ -1,0 +1,1 @@
+"""`nines logs` across hosts."""
