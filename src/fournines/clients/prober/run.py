@@ -38,6 +38,7 @@ from typing import Any
 
 import aiohttp
 
+from fournines.clients.canaries import probe_named
 from fournines.clients.prober.follow_up import FOLLOW_UP_S, FollowUp
 from fournines.clients.prober.samples import Sample
 from fournines.clients.probes import (
@@ -48,7 +49,6 @@ from fournines.clients.probes import (
     Probe,
     ProbeError,
     Session,
-    api_probe,
     describe,
 )
 from fournines.clients.probes._cleanup import undo
@@ -166,7 +166,7 @@ class Prober:
         self._stop = asyncio.Event()
         self._open: set[asyncio.Task[None]] = set()
         self._open_max = 0
-        probes = [api_probe(beat.probe) for beat in plan.beats]
+        probes = [probe_named(beat.probe) for beat in plan.beats]
         self._follow_up = FollowUp({probe.name: probe.service for probe in probes if not probe.guest_path})
         self._stalls: deque[tuple[float, float]] = deque(maxlen=_STALLS)
 
@@ -198,7 +198,7 @@ class Prober:
         return Ended(stalls=stalls, open_max=self._open_max, cpu_s=round(usage.ru_utime + usage.ru_stime, 3))
 
     async def _beat(self, beat: Beat, first: float) -> None:
-        loop, probe, shards = asyncio.get_running_loop(), api_probe(beat.probe), self._plan.shards
+        loop, probe, shards = asyncio.get_running_loop(), probe_named(beat.probe), self._plan.shards
         seq = turn = self._plan.shard
         task: asyncio.Task[None] | None = None
         # No follow-ups for costly probes, or where error ratios are counted. Shards already probe often enough.
@@ -326,7 +326,8 @@ async def _main(plan: Plan, stdin: _Input) -> None:
     async with session:
         try:
             await session.prepare(deadline_s=10)
-            await _warm(session, plan)
+            if not plan.api.auth:
+                await _warm(session, plan)
         except Exception as error:
             if not plan.continuous:
                 _report_failure(error)
@@ -369,7 +370,7 @@ async def _warm(session: Session, plan: Plan) -> None:
             for seq in range(_WARM):
                 await probe.once(session, seq)
 
-    every = [api_probe(beat.probe) for beat in plan.beats]
+    every = [probe_named(beat.probe) for beat in plan.beats]
     reads = [probe for probe in every if not (probe.writes or probe.creates_resources)]
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(_WARM_S):

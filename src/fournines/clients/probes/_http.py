@@ -24,6 +24,9 @@ GUEST = "guest"
 """The key of the demo guest in `Api.endpoints`."""
 BALANCER = "balancer"
 """The key of the demo's load balancer."""
+REJECTED = "credentials rejected"
+DECLINED = {403: "forbidden", 429: "rate limited"}
+"""Kinds of error with `Api.auth`. A provider's policy is neither uptime nor downtime."""
 _JSON: Mapping[str, str] = {"Accept": "application/json"}
 _LIFE_S = 600.0
 """The assumed lifetime of a token without valid timestamps."""
@@ -61,6 +64,14 @@ class Api:
     """The addresses of Designate's name servers."""
     names: str = PROBE_PREFIX
     """The name prefix of the guests, floating IPs and volumes that probes create."""
+    auth: Mapping[str, Any] | None = field(default=None, repr=False)
+    """For another operator's cloud: the login request. It is never repeated once Keystone has rejected it."""
+    verify: bool = True
+    """Verify certificates, by `ca_file` or else by the system's CAs."""
+    canary: str = ""
+    """The name of the resources of `clients/canaries/`."""
+    canary_guest: str = ""
+    """ADDRESS:PORT."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,7 +183,8 @@ class Session:
     def __init__(self, api: Api, connections: Connections = "fresh") -> None:
         self.api = api
         self._ca = self._ca_fingerprint()
-        self._tls = ssl.create_default_context(cafile=api.ca_file)
+        self._tls = self._context()
+        self._rejected = False
         self._fresh = _client("fresh")
         self._apis = self._fresh if connections == "fresh" else _client(connections)
         connected = aiohttp.TraceConfig()
@@ -184,6 +196,9 @@ class Session:
         self._token: Token | None = None
         self._renew_at = 0.0
         self._renewal: asyncio.Task[None] | None = None
+
+    def _context(self) -> ssl.SSLContext | bool:
+        return self.api.verify and ssl.create_default_context(cafile=self.api.ca_file or None)
 
     async def __aenter__(self) -> Self:
         return self
@@ -220,6 +235,8 @@ class Session:
 
         Pass at most one of `body`, which is sent as JSON, and `data`, which is sent unchanged.
         """
+        if self._rejected:
+            raise ProbeError(REJECTED)
         headers = {**headers, "X-Auth-Token": self.token.id} if token else headers
         client = self._guests if service in (GUEST, BALANCER) else self._apis
         url = self.api.endpoints[service] + path
@@ -227,6 +244,8 @@ class Session:
         if token and answer.status == 401:
             # This request has failed, but later ones get a new token.
             self._renew()
+        if self.api.auth and answer.status in DECLINED:
+            raise ProbeError(DECLINED[answer.status])
         return answer
 
     async def visit(self, address: str) -> Answer:
@@ -244,18 +263,23 @@ class Session:
         domain = {"name": api.domain}
         user = {"name": api.username, "domain": domain, "password": api.password}
         body = {
-            "auth": {
+            "auth": api.auth
+            or {
                 "identity": {"methods": ["password"], "password": {"user": user}},
                 "scope": {"project": {"name": api.project, "domain": domain}},
             }
         }
-        answer = (await self.request("POST", "keystone", "/v3/auth/tokens", body=body)).want(201)
+        answer = await self.request("POST", "keystone", "/v3/auth/tokens", body=body)
+        if api.auth and answer.status == 401:
+            self._rejected = True
+            raise ProbeError(REJECTED)
+        answer.want(201)
         token_id = answer.headers.get("X-Subject-Token", "")
         token = answer.object("token")
         seen, project = _object(token, "user"), _object(token, "project")
         if not token_id or not seen.get("id") or not project.get("id"):
             raise ProbeError("body", "no token, or one without a user or project")
-        if seen.get("name") != api.username or project.get("name") != api.project:
+        if not api.auth and (seen.get("name"), project.get("name")) != (api.username, api.project):
             raise ProbeError("body", f"a token for {seen.get('name')} in {project.get('name')}")
         return Token(token_id, str(seen["id"]), str(project["id"]), _life_s(token))
 
@@ -285,7 +309,7 @@ class Session:
         if (seen := self._ca_fingerprint()) != self._ca:
             # The file may be half written or missing; the next call retries.
             with contextlib.suppress(OSError):
-                self._tls = ssl.create_default_context(cafile=self.api.ca_file)
+                self._tls = self._context()
                 self._ca = seen
         if self._token is None or asyncio.get_running_loop().time() >= self._renew_at:
             self._renew()

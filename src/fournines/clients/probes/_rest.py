@@ -44,9 +44,12 @@ class ListProbe(ApiProbe):
     deadline_s = 5
     path: ClassVar[str]
     """Its last segment is also the key of the list. `{project}` stands for the project's ID."""
+    portable_path: ClassVar[str] = ""
+    """For another operator's cloud, which may be older."""
 
     async def once(self, session: Session, seq: int) -> str | None:
-        path = self.path.format(project=session.token.project) if "{" in self.path else self.path
+        path = self.portable_path if session.api.auth and self.portable_path else self.path
+        path = path.format(project=session.token.project) if "{" in path else path
         await listed(session, self.service, path, path.partition("?")[0].rpartition("/")[2])
 
 

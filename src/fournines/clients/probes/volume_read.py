@@ -9,3 +9,4 @@ class VolumeRead(ListProbe):
     name = "volume-read"
     service = "cinder"
     path = "/v3/volumes?limit=1"
+    portable_path = "/v3/{project}/volumes?limit=1"

@@ -132,7 +132,7 @@ class _ProbeMetrics:
         self._requests[found].inc()
         if found == "ok":
             self._latency.observe(sample.latency)
-        if found == "error":
+        if not (sample.ok or sample.slow):
             self._error(sample.error or OTHER).inc()
         before = self._state.begun
         self._state.add(sample, found)

@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import Literal, get_args
 
 from fournines.clients.prober.samples import Sample
+from fournines.clients.probes._http import DECLINED
 
 Outcome = Literal["ok", "slow", "error", "unknown"]
 OUTCOMES: tuple[Outcome, ...] = get_args(Outcome)
-"""Correct and in time; deadline missed; wrong response or no connection; the prober itself was late."""
+"""Correct and in time; deadline missed; wrong response or no connection; declined, or the prober was late."""
 
 
 def outcome(sample: Sample, deadline_s: float) -> Outcome:
@@ -20,6 +21,8 @@ def outcome(sample: Sample, deadline_s: float) -> Outcome:
     """
     if sample.ok:
         return "ok"
+    if sample.error in DECLINED.values():
+        return "unknown"
     if not sample.slow:
         return "error"
     started_late = sample.start - sample.intended

@@ -5,23 +5,27 @@ from __future__ import annotations
 import contextlib
 import signal
 import tempfile
-from collections.abc import Callable, Collection, Generator, Iterable
+from collections.abc import Callable, Collection, Generator, Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from types import FrameType
 
+from fournines.clients.canaries import Canary
 from fournines.clients.prober import cleanup
 from fournines.clients.prober.run import Beat, Plan
-from fournines.clients.prober.selection import admin_of, probes_of
+from fournines.clients.prober.selection import admin_of, as_client, probes_of
 from fournines.clients.probes import Api, ApiProbe, Probe
+from fournines.clients.probes._http import REJECTED
 from fournines.errors import DrillError, NinesError
 from fournines.model.cloud import Cloud
 from fournines.model.names import WATCH_PREFIX
-from fournines.ops.watch import backups, certificates
+from fournines.ops.watch import backups, certificates, os_cloud
+from fournines.ops.watch.alerts import AlertReader
 from fournines.ops.watch.history.recorder import Recorder
 from fournines.ops.watch.history.store import History, saved
 from fournines.ops.watch.inspector import Inspector
 from fournines.ops.watch.metrics import Metrics
+from fournines.ops.watch.os_cloud import OsCloud
 from fournines.ops.watch.page.render import Page
 from fournines.ops.watch.probers import ContinuousProbers
 from fournines.ops.watch.serve import Listen, served
@@ -66,8 +70,12 @@ def api(cloud: Cloud, state: State) -> Api:
     return replace(admin_of(cloud, vault), names=WATCH_PREFIX)
 
 
+def history_folder(cloud: Cloud | OsCloud) -> Path:
+    return State(cloud.name if isinstance(cloud, Cloud) else f"os-cloud.{cloud.name}").folder / "watch"
+
+
 def watch(
-    cloud: Cloud,
+    cloud: Cloud | OsCloud,
     api: Api,
     listen: Listen,
     speed: float = SPEED,
@@ -76,26 +84,31 @@ def watch(
     issued: certificates.Issued = dict,
     newest_backup: backups.Newest | None = None,
     inspector: Inspector | None = None,
+    canaries: Sequence[Canary] = (),
+    alerts: AlertReader | None = None,
 ) -> None:
     """Run until SIGINT or SIGTERM. Main thread only. `report` receives the URLs once the probes run, and warnings.
 
     Raises NinesError (cannot listen) and DrillError (a prober failed to start, or died). A cloud that is down is a
     measurement, not an error.
     """
-    probes = watchable_probes(cloud, requested)
-    metrics = Metrics(cloud.name, probes)
-    beats = tuple(Beat.of(probe, speed) for probe in probes)
+    own = isinstance(cloud, Cloud)
+    reads = watchable_probes(cloud, requested) if own else os_cloud.member_probes(api)
+    probes, beat_of = [*reads, *canaries], Beat.of if own else os_cloud.beat_of
+    metrics, states = Metrics(cloud.name, probes), dict[str, str | None]()
+    beats = (*(beat_of(probe, speed) for probe in reads), *map(Beat.of, canaries))
     recorder = Recorder({beat.probe: beat.deadline_s for beat in beats})
     with (
         until_signal(),
-        saved(History(State(cloud.name).folder / "watch"), report) as history,
+        saved(History(history_folder(cloud)), report) as history,
         contextlib.closing(inspector) if inspector else contextlib.nullcontext(),
-        served(metrics.registry, listen, page := Page(cloud, beats, history, inspector)) as url,
+        served(metrics.registry, listen, page := Page(cloud, beats, history, inspector, alerts=alerts)) as url,
         certificates.watched(cloud.name, api.endpoints, issued, metrics.registry),
         backups.watched(cloud.name, newest_backup, metrics.registry),
         tempfile.TemporaryDirectory(prefix="nines-watch-") as folder,
         _restart_remedy(),
         _cleaned_up(api, probes, report),
+        _canaries_removed(api, canaries, report),
         ContinuousProbers(Plan(api=api, beats=beats, samples=Path(folder) / "samples", continuous=True)) as probers,
     ):
         rate = sum(1 / beat.interval_s for beat in beats)
@@ -103,6 +116,11 @@ def watch(
         report(f"status page: {url.removesuffix('metrics')}")
         while True:
             for sample in probers.samples():
+                if sample.error == REJECTED:
+                    raise os_cloud.rejected(cloud.name)
+                if not own and states.get(sample.probe, "") != sample.error:
+                    states[sample.probe] = sample.error
+                    report(f"{sample.probe}: {sample.error or 'ok'} ({sample.latency * 1000:.0f} ms)")
                 metrics.take(sample)
                 page.take(sample)
                 for span in recorder.spans(sample):
@@ -125,6 +143,19 @@ def _cleaned_up(api: Api, probes: Iterable[Probe], report: Callable[[str], None]
         yield
     finally:
         remove()
+
+
+@contextlib.contextmanager
+def _canaries_removed(api: Api, canaries: Sequence[Canary], report: Callable[[str], None]) -> Generator[None]:
+    """Only after a signal: after an error, another login might lock the account."""
+    try:
+        yield
+    except _Signalled:
+        try:
+            for each in (it for it in canaries if it.writes):
+                as_client(api, each.remove, f"delete {api.canary} in {each.service}")
+        except DrillError as error:
+            report(error.message)
 
 
 class _Signalled(BaseException):

@@ -7,7 +7,7 @@ import ipaddress
 from collections.abc import Generator, Iterable
 from dataclasses import dataclass
 from typing import Self, cast
-from urllib.parse import urlsplit
+from urllib.parse import parse_qsl, urlsplit
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from prometheus_client import CollectorRegistry, start_http_server
@@ -63,18 +63,24 @@ def served(registry: CollectorRegistry, listen: Listen, page: Page | None = None
 
 
 def _with_page(metrics: WSGIApplication, page: Page, listen: Listen, loopback: bool) -> WSGIApplication:
-    """Browsers get the page at `/`. Scrapers get the metrics at any path."""
+    """Browsers get the page at `/`. Scrapers get the metrics at any path but those of the SLA report."""
 
     def application(request: WSGIEnvironment, respond: StartResponse) -> Iterable[bytes]:
         browser = "text/html" in request.get("HTTP_ACCEPT", "")
-        if not (browser and request["REQUEST_METHOD"] == "GET" and request["PATH_INFO"] == "/"):
+        path = request["PATH_INFO"]
+        if request["REQUEST_METHOD"] != "GET" or path not in ("/report", "/report.csv", *["/"] * browser):
             return metrics(request, respond)
         if loopback and not _is_local(request.get("HTTP_HOST", ""), listen):
             respond("403 Forbidden", [("Content-Type", "text/plain")])
             return [b"Open this page as localhost. A reverse proxy must send the header Host: localhost.\n"]
-        body = page.html().encode(errors="replace")
+        month, as_csv = dict(parse_qsl(request.get("QUERY_STRING", ""))).get("month", ""), path.endswith(".csv")
+        try:
+            body = (page.html() if path == "/" else page.report(month, as_csv=as_csv)).encode(errors="replace")
+        except ValueError as error:
+            respond("400 Bad Request", [("Content-Type", "text/plain")])
+            return [f"{error}\n".encode()]
         headers = {
-            "Content-Type": "text/html; charset=utf-8",
+            "Content-Type": f"text/{'csv' if as_csv else 'html'}; charset=utf-8",
             "Content-Security-Policy": page.policy,
             "Cache-Control": "no-store",
             "X-Content-Type-Options": "nosniff",

@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable, Mapping
 
 from fournines.clients.prober.samples import Sample
+from fournines.clients.probes._http import DECLINED
 from fournines.ops.watch.history.timeline import Span
 
 _STEP_S = 1.0
@@ -30,6 +31,8 @@ def conclusive(sample: Sample, deadline_s: float) -> bool:
     Stricter than `outcome`: after a stall the prober sends all overdue requests at once, and even their errors say
     nothing about the time of the stall.
     """
+    if sample.error in DECLINED.values():
+        return False
     return sample.ok or max(sample.start - sample.intended, sample.latency - deadline_s) <= deadline_s / 2
 
 

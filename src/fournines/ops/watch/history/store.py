@@ -22,7 +22,7 @@ class History:
 
     def __init__(self, folder: Path, clock: Callable[[], float] = time.time) -> None:
         """Load this year's files. The time in a damaged or unreadable one is unobserved."""
-        self._folder, self._clock = folder, clock
+        self.folder, self._clock = folder, clock
         self._lock = threading.Lock()
         self._recent: dict[int, Day] = {}
         self._old: dict[int, dict[str, Totals]] = {}
@@ -60,7 +60,7 @@ class History:
         if damage:
             more = f" and {len(damage) - 3} more" if len(damage) > 3 else ""
             found.append(
-                f"damaged history in {self._folder}: {', '.join(damage[-3:])}{more}; "
+                f"damaged history in {self.folder}: {', '.join(damage[-3:])}{more}; "
                 f"the lost time counts as not observed [{_DAMAGED}]"
             )
         return [text for text in found if text]
@@ -72,10 +72,10 @@ class History:
         failure = ""
         for day, timelines in unsaved.items():
             try:
-                files.append(self._folder, day, timelines)
+                files.append(self.folder, day, timelines)
             except OSError as error:
                 failure = (
-                    f"cannot write the history in {self._folder}: {error.strerror or error}; "
+                    f"cannot write the history in {self.folder}: {error.strerror or error}; "
                     f"make it writable, or a restart loses the new results [{_UNSAVED}]"
                 )
                 continue
@@ -97,7 +97,7 @@ class History:
         for day in days:
             # An uncompacted file is only larger.
             with contextlib.suppress(OSError):
-                files.compact(self._folder, day)
+                files.compact(self.folder, day)
 
     def _refresh(self) -> None:
         """Read the days that are new or may have changed, since another watch may write to them too."""
@@ -113,7 +113,7 @@ class History:
                 self._old.pop(day, None)
                 self._damage.pop(day, None)
                 if damage:
-                    self._damage[day] = f"{files.path(self._folder, day).name} ({damage})"
+                    self._damage[day] = f"{files.path(self.folder, day).name} ({damage})"
                 merge(self._recent.setdefault(day, {}), stored)
                 if day not in current and day not in self._unsaved:
                     self._old[day] = _totals(self._recent.pop(day), DAY_S)
@@ -123,7 +123,7 @@ class History:
 
     def _read(self, day: int) -> tuple[Day, str]:
         try:
-            stored, damaged = files.read(self._folder, day)
+            stored, damaged = files.read(self.folder, day)
         except OSError as error:
             return {}, error.strerror or str(error)
         return stored, f"{len(damaged)} bad line{'s' if len(damaged) > 1 else ''}" if damaged else ""

@@ -15,13 +15,16 @@ from jinja2 import Environment, StrictUndefined
 from fournines import __version__
 from fournines.clients.prober.run import Beat
 from fournines.clients.prober.samples import Sample
-from fournines.clients.probes import catalogue
+from fournines.clients.probes._http import DECLINED
 from fournines.model.cloud import Cloud
+from fournines.ops.watch import sla
+from fournines.ops.watch.alerts import AlertReader
 from fournines.ops.watch.history.budget import Budget, Period
 from fournines.ops.watch.history.recorder import conclusive
 from fournines.ops.watch.history.store import History
 from fournines.ops.watch.history.timeline import HOUR_S, Span, Totals
 from fournines.ops.watch.inspector import Inspector
+from fournines.ops.watch.os_cloud import OsCloud
 from fournines.ops.watch.page import formatting
 from fournines.ops.watch.page.topology import topology
 
@@ -46,20 +49,22 @@ class Page:
 
     def __init__(
         self,
-        cloud: Cloud,
+        cloud: Cloud | OsCloud,
         beats: Sequence[Beat],
         history: History,
         inspector: Inspector | None,
         clock: Callable[[], float] = time.time,
+        alerts: AlertReader | None = None,
     ) -> None:
+        self._alerts = alerts
         self._cloud, self._beats, self._history, self._inspector, self._clock = cloud, beats, history, inspector, clock
         self._latest: dict[str, tuple[Sample, float]] = {}
         folder = resources.files("fournines.ops.watch.page")
         html, style, script = ((folder / name).read_text("utf-8") for name in ("page.html", "style.css", "refresh.js"))
         environment = Environment(autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True)
-        self._template = environment.from_string(
-            html, {"style": style, "script": script, "fmt": formatting, "version": __version__}
-        )
+        shared = {"style": style, "script": script, "fmt": formatting, "version": __version__}
+        self._template = environment.from_string(html, shared)
+        self._report = environment.from_string((folder / "sla.html").read_text("utf-8"), shared)
         self.policy = (
             f"default-src 'none'; style-src {_hash(style)}; script-src {_hash(script)}; connect-src 'self'; "
             "img-src data:; base-uri 'none'; form-action 'none'"
@@ -83,13 +88,21 @@ class Page:
             now=now,
             probes=probes,
             probe_counts=Counter(row.state for row in probes),
-            service_of={name: probe.service for name, probe in catalogue().items()},
+            service_of=sla.services_of_probes(),
             month=self._budgets(Period.month(now), now),
             year=self._budgets(Period.year(now), now),
             warnings=self._history.warnings(),
             inspector=self._inspector,
-            topology=topology(self._cloud, inspections),
+            topology=topology(self._cloud, inspections) if isinstance(self._cloud, Cloud) else None,
+            overview=self._alerts.latest() if self._alerts else None,
         )
+
+    def report(self, month: str, *, as_csv: bool) -> str:
+        """`month`: YYYY-MM, or empty for the current one. Raises ValueError."""
+        now, alerts = self._clock(), self._alerts.alerting.history if self._alerts else None
+        period = sla.month_named(month, now) if month else Period.month(now)
+        report = sla.report(self._history.folder, period, self._cloud.sla, now, alerts)
+        return report.as_csv() if as_csv else self._report.render(cloud=self._cloud, report=report)
 
     def _state(self, beat: Beat) -> tuple[str, str]:
         if beat.probe not in self._latest:
@@ -98,7 +111,7 @@ class Page:
         if abs(self._clock() - received) > beat.interval_s + beat.deadline_s + _OVERDUE_S:
             return "unknown", "no recent result"
         if not conclusive(sample, beat.deadline_s):
-            return "unknown", "the prober was late"
+            return "unknown", str(sample.error) if sample.error in DECLINED.values() else "the prober was late"
         if sample.ok:
             return "up", f"{sample.latency * 1000:.0f} ms"
         return "down", f"timed out after {beat.deadline_s:g} s" if sample.slow else sample.error or ""
