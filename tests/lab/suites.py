@@ -143,6 +143,14 @@ SUITES = {
         "usage and alarms",
         ("metering",),
     ),
+    "alerts": (
+        "faults page a receiver and clear; maintenance is silent",
+        ("alerts",),
+    ),
+    "logs": (
+        "log search, the audit trail, and a member's nines watch",
+        ("logs", "member_watch"),
+    ),
     "cells": (
         "two Nova cells and their operations",
         ("cells", "cells_streams", "cells_operations"),

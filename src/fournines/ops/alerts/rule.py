@@ -63,13 +63,13 @@ def alerts(cloud: Cloud, lines: Iterable[StatusLine], down: Mapping[str, str], d
     failed = {(line.subject, host) for line in problems if line.code == _UNHEALTHY for host in line.hosts}
     lost = {line.subject for line in problems if line.code == _NO_QUORUM} | {
         name
-        for name, _ in failed
-        if all(it.name in out or (name, it.name) in failed for it in cloud.services[name].hosts)
+        for name, host in failed
+        if host not in out and all(it.name in out or (name, it.name) in failed for it in cloud.services[name].hosts)
     }
 
     def causes(line: StatusLine, host: str) -> Iterator[str]:
         yield from sorted(out.intersection((host,) if line.code in _OF_EACH_HOST else line.hosts))
-        service = line.subject if line.code == "DRBD-DEGRADED" else _MEMBER_LOST.get(line.subject)
+        service = line.subject if line.code == "DRBD-DEGRADED" else _MEMBER_LOST.get(line.subject, "")
         if service in cloud.services:
             yield from (each.name for each in cloud.services[service].hosts if each.name in out)
         if line.code in (_UNHEALTHY, "SERVICE-NO-BACKEND", "HEARTBEAT-STALE"):

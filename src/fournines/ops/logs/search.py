@@ -87,7 +87,7 @@ def _collected(
     copies, errors = _ask(fleet, sources, query, folder=f"{FOLDER}/{store}", addresses=addresses)
     merged = Counter[Entry]()
     for copy in copies.values():
-        merged |= Counter(_entry(each, names.get(each["address"], each["address"])) for each in copy)
+        merged |= Counter(_entry(each, names.get(each["address"]) or each["address"]) for each in copy)
     # A sender repeats what was not acknowledged. Equal audit events are one, but equal lines of a traceback are not.
     return [*(merged if store == "audit" else merged.elements())], errors
 

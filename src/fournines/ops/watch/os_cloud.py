@@ -22,7 +22,7 @@ _TYPES = {
     "key-manager": "secret-read",
 }
 """Service type -> a probe that the default policy allows a member."""
-_VERSION = re.compile(r"(/swift)?/v\d[\d.]*(/(AUTH_)?[0-9a-f-]{32,})?$")
+_VERSION = re.compile(r"(?<!/)(/swift)?/v\d[\d.]*(/(AUTH_)?[0-9a-f-]{32,})?$")
 _LOGIN_EVERY_S = 30.0
 """A login costs the provider a password hash and a line in its audit trail."""
 
@@ -62,10 +62,11 @@ def discover(name: str) -> Api:
         import_module("yaml").YAMLError,
         OSError,
         TypeError,
+        AttributeError,
     ) as error:
         # A YAML error quotes the line, which may hold the password.
         mark = getattr(error, "problem_mark", None)
-        raise _unusable(name, f"{mark.name}:{mark.line + 1}: not YAML" if mark else one_line(str(error))) from None
+        raise _unusable(name, f"{mark.name}:{mark.line + 1}: not YAML" if mark else one_line(error)) from None
     if not access.project_id:
         raise _unusable(name, "it names no project")
     endpoints = {"keystone": root_of(region.auth["auth_url"])}

@@ -44,6 +44,7 @@ def dumps(cloud: Cloud) -> str:
 
 def loads(text: str) -> Cloud:
     """Only for the output of `dumps`, by the same code."""
+    cloud: Cloud
     cloud, names = json.loads(text, object_hook=_decode)
     services = {name: replace(it, hosts=tuple(map(cloud.host, names[name]))) for name, it in cloud.services.items()}
     return replace(cloud, services=services)

@@ -68,7 +68,7 @@ def test_storage_faults_specialise_other_faults() -> None:
         "power-and-bmc-loss": False,
         "two-storage-hosts": False,
     }
-    unnoticed = ["dns-gone", "fence-device-dead", "null", "standby"]
+    unnoticed = ["bond-link-loss", "dns-gone", "fence-device-dead", "null", "standby"]
     assert [name for name, fault in catalogue().items() if not fault.injures] == unnoticed
 
 

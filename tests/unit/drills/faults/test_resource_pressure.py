@@ -14,6 +14,7 @@ import pytest
 
 from fournines.drills.faults import named, undo_all
 from fournines.drills.faults._disk import DiskFault
+from fournines.drills.faults.bond_link_loss import redundant_links
 from fournines.drills.faults.onhost import step_clock
 from fournines.drills.faults.onhost.hog_memory import wanted
 from fournines.drills.faults.onhost.tamper_disk import attach
@@ -60,6 +61,24 @@ def test_a_pressure_fault_has_a_run_time_limit(tmp_path: Path, name: str) -> Non
     host.calls.write_text("")
     named(name).heal([host])
     assert host.calls.read_text() == f"systemctl stop nines-burdens-{name}.service\n"
+
+
+def test_a_container_is_never_crashed(tmp_path):
+    with pytest.raises(DrillError, match="shares its kernel"):
+        named("kernel-panic").possible([Machine(tmp_path, "systemd-nspawn")])
+
+
+def test_a_bond_loses_its_active_link_but_never_its_last():
+    members = ("a b0 BACKUP UP", "b b0 ACTIVE UP", "c b1 ACTIVE UP", "d b1 BACKUP DOWN")
+    links = [
+        {
+            "ifname": name,
+            "master": bond,
+            "linkinfo": {"info_slave_kind": "bond", "info_slave_data": {"state": state, "mii_status": mii}},
+        }
+        for name, bond, state, mii in map(str.split, members)
+    ]
+    assert redundant_links([{"ifname": "lo"}, *links]) == ["b"]
 
 
 def test_undo_all_stops_pressure_left_by_a_killed_drill(tmp_path: Path) -> None:

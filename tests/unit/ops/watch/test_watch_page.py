@@ -9,6 +9,7 @@ import sys
 import time
 from dataclasses import asdict
 from pathlib import Path
+from unittest.mock import Mock
 from urllib.parse import urlsplit
 
 import pytest
@@ -19,6 +20,8 @@ from test_watch_history import NOON, Clock, at, sample
 from test_watch_hosts import Hosts, eventually, settled
 
 from fournines.clients.prober.run import Beat
+from fournines.ops.alerts.client import Overview
+from fournines.ops.watch.alerts import AlertReader
 from fournines.ops.watch.history.store import History
 from fournines.ops.watch.history.timeline import Span
 from fournines.ops.watch.inspector import Inspector
@@ -108,6 +111,47 @@ def test_the_page_shows_hosts_probes_and_budgets(tab, tmp_path):
         tab.wait_for_selector("#probes [data-probe=token] .state.unknown")
         assert MARKUP in tab.evaluate("getSelection().toString()")
         assert (requested, errors) == ({url}, [])
+
+
+def test_alerts_capacity_and_last_months_sla_report(tab, tmp_path):
+    history, midnight = History(tmp_path, clock := Clock()), at("2026-05-10T00:00")
+    history.add("token", Span(midnight - 500, midnight + 500, True))
+    history.add("token", Span(midnight - 10, midnight + 10, False))
+    history.add("read", Span(midnight + 5, midnight + 20, False))
+    history.save()
+    alert = {
+        "severity": "page",
+        "code": "X",
+        "summary": MARKUP,
+        "remedy": "Fix.",
+        "since": "2026-06-15T11:00",
+        "cause": "",
+    }
+    overview = Overview([alert, alert | {"cause": "c1"}], {"vcpus": {"used": 30, "limit": 40}})
+    reader = AlertReader(Mock(overview=lambda: overview, history=lambda periods: [["HOST-UNREACHABLE c1"]]))
+    with serving(Page(views.cloud(), BEATS, history, None, clock, reader)) as url:
+        tab.set_viewport_size({"width": 360, "height": 800})
+        tab.goto(url)
+        assert "30 of 40 used (75 %)" in tab.inner_text("#capacity")
+        assert tab.inner_text("#alerts").count(MARKUP) == 1
+        assert tab.evaluate("document.documentElement.scrollWidth") <= 360
+        tab.click("text=SLA report")
+        tab.click("text=Previous month")
+        tab.wait_for_selector("[data-service=keystone]")
+        assert tab.locator("#availability td").all_inner_texts() == ["inconclusive", "97 %", "30 s", "30 d 23 h"]
+        assert tab.locator("#outages td").all_inner_texts() == [
+            "2026-05-09 23:59:50",
+            "keystone",
+            "30 s",
+            "HOST-UNREACHABLE c1",
+        ]
+        with tab.expect_download() as download:
+            tab.click("text=CSV")
+        assert download.value.path().read_text().splitlines()[1:] == [
+            "month,keystone,2026-05-01T00:00:00Z,2026-06-01T00:00:00Z,30,970,2677400,97,inconclusive,",
+            "outage,keystone,2026-05-09T23:59:50Z,2026-05-10T00:00:20Z,30,,,,,HOST-UNREACHABLE c1",
+        ]
+        assert tab.goto(f"{url}report?month=2026-07").status == 400
 
 
 def test_an_outage_survives_kill_9_and_the_gap_is_not_observed(tab, keystone, tmp_path):

@@ -59,7 +59,7 @@ def stored(query: "dict[str, Any]", address: str) -> "Iterator[Entry]":
 
 
 def matching(query: "dict[str, Any]", address: str) -> "list[Entry]":
-    patterns = [re.compile(each) for each in query["patterns"]]
+    patterns = [re.compile(str(each)) for each in query["patterns"]]
     found = (
         each
         for each in (stored(query, address) if address else journal(query))

@@ -99,6 +99,7 @@ class Worker:
     """Child processes survive a restart, and the next instance adopts them (`KillMode=process`)."""
     precondition: str | None = None
     """A command, run as root, that must succeed before each start."""
+    environment: tuple[str, ...] = ()
     scratch: str | None = None
     """A folder of temporary files. It is emptied before each start, since a killed daemon leaves its files behind."""
 
@@ -274,6 +275,7 @@ def worker_unit(worker: Worker, user: str) -> str:
             ("Environment", ARENAS),
             # Stable queue names consist of the host name and this name.
             ("Environment", f"OS_OSLO_MESSAGING_RABBIT__PROCESSNAME={worker.unit}"),
+            *(("Environment", each) for each in worker.environment),
             *([("ExecStartPre", f"+{worker.precondition}")] if worker.precondition else []),
             # These are whole disk images, and upstream removes few of them: the system disk would fill over months.
             *([("ExecStartPre", f"-/usr/bin/find {worker.scratch} -mindepth 1 -delete")] if worker.scratch else []),

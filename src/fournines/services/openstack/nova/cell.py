@@ -25,7 +25,7 @@ from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
 from fournines.services.openstack.nova import cell_status, departures
-from fournines.services.openstack.nova.service import CONF, CONSOLE, MAX_CONSOLES, Nova, common_sections
+from fournines.services.openstack.nova.service import CONF, CONSOLE, CONSOLE_PROXY, MAX_CONSOLES, Nova, common_sections
 from fournines.services.protocols import Monitored
 from fournines.services.sizing import sizes
 from fournines.state import Vault
@@ -75,9 +75,9 @@ class NovaCell(OpenStack, PerCell, Validated, Monitored):
                 yield ConfigError(("services", name, "strategy"), text)
 
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
-        conductor, proxy = (f"/usr/bin/nova-{name} --config-file={CONF}" for name in ("conductor", "novncproxy"))
+        conductor = f"/usr/bin/nova-conductor --config-file={CONF}"
         yield Worker(unit="nova-conductor", command=conductor, processes=self._conductors(cloud))
-        yield Worker(unit="nova-novncproxy", command=proxy, notifies=False, listens=False)
+        yield replace(CONSOLE_PROXY, listens=False)
 
     def serving(self, cloud: Cloud) -> Iterable[Serving]:
         """None: cell controllers run no Pacemaker."""

@@ -47,6 +47,13 @@ CONSOLE = Endpoint(
     idle_s=3600,
     keep_alive=True,
 )
+CONSOLE_PROXY = Worker(
+    unit="nova-novncproxy",
+    command=f"/usr/bin/nova-novncproxy --config-file={CONF}",
+    notifies=False,
+    # At INFO it logs each console's URL, with the token.
+    environment=("OS_DEFAULT__DEFAULT_LOG_LEVELS=nova.console.websocketproxy=WARN,amqp=WARN,sqlalchemy=WARN",),
+)
 CELLS = Needs("nova-cell", "any", soft=True, first=True, optional=True)
 """Only the members in a cell cannot do without it."""
 
@@ -150,7 +157,7 @@ class Nova(OpenStack, Validated, Upgradable, Monitored):
     def workers(self, cloud: Cloud) -> Iterable[Worker]:
         for name, count in self._workers(cloud).items():
             yield Worker(unit=f"nova-{name}", command=f"/usr/bin/nova-{name} --config-file={CONF}", processes=count)
-        yield Worker(unit="nova-novncproxy", command=f"/usr/bin/nova-novncproxy --config-file={CONF}", notifies=False)
+        yield CONSOLE_PROXY
 
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         yield from super().steps(cloud, vault)
