@@ -270,7 +270,8 @@ class Session:
             }
         }
         answer = await self.request("POST", "keystone", "/v3/auth/tokens", body=body)
-        if api.auth and answer.status == 401:
+        # A deleted application credential is a 404.
+        if api.auth and (answer.status == 401 or (answer.status == 404 and b"Application Credential" in answer.body)):
             self._rejected = True
             raise ProbeError(REJECTED)
         answer.want(201)

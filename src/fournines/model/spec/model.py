@@ -58,7 +58,7 @@ class OpenPorts(Model):
     """Ports of your own programs on the hosts, such as a monitoring agent."""
 
     tcp: tuple[Port, ...] = ()
-    """TCP ports to open, such as 9100 for the Prometheus node exporter."""
+    """TCP ports to open, such as 10050 for a Zabbix agent."""
     udp: tuple[Port, ...] = ()
     """UDP ports to open, such as 161 for SNMP."""
 

@@ -63,7 +63,7 @@ def test_a_site_gets_targets_and_rules(nines):
 
 
 def case(alert, series, *expected):
-    inputs = [{"series": name.replace("{", '{cloud="lab",'), "values": values} for name, values in series.items()]
+    inputs = [{"series": name.replace("{", '{cloud="lab",', 1), "values": values} for name, values in series.items()]
     return {
         "interval": "1m",
         "input_series": inputs,

@@ -2,7 +2,7 @@
 
 import json
 import sys
-from unittest.mock import Mock
+from types import SimpleNamespace
 
 import pytest
 from edited_cloud import edited
@@ -19,8 +19,10 @@ def test_a_dead_hosts_traceback_is_read_once_from_the_collectors(tmp_path, monke
     (tmp_path / "journal").mkdir()
     (tmp_path / f"journal/{dead.management}_1.log").write_text("\n".join([*entries, '{"ti']))
     monkeypatch.setattr(search, "FOLDER", str(tmp_path))
-    fleet = {host.name: Mock(argv=lambda words: [sys.executable, *words[2:]]) for host in cloud.hosts}
-    fleet[dead.name] = fleet[cloud.hosts[0].name] = Mock(argv=lambda _: ["false"])
+    fleet = {
+        host.name: SimpleNamespace(name="host", argv=lambda words: [sys.executable, *words[2:]]) for host in cloud.hosts
+    }
+    fleet[dead.name] = fleet[cloud.hosts[0].name] = SimpleNamespace(name="host", argv=lambda _: ["false"])
     query = search.Query(patterns=["req-1"], until=9, limit=9, tracebacks=True)
     found = search.search(cloud, fleet, [dead.name], query)
     assert [each.message for each in found.entries] == [each.replace("password", "***") for each in wanted]

@@ -1,0 +1,16 @@
+"""The default lab with monitoring and central logs. Its syslog server is down, except in one test."""
+
+import pytest
+from cloud_files import default
+from receivers import SERVICES, receiving
+
+
+@pytest.fixture(scope="session")
+def cloud_file(tmp_path_factory):
+    return default(tmp_path_factory.mktemp("cloud"), busy=True, services=SERVICES)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def inbox(built_lab):
+    with receiving() as received:
+        yield received
