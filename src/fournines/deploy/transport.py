@@ -17,7 +17,7 @@ from typing import Any, TypeVar, cast
 
 from fournines.deploy.redact import redacted
 from fournines.errors import HostError, NinesError, WaitError
-from fournines.hosts import Fleet, Host
+from fournines.hosts import Fleet, Host, timeout_factor
 from fournines.parallel import AT_ONCE
 from fournines.programs import STDIN_LOADER, framed
 from fournines.state.masking import mask
@@ -69,8 +69,16 @@ def call(
     than `timeout` seconds. Waiting for one of the `AT_ONCE` sessions does not count. An agent that is still reporting
     progress by then is slow, not dead, and gets `grace` seconds more.
     """
+    if (factor := timeout_factor()) > 1:
+        request, timeout = _stretched(request, factor), timeout * factor
     with _sessions:
         return _call(host, request, timeout, progress, prompt, parsed, grace)
+
+
+def _stretched(data: Mapping[str, Any], factor: int) -> Data:
+    """The request with longer timeouts for each check. How long it polls is up to the cloud's timers."""
+    nested = {key: _stretched(cast(Data, it), factor) for key, it in data.items() if isinstance(it, dict)}
+    return {**data, **nested, **{key: data[key] * factor for key in ("timeout", "limit") if key in data}}
 
 
 def _call(

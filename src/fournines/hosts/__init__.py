@@ -9,13 +9,14 @@ This package knows nothing about services.
 
 from __future__ import annotations
 
+import os
 import subprocess
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Literal, Protocol, runtime_checkable
 
 from fournines.commands import capture
-from fournines.errors import HostError
+from fournines.errors import HostError, NinesError
 from fournines.state.masking import mask
 
 PowerState = Literal["on", "off"]
@@ -100,11 +101,22 @@ def read_bmc_password(host: str, file: Path) -> str:
         raise HostError(host, message, "check bmc.password_file", code="BMC-PASSWORD-UNREADABLE") from None
 
 
+def timeout_factor() -> int:
+    """Multiplies the timeouts of connections, commands and checks on hosts. Raises NinesError."""
+    text = os.environ.get("NINES_TIMEOUT_FACTOR") or "1"
+    if not (text.isdecimal() and 1 <= int(text) <= 100):
+        raise NinesError(
+            f"NINES_TIMEOUT_FACTOR is {text!r}", "give a whole number from 1 to 100", code="HOST-BAD-TIMEOUT-FACTOR"
+        )
+    return int(text)
+
+
 def run(host: Host, command: Sequence[str], *, stdin: str = "", timeout: float = 60) -> str:
     """Run a command on a host and return its standard output.
 
     Raises HostError on a non-zero exit status (with the tail of the output) or after `timeout` seconds.
     """
+    timeout *= timeout_factor()
     try:
         done = capture(*host.argv(command), errors="replace", timeout=timeout, stdin=stdin)
     except subprocess.TimeoutExpired:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from fournines.commands import capture
-from fournines.hosts import PowerState, run
+from fournines.hosts import PowerState, run, timeout_factor
 from fournines.hosts.ipmi import Ipmi
 from fournines.hosts.redfish import Redfish
 from fournines.model.cloud import Ssh as Access
@@ -73,8 +73,8 @@ class SshHost:
     def _options(self) -> list[str]:
         options = {
             "BatchMode": "yes",
-            "ConnectTimeout": "5",
-            "ServerAliveInterval": "3",
+            "ConnectTimeout": str(5 * timeout_factor()),
+            "ServerAliveInterval": str(3 * timeout_factor()),
             "ServerAliveCountMax": "3",
             "StrictHostKeyChecking": "accept-new",
             "UserKnownHostsFile": _option(self.folder / "known_hosts"),

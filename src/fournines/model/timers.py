@@ -115,6 +115,8 @@ class Timers(BaseModel):
     """Seconds before a health check of a compute host times out."""
     guest_check_fall: Count
     """Consecutive failed health checks before a compute host is fenced and its guests are evacuated."""
+    liveness_interval: Annotated[float, Field(ge=0.1, le=15)] = 0.3
+    """Interval and timeout in seconds of the probes that find a host's hung switch, proxy, cache or agent."""
     boot_grace: Annotated[int, Field(ge=0, le=3600)] = 600
     """After a power cut: seconds from the boot of most compute hosts until one that is still missing is fenced. It has
     no effect in a lab, whose hosts boot no kernel."""

@@ -16,7 +16,7 @@ SERVICES = f"""\
     dead_mans_switch: {{url: "http://{ADDRESS}:5080/heartbeat"}}
     receivers:
       pager: {{webhook: {{url: "http://{ADDRESS}:5080/"}}}}
-      desk: {{mail: {{to: desk@example.org, sender: cloud@example.org, server: {ADDRESS}, port: 5025, starttls: false}}}}
+      desk: {{mail: {{to: desk@example.org, sender: lab@example.org, server: {ADDRESS}, port: 5025, starttls: false}}}}
 """
 
 

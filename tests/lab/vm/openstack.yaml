@@ -49,6 +49,7 @@ timers:  # emulated processors are slow
   guest_check_timeout: 10
   guest_check_fall: 6
   vrrp_advert: 3
+  liveness_interval: 10
   monitor_interval: 10
   monitor_patience: 10
   check_interval: 5

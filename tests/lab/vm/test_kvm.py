@@ -20,6 +20,11 @@ echo MODULES=dep >/etc/initramfs-tools/conf.d/small
 """
 
 
+@pytest.fixture(autouse=True)
+def patience(monkeypatch):
+    monkeypatch.setenv("NINES_TIMEOUT_FACTOR", "8")
+
+
 def guest(site):
     """The guest's host and status, once it has mounted its disk."""
     found = site.json("demo", timeout=1800)
@@ -30,10 +35,6 @@ def guest(site):
 
 def boots(site, host):
     return int(site.sh(host, "journalctl --list-boots --quiet | wc -l"))
-
-
-def powered_on(site, host):
-    return sum(f"{host}: powered on" in line for line in site.unit_log("c1", "instance-ha"))
 
 
 def assert_audits_ok(site, *drill):

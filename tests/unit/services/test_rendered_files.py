@@ -42,7 +42,7 @@ def rendered(cloud: Cloud, vault: Vault, host: str) -> dict[str, str]:
     return {
         resource.path.lstrip("/"): resource.content
         for resource in resources
-        if isinstance(resource, File) and not resource.path.startswith("/usr/")
+        if isinstance(resource, File) and not resource.path.startswith(("/usr/", "/etc/fournines/status-"))
     }
 
 

@@ -15,6 +15,8 @@ from fournines.deploy.agent.units import last_lines, read_stamps
 
 _MIN_ATTEMPT_S = 10.0
 _MAX_PAUSE_S = 4.0
+_PAUSE_FACTOR = 5
+"""After a slow check, the pause may be this multiple of its time instead."""
 _ABORT_CHECK_S = 20.0
 
 
@@ -42,7 +44,9 @@ def wait_for(
             if finished:
                 return {"ok": last["ok"], "seen": last["seen"], "seconds": round(spent, 3)}
             # Checks compete for CPU with what they wait for. Slowing down adds at most a tenth to a long wait.
-            time.sleep(min(max(pause, min(spent / 10, _MAX_PAUSE_S)), bound - spent))
+            # Niceness does not help on a real host, where logind's slice gets half of a busy CPU.
+            longest = max(_MAX_PAUSE_S, _PAUSE_FACTOR * last["seconds"])
+            time.sleep(min(max(pause, min(spent / 10, longest)), bound - spent))
             pause = min(0.5, pause * 1.5)
 
 

@@ -43,7 +43,7 @@ class Liveness(Monitored):
         path = f"/etc/systemd/system/{_UNIT}"
         yield File(path=_PROGRAM, content=on_host("liveness.py"))
         yield File(path=_CONF, content=json.dumps(pulses, indent=1) + "\n")
-        yield File(path=path, content=_unit())
+        yield File(path=path, content=_unit(cloud))
         yield Unit(name=_UNIT, reads=(_PROGRAM, _CONF, path))
 
     def health(self, cloud: Cloud, host: Host) -> Check:
@@ -56,12 +56,13 @@ class Liveness(Monitored):
         return digests.status_lines(facts[self.name])
 
 
-def _unit() -> str:
+def _unit(cloud: Cloud) -> str:
     return unit(
         "Starts this host's switch, proxies and cache again when they hang",
         unit=[("StartLimitIntervalSec", "0")],
         service=[
             ("ExecStart", f"/usr/bin/python3 -IS {_PROGRAM}"),
+            ("Environment", f"LIVENESS_INTERVAL={cloud.timers.liveness_interval:g}"),
             ("StandardInput", f"file:{_CONF}"),
             *restart_after("1"),
             REQUEST_PATH_PRIORITY,

@@ -8,6 +8,7 @@ One that does not listen is starting or stopping, and is left to systemd.
 """
 
 import json
+import os
 import re
 import socket
 import subprocess
@@ -16,7 +17,7 @@ import time
 from pathlib import Path
 
 UNITS = Path("/sys/fs/cgroup/system.slice")
-INTERVAL_S = 0.3
+INTERVAL_S = float(os.environ.get("LIVENESS_INTERVAL", "0.3"))
 """Interval and timeout of a probe."""
 IDLE_PROBES = 3
 """Consecutive unanswered probes, after the first, during which no thread ran. More than one, because a single probe can
