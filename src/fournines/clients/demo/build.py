@@ -18,6 +18,7 @@ from fournines.clients.verify.client import Client, TripError, clients, failures
 from fournines.clients.verify.s3 import keys, new_key, s3
 from fournines.errors import NinesError, WaitError
 from fournines.events import Event, Observer
+from fournines.hosts import timeout_factor
 from fournines.model.cloud import Cloud
 from fournines.model.names import DEMO
 from fournines.state import State
@@ -50,7 +51,7 @@ def build(cloud: Cloud, state: State, observer: Observer, bound: float = BOUND) 
     began = time.monotonic()
     file = guest_image.ensure(observer, cloud)
     observer(Event("start", _STAGE, "a guest with a volume, a network, a router and a floating IP"))
-    at = clients(cloud, state.vault(), began + bound, ANSWER_S)()
+    at = clients(cloud, state.vault(), began + bound * timeout_factor(), ANSWER_S)()
     try:
         demo = _Builder(at, state, Retry(observer, began, at.until)).all(file)
     except failures() as error:
