@@ -109,3 +109,5 @@ class Exporter:
     command: tuple[str, ...] = ()
     """Its program, whose name is also that of Debian's unit, with arguments."""
     user: str = "prometheus"
+    files: tuple[tuple[str, str], ...] = ()
+    """Its configuration, as (path, content). World-readable."""

@@ -27,6 +27,7 @@ CNF = "/etc/mysql/mariadb.conf.d/90-fournines.cnf"
 """The server's options, under either strategy."""
 EXTERNAL_ADMIN_CNF = "/etc/mysql/conf.d/fournines-external.cnf"
 """Not /root/.my.cnf: systemd units have no HOME. Clients of other users skip the file, which they cannot read."""
+_EXPORTER_CNF = "/etc/mysql/fournines-exporter.cnf"
 RESTART_OUTAGE = "outage: API requests fail until the database is back"
 
 
@@ -63,11 +64,13 @@ class MariaDB(Stateful):
     leaves_first = True
     primary = "writer"
     exporter = Exporter(
-        "mysql",
-        9104,
-        "prometheus-mysqld-exporter",
-        ("prometheus-mysqld-exporter", "--mysqld.address=unix:///run/mysqld/mysqld.sock", "--mysqld.username=mysql"),
-        "mysql",
+        job="mysql",
+        port=9104,
+        package="prometheus-mysqld-exporter",
+        command=("prometheus-mysqld-exporter", f"--config.my-cnf={_EXPORTER_CNF}"),
+        user="mysql",
+        # Its flags cannot name a socket.
+        files=((_EXPORTER_CNF, "[client]\nuser = mysql\nsocket = /run/mysqld/mysqld.sock\n"),),
     )
 
     def fault_class(self, unit: str) -> Letter:

@@ -70,7 +70,9 @@ class MonitoringAgent(Scheduled, Networked, Supervised, Monitored):
                 yield Unit(name=f"{each.command[0]}.service", masked=True, enabled=None, running=None)
                 command = f"/usr/bin/{' '.join(each.command)} --web.listen-address={host.management}:{each.port}"
                 settings = (("ExecStart", command), *run_as(each.user), ("Nice", "10"), *restart_after("5"))
-                yield from daemon(f"fournines-exporter@{each.job}.service", server_unit(each.package, *settings))
+                yield from (File(path=path, content=content) for path, content in each.files)
+                unit = server_unit(each.package, *settings)
+                yield from daemon(f"fournines-exporter@{each.job}.service", unit, *dict(each.files))
 
     def health(self, cloud: Cloud, host: Host) -> Http:
         return Http(awaits="the status agent to respond", url=f"http://{host.management}:{PORT}/ping", timeout=5)

@@ -142,7 +142,7 @@ def _exporter(cloud: Cloud, host: Host) -> Iterable[Resource]:
     yield File.private(_CLOUD, payload.dumps(cloud))
     content = server_unit(
         "The problems of nines status as metrics",
-        ("ExecStart", f"/usr/bin/python3 -IB {program} {sources} %t/fournines-status {_CLOUD} {host.management}"),
+        ("ExecStart", f"/usr/bin/python3 -ISB {program} {sources} %t/fournines-status {_CLOUD} {host.management}"),
         ("RuntimeDirectory", "fournines-status"),
         *restart_after("5"),
     )

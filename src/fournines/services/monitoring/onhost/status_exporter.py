@@ -2,6 +2,7 @@
 
 import json
 import runpy
+import site
 import sys
 from pathlib import Path
 
@@ -15,5 +16,7 @@ def unpack(sources: str, folder: str) -> None:
 
 
 if __name__ == "__main__":
+    # It runs with -S: OpenStack's startup hook, a .pth file, would shadow some of nines' packages with its own copies.
+    sys.path += site.getsitepackages()
     unpack(sys.argv.pop(1), sys.argv.pop(1))
     runpy.run_module("fournines.ops.alerts.exporter", run_name="__main__")
