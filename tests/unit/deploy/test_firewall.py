@@ -131,7 +131,7 @@ def test_the_operators_ssh_port_is_open_from_everywhere() -> None:
 def test_the_operators_extra_ports_stay_open() -> None:
     """Typically a monitoring agent, whose server may be anywhere. Blocking it would raise alerts on a new cloud."""
     metal = load(CLOUDS / "metal-example.yaml", catalogue())
-    assert "tcp 9100" in accepted(firewall.ruleset(metal, metal.host("sto1")), "ip daddr 10.20.0.31 ")
+    assert "tcp 10050" in accepted(firewall.ruleset(metal, metal.host("sto1")), "ip daddr 10.20.0.31 ")
     firewall.refuse_port_conflicts(metal)
     with pytest.raises(NinesError, match=r"ctl1: provider.open and galera .* tcp 3306") as caught:
         firewall.refuse_port_conflicts(replace(metal, open_ports=(Port(3306, reach="routed"),)))

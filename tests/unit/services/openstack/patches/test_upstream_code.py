@@ -17,13 +17,16 @@ RESOURCE_PATCHES = (
     *("neutron-parent", "gc.freeze", "BASH_ENV"),
 )
 HOSTS = ("ctl1", "sto1", "cmp01")
+NINES_ITSELF = "/usr/local/lib/fournines/sources.json"
+"""The status exporter's copy of nines, which no daemon of OpenStack loads."""
 
 
 @pytest.mark.parametrize("mark", RESOURCE_PATCHES)
 def test_resource_patches_are_only_in_labs(cloud, metal, vault, mark):
     assert any(mark in text for host in ("c1", "n1", "g1") for text in files(cloud, vault, host).values())
     real = metal()
-    assert [path for host in HOSTS for path, text in files(real, vault, host).items() if mark in text] == []
+    found = {path for host in HOSTS for path, text in files(real, vault, host).items() if mark in text}
+    assert found <= {NINES_ITSELF}
 
 
 def test_daemons_start_from_debians_programs(metal, vault):
