@@ -26,8 +26,7 @@ def events(lab, *search):
 
 
 def test_one_search_explains_a_failed_boot_and_the_trail_says_who_deleted_it(lab, sdk):
-    demo = sdk.compute.find_server(DEMO)
-    server = {"name": "doomed", "imageRef": demo.image.id, "flavorRef": sdk.get_flavor(demo.flavor.original_name).id}
+    server = {"name": "doomed", "imageRef": sdk.get_image(DEMO).id, "flavorRef": sdk.get_flavor(DEMO).id}
     server |= {"networks": "none", "availability_zone": ":g1"}
     lab.on("g1", "chmod", "u-w", INSTANCES)
     try:
