@@ -86,7 +86,7 @@ def logs(
     )
     hosts = [host] if host else []
     found = audit_trail(resolved, fleet, hosts, query) if audit else search(resolved, fleet, hosts or fleet, query)
-    _print(found, as_json=as_json, audit=audit)
+    _print(found, as_json=as_json, audit=audit, context=not request)
     raise typer.Exit(int(bool(found.missing)))
 
 
@@ -112,7 +112,7 @@ def _time(given: str | None, flag: str, default: float) -> float:
         raise typer.BadParameter(f"{given!r} is not like 90m, 2d or 2027-01-31T09:00", param_hint=flag) from None
 
 
-def _print(found: Found, *, as_json: bool, audit: bool) -> None:
+def _print(found: Found, *, as_json: bool, audit: bool, context: bool) -> None:
     from fournines.ops.logs.text import audit_event, line
 
     if as_json:
@@ -120,7 +120,7 @@ def _print(found: Found, *, as_json: bool, audit: bool) -> None:
         typer.echo(json.dumps(asdict(found) | events))
         return
     for entry in found.entries:
-        typer.echo(line(entry, audit=audit))
+        typer.echo(line(entry, audit=audit, context=context))
     notes = ["no line matches"] * (not found.entries and not found.truncated)
     notes += ["there are older lines: raise --lines"] * found.truncated
     notes += [f"{host} does not respond; its lines are the collected ones" for host in found.collected]

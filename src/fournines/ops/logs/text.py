@@ -12,6 +12,8 @@ from fournines.ops.logs.search import Entry
 
 _UNITS = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86400}
 _OSLO_TIME = re.compile(r"^\d{4}-\d\d-\d\d [\d:.]+ \d+ ")
+_OSLO_CONTEXT = re.compile(r"^([A-Z]+ \S+ )\[(?:None|req-\S+) req-[^][]*\] ")
+"""The global and local request IDs, the user, the project and their domains."""
 
 
 def parse_time(text: str, now: float) -> float:
@@ -28,9 +30,11 @@ def audit_event(entry: Entry) -> Any:
         return json.loads(entry.message) if entry.message.startswith('{"typeURI"') else None
 
 
-def line(entry: Entry, *, audit: bool) -> str:
-    """Control characters are escaped: clients choose much of this text."""
+def line(entry: Entry, *, audit: bool, context: bool = True) -> str:
+    """Control characters are escaped: clients choose much of this text. `context`: keep oslo.log's request context."""
     source, text = entry.unit.removesuffix(".service") or entry.program, _OSLO_TIME.sub("", entry.message)
+    if not context:
+        text = _OSLO_CONTEXT.sub(r"\1", text)
     if audit and (event := audit_event(entry)):
         who, target, code = event["initiator"], event["target"], event.get("reason", {}).get("reasonCode", "")
         source, what = target["name"], " ".join(dict.fromkeys((event.get("requestPath", target["id"]), target["id"])))

@@ -72,7 +72,8 @@ def watched(
 
 def expiry(url: str) -> float:
     """The expiry (Unix time) of the certificate at this URL. Raises OSError, or ValueError if there is none."""
-    at = urlsplit(url)
+    if (at := urlsplit(url)).scheme != "https":
+        raise ValueError(f"{url} has no TLS")
     context = ssl.create_default_context()
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE

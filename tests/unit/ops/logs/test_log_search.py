@@ -43,6 +43,14 @@ def test_times_are_utc_and_text_cannot_drive_the_terminal():
     assert text.line(entry, audit=False) == r"1970-01-01T00:00:00.000Z c1 nova: é\x1b[2J"
 
 
+@pytest.mark.parametrize("ids", ["None req-1", "req-1 req-2"])
+def test_one_requests_lines_do_not_repeat_its_context(ids):
+    message = f"2027-01-03 09:00:00.123 77 ERROR nova.compute [{ids} user project - - default default] [a: 1] failed"
+    entry = search.Entry(0, "g1", "nova.service", "", message)
+    assert text.line(entry, audit=False, context=False).endswith(" g1 nova: ERROR nova.compute [a: 1] failed")
+    assert f"[{ids} user project" in text.line(entry, audit=False)
+
+
 @pytest.mark.parametrize("words", ["--request 12", "--resource vm", "--grep (", "--since noon", "--follow"])
 def test_bad_arguments_are_named(nines, words):
     done = nines("logs", *words.split())

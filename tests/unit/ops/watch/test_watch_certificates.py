@@ -52,6 +52,15 @@ def test_the_metric_follows_the_served_certificate(keystone: FakeCloud, tmp_path
         assert exported() == soon, "the last value stays"
 
 
+def test_an_http_endpoint_gets_no_handshake() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.setblocking(False)
+        with pytest.raises(ValueError, match="no TLS"):
+            certificates.expiry(f"http://127.0.0.1:{server.getsockname()[1]}/")
+        with pytest.raises(BlockingIOError):
+            server.accept()
+
+
 def test_an_expired_certificate_is_reported_too(keystone: FakeCloud, tmp_path: Path) -> None:
     expired = serve(keystone, tmp_path, -1)
     assert expired < time.time()
