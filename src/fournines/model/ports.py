@@ -111,3 +111,5 @@ class Exporter:
     user: str = "prometheus"
     files: tuple[tuple[str, str], ...] = ()
     """Its configuration, as (path, content). World-readable."""
+    active_only: bool = False
+    """A standby member may refuse connections."""

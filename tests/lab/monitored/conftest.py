@@ -10,7 +10,8 @@ def cloud_file(tmp_path_factory):
     return default(tmp_path_factory.mktemp("cloud"), busy=True, services=SERVICES)
 
 
-@pytest.fixture(scope="module", autouse=True)
-def inbox(built_lab):
+@pytest.fixture(scope="session", autouse=True)
+def inbox():
+    """Listens before the lab is built, since failed notifications are an alert too."""
     with receiving() as received:
         yield received

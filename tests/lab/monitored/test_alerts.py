@@ -3,6 +3,7 @@
 import json
 import time
 from contextlib import ExitStack
+from urllib.parse import quote
 
 import pytest
 from drill_support import conclusive_drill, failed_audits
@@ -39,13 +40,13 @@ def quiet(lab, inbox):
 
 def test_receivers_exporters_and_capacity(lab, quiet):
     def series(query):
-        return json.loads(lab.on("c1", "python3", "-c", QUERY.format(query)))["data"]["result"]
+        return json.loads(lab.on("c1", "python3", "-c", QUERY.format(quote(query))))["data"]["result"]
 
     assert lab.json("alerts", "--test")["errors"] == {"pager webhook": "", "desk email": ""}
     assert any("sent by nines alerts --test" in mail for mail in quiet.mails)
     wait_until(lambda: states(quiet, "heartbeat"), "the dead man's switch", 180)
     assert lab.json("alerts")["capacity"].keys() == {"ceph", "memory", "vcpus"}
-    wait_until(lambda: not series("up==0"), "all targets to be scraped", 180, 5)
+    wait_until(lambda: not series('up{failover=""}==0'), "all targets to be scraped", 180, 5)
     metrics = "node_filesystem_avail_bytes haproxy_backend_status mysql_global_status_wsrep_cluster_size"
     metrics += " rabbitmq_connections ha_cluster_pacemaker_nodes ceph_osd_up"
     assert [name for name in metrics.split() if not series(name)] == []

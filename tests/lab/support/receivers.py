@@ -1,6 +1,7 @@
 """A webhook, a mail server and a syslog server on the lab's gateway."""
 
 import json
+import socket
 import threading
 from contextlib import ExitStack, contextmanager
 from http.server import BaseHTTPRequestHandler
@@ -9,6 +10,8 @@ from types import SimpleNamespace
 
 from running_lab import NUMBER
 
+IP_FREEBIND = 15
+"""From linux/in.h: the gateway's address need not exist yet."""
 ADDRESS = f"10.{NUMBER}.0.1"
 SERVICES = f"""\
   logs: {{syslog: {{server: {ADDRESS}, port: 5514, protocol: tcp}}, journal_megabytes: 16}}
@@ -22,6 +25,10 @@ SERVICES = f"""\
 
 class Server(ThreadingTCPServer):
     allow_reuse_address = daemon_threads = True
+
+    def server_bind(self):
+        self.socket.setsockopt(socket.SOL_IP, IP_FREEBIND, 1)
+        super().server_bind()
 
 
 class Webhook(BaseHTTPRequestHandler):

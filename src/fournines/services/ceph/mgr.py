@@ -45,7 +45,7 @@ class CephMgr(Scheduled, FailsOver, Provisioned, Networked, Monitored):
     ports = (Port(ceph.MGR_PORTS[0], last=ceph.MGR_PORTS[1], reach="links"),)
     packages = ("ceph-mgr",)
     log_units = ("ceph-mgr@*.service",)
-    exporter = Exporter("ceph", 9283)
+    exporter = Exporter("ceph", 9283, active_only=True)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ceph.conf_files(cloud, host, vault)

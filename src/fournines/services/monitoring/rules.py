@@ -39,13 +39,14 @@ def rules(cloud: str) -> dict[str, Any]:
         ),
         _alert(
             "FourninesExporterDown",
-            f'up{{{of},host!="",standby=""}} == 0 {in_service}',
-            "{{ $labels.host }}: cannot scrape {{ $labels.job }}",
+            f'up{{{of},host!="",failover=""}} == 0 {in_service}'
+            f' or max by (cloud, job, failover) (up{{{of},failover!=""}}) == 0',
+            "{{ or $labels.host $labels.failover }}: cannot scrape {{ $labels.job }}",
             code="ALERT-EXPORTER-DOWN",
         ),
         _alert(
             "FourninesNotificationsFailing",
-            f"sum by (cloud, integration) (increase(alertmanager_notifications_failed_total{{{of}}}[15m])) > 1.5",
+            f"sum by (cloud, integration) (increase(alertmanager_notifications_failed_total{{{of}}}[5m])) > 0",
             "notifications by {{ $labels.integration }} fail",
             code="ALERT-NOTIFICATIONS-FAILING",
         ),

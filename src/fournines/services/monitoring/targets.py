@@ -19,6 +19,8 @@ def exporters(cloud: Cloud, host: Host) -> list[tuple[Monitored, Exporter]]:
 
 
 def targets(cloud: Cloud) -> list[dict[str, Any]]:
+    """Of the targets that share a label `failover`, only one needs to be up."""
+
     def target(host: Host, port: int, job: str, /, **labels: str) -> dict[str, Any]:
         labels |= {"job": job, "cloud": cloud.name, "instance": host.name}
         return {"targets": [f"{host.management}:{port}"], "labels": labels}
@@ -30,6 +32,6 @@ def targets(cloud: Cloud) -> list[dict[str, Any]]:
         found += [target(host, alertmanager.PORT, "alertmanager", host=host.name) for host in members]
     for host in cloud.hosts:
         for service, exporter in exporters(cloud, host):
-            standby = {"standby": "possible"} if service.placement.strategy.disk else {}
+            standby = {"failover": service.name} if exporter.active_only or service.placement.strategy.disk else {}
             found.append(target(host, exporter.port, exporter.job, host=host.name, **standby))
     return found

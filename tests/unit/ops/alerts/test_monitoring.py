@@ -86,6 +86,8 @@ def test_the_rules_under_promtool(tmp_path):
     free, out = 'node_filesystem_avail_bytes{host="c1",mountpoint="/"}', {'fournines_host_out{host="c1"}': one}
     limit, used = {'fournines_capacity_limit{subject="ceph"}': "100x12"}, 'fournines_capacity_used{subject="ceph"}'
     down = {'up{host="c1",job="node"}': "0x12"}
+    standby, active = (f'up{{host="{host}",job="ceph",failover="ceph-mgr"}}' for host in ("s1", "s2"))
+    failures = 'alertmanager_notifications_failed_total{integration="email"}'
     tests = [
         case("FourninesProblem", alive | first),
         case("FourninesProblem", alive | first | second | info, fires("X", "{{ text }}", "page", "r", id="i")),
@@ -108,6 +110,18 @@ def test_the_rules_under_promtool(tmp_path):
         case("FourninesExporterDown", down | out),
         case(
             "FourninesExporterDown", down, fires("ALERT-EXPORTER-DOWN", "c1: cannot scrape node", host="c1", job="node")
+        ),
+        case("FourninesExporterDown", {standby: "0x12", active: one}),
+        case(
+            "FourninesExporterDown",
+            {standby: "0x12", active: "0x12"},
+            fires("ALERT-EXPORTER-DOWN", "ceph-mgr: cannot scrape ceph", job="ceph", failover="ceph-mgr"),
+        ),
+        case("FourninesNotificationsFailing", {failures: "0+2x5 10x7"}),
+        case(
+            "FourninesNotificationsFailing",
+            {failures: "0+2x12"},
+            fires("ALERT-NOTIFICATIONS-FAILING", "notifications by email fail", integration="email"),
         ),
     ]
     (tmp_path / "rules").write_text(json.dumps(rules("lab")))

@@ -67,20 +67,20 @@
     },
     {
      "alert": "FourninesExporterDown",
-     "expr": "up{cloud=\"metal\",host!=\"\",standby=\"\"} == 0 unless on (host) max_over_time(fournines_host_out{cloud=\"metal\"}[2m])",
+     "expr": "up{cloud=\"metal\",host!=\"\",failover=\"\"} == 0 unless on (host) max_over_time(fournines_host_out{cloud=\"metal\"}[2m]) or max by (cloud, job, failover) (up{cloud=\"metal\",failover!=\"\"}) == 0",
      "for": "10m",
      "labels": {
       "severity": "ticket",
       "code": "ALERT-EXPORTER-DOWN"
      },
      "annotations": {
-      "summary": "{{ $labels.host }}: cannot scrape {{ $labels.job }}",
+      "summary": "{{ or $labels.host $labels.failover }}: cannot scrape {{ $labels.job }}",
       "remedy": "See nines logs HOST monitoring-agent, then run nines apply."
      }
     },
     {
      "alert": "FourninesNotificationsFailing",
-     "expr": "sum by (cloud, integration) (increase(alertmanager_notifications_failed_total{cloud=\"metal\"}[15m])) > 1.5",
+     "expr": "sum by (cloud, integration) (increase(alertmanager_notifications_failed_total{cloud=\"metal\"}[5m])) > 0",
      "for": "10m",
      "labels": {
       "severity": "ticket",
