@@ -22,7 +22,7 @@ CRM_MON = """<pacemaker-result>
   </summary>
   <nodes>
     <node name="c1" online="true" standby="false" unclean="false"/>
-    <node name="c2" online="{c2}" standby="false" unclean="false"/>
+    <node name="c2" online="{c2}" standby="{standby}" pending="{pending}" unclean="false"/>
   </nodes>
   <resources>
     <resource id="vip" resource_agent="ocf:fournines:vip" role="Started" failed="false"/>
@@ -36,6 +36,8 @@ HEALTHY = {
     "fencing": "true",
     "maintenance": "false",
     "c2": "true",
+    "standby": "false",
+    "pending": "false",
     "fence_c1": "Started",
     "g1_failed": "false",
 }
@@ -45,6 +47,7 @@ def facts(folder: Path, **changed: str) -> dict[str, Any]:
     doubles = {
         "crm_mon": f"cat <<'END'\n{CRM_MON.format(**HEALTHY | changed)}\nEND",
         "crm_node": "echo c1",
+        "crm_attribute": f"echo {changed['attribute']}" if changed.get("attribute") else "exit 105",
         "ip": "echo '[]'",
     }
     for name, script in doubles.items():
@@ -71,6 +74,14 @@ def test_unfenced_hosts_and_disabling_options(
 ) -> None:
     reported = facts(tmp_path, **changed)
     assert (reported["unfenced"], reported["idle"]) == (unfenced, idle)
+
+
+@pytest.mark.parametrize(
+    ("pending", "attribute", "standby"),
+    [("false", "", ["c2"]), ("true", "", []), ("true", "off", []), ("true", "on", ["c2"])],
+)
+def test_a_joining_node_is_in_standby_only_by_its_attribute(tmp_path, pending, attribute, standby):
+    assert facts(tmp_path, standby="true", pending=pending, attribute=attribute)["standby"] == standby
 
 
 def test_status_reports_them(cloud: Cloud) -> None:

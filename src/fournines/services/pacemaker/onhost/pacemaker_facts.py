@@ -30,6 +30,12 @@ def idle(status: ElementTree.Element) -> "list[str]":
     return [f"{name}={value}" for name, value in idle.items() if options is not None and options.get(name) == value]
 
 
+def has_standby_attribute(node: str) -> bool:
+    argv = ["crm_attribute", "--quiet", "--query", "--node", node, "--name", "standby"]
+    value = subprocess.run(argv, capture_output=True, text=True, timeout=8, check=False).stdout
+    return value.strip().lower() in ("on", "true", "yes", "y", "1")
+
+
 addresses = json.loads(subprocess.run(["ip", "-j", "addr"], capture_output=True, text=True, check=True).stdout)
 # Every controller has the VIP on its loopback.
 local = {entry["local"] for link in addresses if link["ifname"] != "lo" for entry in link["addr_info"]}
@@ -46,8 +52,12 @@ if done.returncode == 0:
         facts["dc"] = dc.get("name")
         facts["quorate"] = dc.get("with_quorum") == "true"
     nodes = list(status.iterfind("./nodes/node"))
-    online, standby = ({n.get("name") or "" for n in nodes if n.get(key) == "true"} for key in ("online", "standby"))
-    facts.update(online=sorted(online), standby=sorted(standby), idle=idle(status))
+    online, standby, pending = (
+        {n.get("name") or "" for n in nodes if n.get(key) == "true"} for key in ("online", "standby", "pending")
+    )
+    # crm_mon also shows a joining node as standby, which would look like maintenance.
+    marked = [name for name in sorted(standby) if name not in pending or has_standby_attribute(name)]
+    facts.update(online=sorted(online), standby=marked, idle=idle(status))
     facts["unclean"] = sorted(n.get("name") or "" for n in nodes if n.get("unclean") == "true")
     if facts["quorate"]:
         # Without quorum, no resource runs.
