@@ -55,7 +55,7 @@ def test_receivers_exporters_and_capacity(lab, quiet):
 
 def test_a_dead_monitoring_host_is_one_page(lab, quiet):
     began = time.time()
-    report = conclusive_drill(lab, "power-loss", "--target", "c1", "--alerts")
+    report = conclusive_drill(lab, "power-loss", "--target", "c1", "--alerts", speed=0.1)
     print(report["audits"][-1])
     assert failed_audits(report) == []
     assert states(quiet) == {"HOST-UNREACHABLE c1": "resolved"}
@@ -109,5 +109,5 @@ def test_maintenance_with_a_power_off_pages_nobody(lab, quiet):
     time.sleep(60)
     lab.nines("power", "on", "c2")
     lab.nines("maintain", "c2", "--done", timeout=900)
-    assert failed_audits(conclusive_drill(lab, "null", "--alerts")) == []
+    assert failed_audits(conclusive_drill(lab, "null", "--alerts", speed=0.1)) == []
     assert states(quiet) == {}

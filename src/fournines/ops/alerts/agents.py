@@ -17,7 +17,10 @@ from fournines.model.cloud import Cloud, Host
 from fournines.polling import attempts
 from fournines.services.monitoring.agent import PORT
 
-_TIMEOUT_S, _MISSES, _CHECKS_S = 4.0, 3, 150.0
+PING_S = 4.0
+_TIMEOUT_S = PING_S - 0.5
+"""Shorter, or a dead host would delay each ping to the next but one."""
+_MISSES, _CHECKS_S = 3, 150.0
 
 
 @dataclass
@@ -40,6 +43,12 @@ class Agent:
     def changed(self) -> bool:
         """Whether the last `check` is out of date."""
         return bool(self.results) if self.silent else self._fingerprint != self.results.get("fingerprint")
+
+    @property
+    def failing(self) -> bool:
+        """Whether the last `check` had no result, or a failed health check."""
+        checks: dict[str, Any] = self.results.get("checks", {})
+        return not checks or any(name.startswith("health ") and not it["ok"] for name, it in checks.items())
 
     def ping(self, path: str = "/ping") -> dict[str, Any]:
         sent = time.time()

@@ -16,7 +16,7 @@ from prometheus_client.registry import Collector
 
 from fournines import codes
 from fournines.ops import maintain, status
-from fournines.ops.alerts.agents import Agent
+from fournines.ops.alerts.agents import PING_S, Agent
 from fournines.ops.alerts.tracker import Tracker
 from fournines.ops.facts import MON, Views, facts
 from fournines.parallel import parallel
@@ -26,7 +26,6 @@ from fournines.services.monitoring.options import options
 from fournines.services.monitoring.service import MonitoringFacts
 from fournines.services.monitoring.targets import STATUS_PORT
 
-_PING_S = 4.0
 _KNOWN_TROUBLE_S = 30.0
 """The pause between rounds while a host recovers, or one of its daemons is in a restart loop."""
 _NEARFULL = 0.85
@@ -62,27 +61,26 @@ class Exporter(Collector):
 
     def _due(self) -> list[Agent]:
         """Regular rounds follow the wall clock, so that all exporters share the agents' runs. Other rounds omit the
-        compute hosts that have no news."""
+        compute hosts that have no news, and all other hosts while one is still starting."""
         tracker, agents, idle_s = self._tracker, self._agents, time.monotonic() - self._ended
         if (slot := int(time.time() // self._options.check_seconds)) != self._slot:
             self._slot = slot
             return [*agents.values()]
         changed = {name for name, each in agents.items() if each.changed}
         troubled = {each.host for each in tracker.firing | tracker.pending}
-        recovering = any(not agents[name].silent for name in tracker.last_down)
-        if (
-            changed - troubled
-            or (tracker.pending and idle_s >= self._options.pending_seconds)
-            or ((changed or recovering) and idle_s >= _KNOWN_TROUBLE_S)
-        ):
-            return [
-                it for name, it in agents.items() if name in changed or name in troubled or not it.host.compute_only
-            ]
-        return []
+        recovering = {name for name in tracker.last_down if name in agents and not agents[name].silent}
+        urgent = changed - troubled or (tracker.pending and idle_s >= self._options.pending_seconds)
+        if not urgent and not ((changed or recovering) and idle_s >= _KNOWN_TROUBLE_S):
+            return []
+        if not (urgent or tracker.pending) and changed <= recovering and all(agents[it].failing for it in recovering):
+            return [agents[name] for name in recovering]
+        return [it for name, it in agents.items() if name in changed or name in troubled or not it.host.compute_only]
 
     def _round(self, due: Sequence[Agent]) -> None:
         cloud, agents, tracker, began = self._cloud, self._agents, self._tracker, time.monotonic()
         parallel(Agent.check, due)
+        # The checks may have taken longer than a host's silence.
+        parallel(Agent.ping, [each for each in due if each.silent])
         views = {name: each.view(cloud) for name, each in agents.items()}
         tracker.last_down |= {name: each.booted for name, each in agents.items() if each.booted > self._ended}
         self._ended, self._rounds = time.monotonic(), self._rounds + 1
@@ -140,7 +138,7 @@ def main(file: str, address: str) -> None:
     start_http_server(STATUS_PORT, address, registry)
     while True:
         exporter.step()
-        time.sleep(_PING_S - time.time() % _PING_S)
+        time.sleep(PING_S - time.time() % PING_S)
 
 
 if __name__ == "__main__":
