@@ -18,9 +18,16 @@ QUERY = "import urllib.request as r; print(r.urlopen('http://127.0.0.1:9095/api/
 
 
 def states(inbox, severity="page"):
-    """`CODE SUBJECT HOST` -> the last status that the webhook got."""
-    own = [each for each in inbox.alerts if each["labels"]["severity"] == severity]
-    return {" ".join(filter(None, map(it["labels"].get, ("code", "subject", "host")))): it["status"] for it in own}
+    """`CODE SUBJECT HOST` -> the last status that the webhook got, for each alert that it got as firing.
+
+    Prometheus repeats a resolved alert for 15 minutes, so an earlier test's may arrive with this one's.
+    """
+    found = {}
+    for each in (it for it in inbox.alerts if it["labels"]["severity"] == severity):
+        name = " ".join(filter(None, map(each["labels"].get, ("code", "subject", "host"))))
+        if each["status"] == "firing" or name in found:
+            found[name] = each["status"]
+    return found
 
 
 def wait_for(inbox, status, names, severity="page"):

@@ -124,6 +124,9 @@ class Monitoring(Scheduled, Validated, Provisioned, Networked, Supervised, Monit
             "--storage.path=%S/fournines-prometheus-alertmanager",
             f"--cluster.listen-address={gossip.pop(host)}",
             *(f"--cluster.peer={each}" for each in gossip.values()),
+            # A peer waits this long for each one before it, and then sends what was firing before the wait. With the
+            # default of 15 s, the third would outlast `group_interval`, and page again for a resolved alert.
+            "--cluster.peer-timeout=5s",
             # Only this level records each delivery, which `nines alerts --test` and drills read.
             "--log.level=debug",
             "--log.format=json",
