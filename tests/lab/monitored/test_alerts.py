@@ -92,7 +92,7 @@ def test_daemons_a_quorum_a_link_and_settings(lab, quiet):
     pages += [
         "SERVICE-NO-QUORUM etcd",
         "HOST-DEGRADED tunnel-has-no-link c3",
-        "PACEMAKER-RECOVERY-DISABLED maintenance-mode",
+        "PACEMAKER-RECOVERY-DISABLED maintenance-mode=true",
     ]
     with ExitStack() as heal:
         for host, command, verbs in faults:
