@@ -13,7 +13,7 @@ from fournines.ops.alerts.client import Alerting
 from fournines.polling import wait_until
 from fournines.services.monitoring.options import options
 
-USAGE = """find /sys/fs/cgroup -name cpu.stat -path '*/fournines-*.service/*' | xargs grep -H usage_usec"""
+USAGE = """find /sys/fs/cgroup -name cpu.stat -path '*/fournines-*.service/*' -exec grep -H usage_usec {} +"""
 PARTS = ("status-agent", "status-exporter", "prometheus", "alertmanager", "exporter@", "rsyslog")
 
 

@@ -111,6 +111,8 @@ class Monitored(Capability):
     """Reports more than its health to `nines status`."""
 
     exporter: ClassVar[Exporter | None] = None
+    awaits_peer: ClassVar[str | None] = None
+    """Text in the output of a health check that fails only because another member is missing."""
 
     def facts(self, cloud: Cloud, host: Host) -> Command | None:
         """A command that prints the state of the member on that host as one JSON object, for `nines status` and

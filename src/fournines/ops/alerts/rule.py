@@ -4,7 +4,8 @@ Invariants (tests/unit/ops/alerts/test_alert_rule.py):
 
 1. Every problem is an alert. An inhibited one has the severity `none`, and names its cause.
 2. An outage of a service is never inhibited by a host that is down or in maintenance.
-3. Nor is a failed health check of another host: the first host may stay down for a week.
+3. Nor is a failed health check of another host, unless it only counts the missing member: the first host may stay
+   down for a week.
 
 Alertmanager's own inhibitions cannot express these, and a site's Alertmanager would lack them.
 """
@@ -16,7 +17,8 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from fournines.model.cloud import Cloud
-from fournines.services import StatusLine
+from fournines.services import StatusLine, service_as
+from fournines.services.protocols import Monitored
 
 HOST_DOWN, _UNHEALTHY, _NO_QUORUM = "HOST-UNREACHABLE", "SERVICE-UNHEALTHY", "SERVICE-NO-QUORUM"
 OUTAGES = frozenset(
@@ -60,7 +62,8 @@ def alerts(cloud: Cloud, lines: Iterable[StatusLine], down: Mapping[str, str], d
     """`down`: host -> summary, for those that are unreachable or have not yet recovered. `drained`: in maintenance."""
     problems = [line for line in lines if line.trouble and line.code != HOST_DOWN]
     out = {*down, *drained}
-    failed = {(line.subject, host) for line in problems if line.code == _UNHEALTHY for host in line.hosts}
+    unhealthy = [line for line in problems if line.code == _UNHEALTHY and not _awaits_peer(cloud, line)]
+    failed = {(line.subject, host) for line in unhealthy for host in line.hosts}
     lost = {line.subject for line in problems if line.code == _NO_QUORUM} | {
         name
         for name, host in failed
@@ -72,6 +75,9 @@ def alerts(cloud: Cloud, lines: Iterable[StatusLine], down: Mapping[str, str], d
         service = line.subject if line.code == "DRBD-DEGRADED" else _MEMBER_LOST.get(line.subject, "")
         if service in cloud.services:
             yield from (each.name for each in cloud.services[service].hosts if each.name in out)
+        if _awaits_peer(cloud, line):
+            members = (each.name for each in cloud.services[line.subject].hosts)
+            yield from (name for name in members if name in out or (line.subject, name) in failed)
         if line.code in (_UNHEALTHY, "SERVICE-NO-BACKEND", "HEARTBEAT-STALE"):
             yield from (it.subject for it in problems if it.code == _NO_QUORUM and it.subject == line.subject)
             yield from _failed_needs(cloud, line.subject, host, lost, failed)
@@ -90,6 +96,11 @@ def alerts(cloud: Cloud, lines: Iterable[StatusLine], down: Mapping[str, str], d
             severity = "none" if cause else "ticket" if line.code in _TICKETS else "page"
             found.add(Alert(line.code, line.subject, host, severity, cause, line.text))
     return found
+
+
+def _awaits_peer(cloud: Cloud, line: StatusLine) -> bool:
+    text = service_as(cloud, line.subject, Monitored).awaits_peer if line.code == _UNHEALTHY else None
+    return text is not None and text in line.text
 
 
 def _failed_needs(

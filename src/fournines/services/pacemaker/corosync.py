@@ -52,6 +52,7 @@ class Corosync(Provisioned, Networked, Supervised, Monitored, Replicated, Draina
     leaves = ()
     primary = "vip"
     letter = "D"
+    awaits_peer = "quorate Yes"
 
     def units(self, cloud: Cloud) -> tuple[str, ...]:
         return self.log_units if cloud.services[self.name].tie_breaker else self.log_units[:1]

@@ -1,5 +1,7 @@
 """Which problems page, and when."""
 
+from dataclasses import replace
+
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -32,6 +34,19 @@ def test_a_dead_host_is_one_page_and_none_in_maintenance():
     assert loud(lines, ["s1"]) == {"page HOST-UNREACHABLE s1"}
     assert loud(lines, ["s1"], ["s1"]) == set()
     assert "ticket OSD_DOWN" in loud(lines, ["c1"])
+
+
+def test_the_survivors_count_of_votes_is_no_page_and_hides_none():
+    def votes(quorate, *hosts):
+        return replace(unhealthy("corosync", *hosts), text=f"corosync is not healthy: quorate {quorate}, votes 2")
+
+    survivors = votes("Yes", "c1", "c3")
+    assert loud([survivors], ["c2"]) == {"page HOST-UNREACHABLE c2"}
+    assert loud([survivors], ["c2"], ["c2"]) == set()
+    assert loud([survivors, votes("", "c2")]) == {"page corosync c2"}
+    assert loud([survivors]) == {"page corosync c1", "page corosync c3"}
+    assert loud([survivors, unhealthy("pacemaker", "c1")], ["c2"], ["c2"]) == {"page pacemaker c1"}
+    assert loud([votes("No", "c1")], ["c2"], ["c2"]) == {"page corosync c1"}
 
 
 def test_a_second_fault_is_not_hidden_by_the_first():
