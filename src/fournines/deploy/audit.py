@@ -24,7 +24,7 @@ def record(cloud: Cloud, state: State, fleet: Fleet, purpose: str, outcome: str 
     line = event(f"configure/{verb}", outcome, initiator, "nines", purpose, **reason) + "\n"
     with contextlib.suppress(OSError), open(state.folder / "audit.jsonl", "a", encoding="utf-8") as file:
         file.write(line)
-    for host in collectors(cloud):
+    for host in (it for it in collectors(cloud) if it.name in fleet and it.name not in cloud.away):
         with contextlib.suppress(HostError):
             run(fleet[host.name], _LOG, stdin=line, timeout=5)
             return
