@@ -15,7 +15,7 @@ from fake_openstack import GUEST, There
 from fournines.model import Cloud
 from fournines.model.resources import File
 from fournines.services import catalogue
-from fournines.services.instance_ha.onhost import instance_ha, instance_ha_hosts
+from fournines.services.instance_ha.onhost import instance_ha, instance_ha_crashes, instance_ha_hosts
 from fournines.services.instance_ha.onhost.instance_ha_apis import PAGE, Nova
 from fournines.services.instance_ha.onhost.instance_ha_guests import GuestState, HostStates, guest_state
 from fournines.services.instance_ha.onhost.instance_ha_policy import Policy
@@ -356,20 +356,20 @@ def test_restarts_of_a_crashing_guest_back_off(there: There, scenario: Scenario,
     """On a host that is out of memory, each restart gets another guest OOM-killed."""
     there.guests = [{**GUEST, "OS-EXT-SRV-ATTR:host": "g2"}]
     scenario.program.hosts["g2"].report |= {"crashed": ["a"]}  # pyright: ignore[reportOperatorIssue]
-    now, started = 1000.0, list[int]()
+    program, now, started = scenario.program, 1000.0, list[int]()
     monkeypatch.setattr(instance_ha.time, "monotonic", lambda: now)
     for second in range(0, 3600, 10):
         now = 1000.0 + second
-        scenario.program._start_crashed()  # pyright: ignore[reportPrivateUsage]
+        program.crashes.restart(program.nova, program.hosts)
         started += [second] * (len(there.writes) - len(started))
     assert started == [0, 20, 60, 140, 300, 620, 1260, 2540]
     for _ in range(10):
-        now += 2 * instance_ha.MAX_RETRY_S + instance_ha.STABLE_S + 1
-        scenario.program._start_crashed()  # pyright: ignore[reportPrivateUsage]
+        now += 2 * instance_ha_crashes.MAX_RETRY_S + instance_ha_crashes.STABLE_S + 1
+        program.crashes.restart(program.nova, program.hosts)
     assert len(there.writes) == len(started) + 10, "a long run resets the backoff"
-    scenario.program.starts["a"] = 1025, now
-    now += instance_ha.MAX_RETRY_S
-    scenario.program._start_crashed()  # pyright: ignore[reportPrivateUsage]
+    program.crashes.starts["a"] = 1025, now
+    now += instance_ha_crashes.MAX_RETRY_S
+    program.crashes.restart(program.nova, program.hosts)
     assert len(there.writes) == len(started) + 11, "no overflow after two weeks"
 
 

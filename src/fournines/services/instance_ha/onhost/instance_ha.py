@@ -27,6 +27,7 @@ from itertools import repeat
 from typing import Any
 
 from fournines.services.instance_ha.onhost.instance_ha_apis import Masakari, Nova, RecoveryState
+from fournines.services.instance_ha.onhost.instance_ha_crashes import CrashedGuests
 from fournines.services.instance_ha.onhost.instance_ha_evacuation import Evacuations, log
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch, still_booting
 from fournines.services.instance_ha.onhost.instance_ha_policy import Policy, failed_to_build
@@ -49,10 +50,8 @@ NOVA_CACHE_S = 5.0
 """Minimum interval of Nova queries while every host is healthy, or down with nothing left to do."""
 SUSPECT_POLLS = 2
 """Consecutive missed polls after which a host is suspect."""
-RETRY_S, MAX_RETRY_S = 20.0, 1280.0
-"""Initial and maximum delay of the exponential backoff between restarts of a crashing guest."""
-STABLE_S = 60.0
-"""The backoff resets once a guest has run for this long plus twice its last delay."""
+NOTIFY_EVERY_S = 20.0
+"""Minimum interval of notifications to Masakari for one host."""
 
 
 @dataclass
@@ -67,8 +66,7 @@ class Program:
     evacuations: Evacuations = field(init=False)
     notified_at: dict[str, float] = field(default_factory=dict[str, float])
     """Host -> time of its last notification to Masakari."""
-    starts: dict[str, tuple[int, float]] = field(default_factory=dict[str, tuple[int, float]])
-    """Crashed guest -> (number of restarts, time of the last attempt)."""
+    crashes: CrashedGuests = field(default_factory=CrashedGuests)
     heartbeats: dict[str, str] = field(default_factory=dict[str, str])
     """Admitted host that has not yet recovered -> its last nova-compute heartbeat before admission."""
     logged: dict[str, str] = field(default_factory=dict[str, str])
@@ -113,7 +111,7 @@ class Program:
                     computes = self.observe()
                     actions = decide(computes, int(self.config["most"]), reconnecting=reconnecting, booting=booting)
                     problem = self.carry_out_all(actions, {each.name: each for each in computes})
-                    self._start_crashed()
+                    self.crashes.restart(self.nova, self.hosts)
                     self.power_on_evacuated(computes)
                 except (ApiError, RuntimeError) as error:
                     problem = str(error)
@@ -326,7 +324,8 @@ class Program:
 
     def _notify_masakari(self, masakari: Masakari, host: Compute) -> None:
         """Skipped while any guest is already being evacuated, because Masakari would evacuate it again."""
-        if host.moving or host.unclear or time.monotonic() - self.notified_at.get(host.name, -RETRY_S) < RETRY_S:
+        recent = time.monotonic() - self.notified_at.get(host.name, -math.inf) < NOTIFY_EVERY_S
+        if host.moving or host.unclear or recent:
             return
         self.notified_at[host.name] = time.monotonic()
         self.to_rearm.add(host.name)
@@ -383,37 +382,6 @@ class Program:
         except ApiError as error:
             if error.status != 400:
                 raise
-
-    def _start_crashed(self) -> None:
-        """With exponential backoff: on a host that is out of memory, each start gets another guest OOM-killed."""
-        now = time.monotonic()
-        for name, watch in self.hosts.items():
-            report = watch.report or {}
-            if watch.missed or not report.get("admitted"):
-                continue
-            for guest in report["crashed"]:
-                times, last = self.starts.get(guest, (0, -math.inf))
-                wait = min(RETRY_S * 2 ** min(max(0, times - 1), 9), MAX_RETRY_S)
-                if now - last >= wait:
-                    times = 0 if now - last > 2 * wait + STABLE_S else times
-                    self.starts[guest] = times + self._start(name, guest), now
-
-    def _start(self, host: str, guest: str) -> bool:
-        """Restart the guest if Nova still has it on that host with no task. Returns whether it was restarted."""
-        try:
-            server = self.nova.request("GET", f"/servers/{guest}")["server"]
-            if server["OS-EXT-SRV-ATTR:host"] != host or server["OS-EXT-STS:task_state"]:
-                return False
-            if server["OS-EXT-STS:vm_state"] == "active":
-                self.nova.act(guest, {"reboot": {"type": "HARD"}})
-            else:
-                self.nova.act(guest, {"os-start": None})
-            log(f"{host}: guest {guest} crashed; restarting it")
-            return True
-        except ApiError as error:
-            if error.status != 404:
-                log(f"{host}: guest {guest} crashed, and restarting it failed: {error}")
-        return False
 
     def _log_changes(self, actions: Iterable[Action], problem: str) -> None:
         """Log only what changed since the previous round."""
