@@ -81,6 +81,12 @@ def remove():
         shutil.rmtree(state.folder, ignore_errors=True)
 
 
+@pytest.fixture(autouse=True)
+def slow_hosts(monkeypatch):
+    """Five hosts with all roles and monitoring saturate two cores, and sshd then misses its keepalives."""
+    monkeypatch.setenv("NINES_TIMEOUT_FACTOR", "3")
+
+
 @pytest.fixture(scope="module")
 def site(lab_state, request):
     keep = request.config.getoption("--keep")
