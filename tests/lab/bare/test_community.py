@@ -68,6 +68,8 @@ def write_cloud_file(file):
         ("public: {name: cloud.example.net}\n", ""),
         ("device: bond1,", f"device: bond1, tenant_vlans: [{list(TENANT_VLANS)}],"),
         ("cpu_model: host-passthrough", "allow_emulation: true"),
+        # A round of health checks takes all spare CPU for half a minute, and requests then time out.
+        ("site_prometheus: true", "site_prometheus: true, check_seconds: 600"),
         ("10.40.", "10.80."),
         ("198.51.100.", "10.80.4."),
         ("203.0.113.", "10.80.100."),
