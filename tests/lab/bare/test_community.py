@@ -70,6 +70,8 @@ def write_cloud_file(file):
         ("cpu_model: host-passthrough", "allow_emulation: true"),
         # A round of health checks takes all spare CPU for half a minute, and requests then time out.
         ("site_prometheus: true", "site_prometheus: true, check_seconds: 600"),
+        # As in a lab. On saturated cores, a service's login at 12 rounds times out.
+        ("  logs: {}", "  keystone: {password_hash_rounds: 4, cache_seconds: 600}\n  logs: {}"),
         ("10.40.", "10.80."),
         ("198.51.100.", "10.80.4."),
         ("203.0.113.", "10.80.100."),
