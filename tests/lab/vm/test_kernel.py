@@ -80,7 +80,7 @@ def test_an_encrypted_disk_shows_no_data_and_its_host_has_no_key(site):
     site.sh("v1", "sync")
     assert (holds("a.img", MARKER), holds("b.img", MARKER)) == (False, True)
     assert not holds("system.img", site.state.vault().key("luks v1").hex())
-    assert site.sh("v1", "lsblk -nro TYPE /dev/disk/by-id/*_db").split() == ["disk", "part", "crypt", "part"]
+    assert site.sh("v1", "lsblk -nro TYPE /dev/disk/by-id/*_db | sort").split() == ["crypt", "disk", "part", "part"]
 
 
 def test_a_confined_kvm_guest_with_huge_pages_migrates_over_its_own_network(site):
