@@ -68,7 +68,7 @@ def write_cloud_file(file):
         ("public: {name: cloud.example.net}\n", ""),
         ("device: bond1,", f"device: bond1, tenant_vlans: [{list(TENANT_VLANS)}],"),
         ("cpu_model: host-passthrough", "allow_emulation: true"),
-        # A round of health checks takes all spare CPU for half a minute, and requests then time out.
+        # A round of health checks takes all spare CPU for half a minute.
         ("site_prometheus: true", "site_prometheus: true, check_seconds: 600"),
         # As in a lab. On saturated cores, a service's login at 12 rounds times out.
         ("  logs: {}", "  keystone: {password_hash_rounds: 4, cache_seconds: 600}\n  logs: {}"),
