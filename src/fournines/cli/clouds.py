@@ -50,7 +50,6 @@ def allow_wipe(cloud: Cloud, names: Collection[str] | None) -> Cloud:
 
     A disk is named by its serial number. One without a serial number, and a block.db device, is named HOST:DEVICE.
     """
-    wanted = set(names or ())
     known = {
         name
         for host in cloud.hosts
@@ -58,6 +57,7 @@ def allow_wipe(cloud: Cloud, names: Collection[str] | None) -> Cloud:
         for name in (_disk_name(host, disk), _db_name(host, disk))
         if name
     }
+    wanted = {name if name in known else _with_lower_host(cloud, name) for name in names or ()}
     if unknown := sorted(wanted - known):
         from fournines.model.spec.problems import suggest
 
@@ -78,6 +78,12 @@ def allow_wipe(cloud: Cloud, names: Collection[str] | None) -> Cloud:
         return replace(host, disks=tuple(disks))
 
     return cloud.with_hosts(map(with_wipe, cloud.hosts))
+
+
+def _with_lower_host(cloud: Cloud, disk: str) -> str:
+    """Paths and real serial numbers are case-sensitive. A lab's serial numbers are HOST-DISK."""
+    name, colon, device = disk.partition(":")
+    return f"{name.lower()}{colon}{device}" if colon or not cloud.profile.operator_hosts else disk
 
 
 def _disk_name(host: model.Host, disk: model.Disk) -> str:

@@ -10,6 +10,14 @@ from fournines.cli import completion
 
 _HELP = "Cloud file, or the name of one in clouds/ or of an example [default: $NINES_CLOUD or lab]."
 
+
+def lower_case(names: str | list[str] | None) -> str | list[str] | None:
+    """The callback of a parameter that takes host names, which a cloud has in lower case."""
+    if names is None:
+        return None
+    return names.lower() if isinstance(names, str) else [name.lower() for name in names]
+
+
 CloudArgument = Annotated[str | None, typer.Argument(help=_HELP, show_default=False, autocompletion=completion.clouds)]
 CloudOption = Annotated[
     str | None, typer.Option("--cloud", "-c", metavar="CLOUD", help=_HELP, autocompletion=completion.clouds)
@@ -20,6 +28,7 @@ WithoutOption = Annotated[
         "--without",
         metavar="HOST",
         autocompletion=completion.hosts,
+        callback=lower_case,
         help="Skip this dead host; a later apply updates it. Repeatable.",
         show_default=False,
     ),

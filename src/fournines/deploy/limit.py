@@ -31,7 +31,8 @@ def select(cloud: Cloud, limits: Iterable[str]) -> frozenset[str]:
     found: set[str] = set()
     for pattern in (each.strip() for limit in limits for each in limit.split(",")):
         candidates = labels if "=" in pattern else {name: [name] for name in labels}
-        matching = {name for name, own in candidates.items() if any(_matches(each, pattern) for each in own)}
+        wanted = pattern if "=" in pattern else pattern.lower()
+        matching = {name for name, own in candidates.items() if any(_matches(each, wanted) for each in own)}
         if not matching:
             near = suggest(pattern, sorted({*labels, *(each for own in labels.values() for each in own)}))
             raise NinesError(f"--limit {pattern!r} matches no host of {cloud.name}{near}", _SYNTAX, code="HOST-UNKNOWN")

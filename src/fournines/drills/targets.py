@@ -90,6 +90,9 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
         return (_leader(target, views, cloud),)
     names = [host.name for host in cloud.hosts]
     wanted = target.split(",")
+    # Racks and feeds are case-sensitive: S1 may be a rack beside the host s1.
+    if target != target.lower() and target not in _places(cloud):
+        wanted = target.lower().split(",")
     if set(wanted) <= {*names}:
         return tuple(name for name in names if name in wanted)
     subject, _, count = target.partition(":")
@@ -103,8 +106,8 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
                 code="TARGET-NO-PRIMARY",
             )
         return (_leader(word, views, cloud),)
-    if count in members.get(subject, ()):
-        return (count,)
+    if count.lower() in members.get(subject, ()):
+        return (count.lower(),)
     places = _places(cloud)
     for pools in (places, members):
         if subject in pools:

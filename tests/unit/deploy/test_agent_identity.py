@@ -99,6 +99,15 @@ def test_a_full_host_name_is_refused(inside: LocalHost) -> None:
     assert change["diff"].endswith("hostnamectl hostname ctl1")
 
 
+@pytest.mark.parametrize(("name", "reason"), [("CTL1", "lower case"), ("CTL1.Example.net", "short name")])
+def test_a_kernel_host_name_in_capitals_is_refused(inside: LocalHost, name: str, reason: str) -> None:
+    prepare(inside, name)
+    (change,) = inside.look(Identity(name="ctl1", addresses=()))
+    assert change["code"] == "PREFLIGHT-HOSTNAME"
+    assert reason in change["diff"]
+    assert change["diff"].endswith("hostnamectl hostname ctl1")
+
+
 def test_a_missing_route_is_named(inside: LocalHost) -> None:
     """This machine's kernel sends to 127.0.9.9 from 127.0.0.1."""
     prepare(inside, "ctl1", eno1=("127.0.0.1", 1500), eno2=("10.20.1.11", 1500))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption
+from fournines.cli.options import CloudOption, JsonOption, lower_case
 
 if TYPE_CHECKING:
     from fournines.ops.logs.search import Found
@@ -21,7 +21,8 @@ _UUID = r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}"
 
 def logs(
     host: Annotated[
-        str | None, typer.Argument(help="A host, such as c1 [default: all].", autocompletion=completion.hosts)
+        str | None,
+        typer.Argument(help="A host, such as c1 [default: all].", autocompletion=completion.hosts, callback=lower_case),
     ] = None,
     service: Annotated[str | None, typer.Argument(help="A service, such as galera [default: all].")] = None,
     follow: Annotated[bool, typer.Option("--follow", "-f", help="Keep printing one host's new lines.")] = False,

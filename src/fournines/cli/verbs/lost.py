@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption
+from fournines.cli.options import CloudOption, JsonOption, lower_case
 
 TASK = "Recover"
 
@@ -19,6 +19,7 @@ def lost(
             metavar="HOST",
             help="Controllers or compute hosts that are powered off and will stay off.",
             autocompletion=completion.hosts,
+            callback=lower_case,
         ),
     ],
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation on a terminal.")] = False,

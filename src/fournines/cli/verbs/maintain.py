@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption
+from fournines.cli.options import CloudOption, JsonOption, lower_case
 
 TASK = "Operate"
 
@@ -18,6 +18,7 @@ def maintain(
             help="The host. Omit it to list the hosts in maintenance.",
             show_default=False,
             autocompletion=completion.hosts,
+            callback=lower_case,
         ),
     ] = None,
     done: Annotated[bool, typer.Option("--done", help="Return the host to service.")] = False,

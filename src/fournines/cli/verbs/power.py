@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption
+from fournines.cli.options import CloudOption, JsonOption, lower_case
 
 TASK = "Recover"
 
@@ -25,7 +25,12 @@ def power(
     ],
     host: Annotated[
         str,
-        typer.Argument(help="A host of the cloud, such as g1.", show_default=False, autocompletion=completion.hosts),
+        typer.Argument(
+            help="A host of the cloud, such as g1.",
+            show_default=False,
+            autocompletion=completion.hosts,
+            callback=lower_case,
+        ),
     ],
     force: Annotated[bool, typer.Option("--force", help="Power off despite a refusal, as for a hung host.")] = False,
     cloud: CloudOption = None,

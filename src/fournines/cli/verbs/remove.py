@@ -7,13 +7,13 @@ from typing import Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption
+from fournines.cli.options import CloudOption, JsonOption, lower_case
 
 TASK = "Operate"
 
 
 def remove(
-    host: Annotated[str, typer.Argument(help="The host.", autocompletion=completion.hosts)],
+    host: Annotated[str, typer.Argument(help="The host.", autocompletion=completion.hosts, callback=lower_case)],
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,

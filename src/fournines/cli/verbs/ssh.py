@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption
+from fournines.cli.options import CloudOption, lower_case
 
 TASK = "Operate"
 
@@ -16,7 +16,10 @@ CONTEXT = {"allow_interspersed_args": False}
 
 
 def ssh(
-    host: Annotated[str, typer.Argument(help="A host of the cloud, such as c1.", autocompletion=completion.hosts)],
+    host: Annotated[
+        str,
+        typer.Argument(help="A host of the cloud, such as c1.", autocompletion=completion.hosts, callback=lower_case),
+    ],
     command: Annotated[
         list[str] | None,
         typer.Argument(help="The command [default: a login shell]. A single argument is run by a shell, as with ssh."),

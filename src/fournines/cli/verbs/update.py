@@ -10,7 +10,14 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import AcceptProblemOption, CloudOption, JsonOption, TolerateOption, WithoutOption
+from fournines.cli.options import (
+    AcceptProblemOption,
+    CloudOption,
+    JsonOption,
+    TolerateOption,
+    WithoutOption,
+    lower_case,
+)
 
 if TYPE_CHECKING:
     from fournines.ops.update.pending import Pending, Update
@@ -22,7 +29,9 @@ TASK = "Operate"
 def update(
     hosts: Annotated[
         list[str] | None,
-        typer.Argument(metavar="[HOST]...", help="Only these hosts.", autocompletion=completion.hosts),
+        typer.Argument(
+            metavar="[HOST]...", help="Only these hosts.", autocompletion=completion.hosts, callback=lower_case
+        ),
     ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="List the updates instead.")] = False,
     batch: Annotated[
@@ -38,6 +47,7 @@ def update(
         typer.Option(
             metavar="HOST",
             autocompletion=completion.hosts,
+            callback=lower_case,
             help="Restart this sole controller or network host, with the outage that --dry-run states. Repeatable.",
         ),
     ] = None,

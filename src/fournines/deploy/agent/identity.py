@@ -25,7 +25,10 @@ def diff_identity(machine: Machine, wanted: Data) -> Differences:
     new, links = not deployed(machine), _links()
     if new and name != own:
         remedy = f"if this is the right host, run on it: hostnamectl hostname {own}"
-        if name.partition(".")[0] == own:
+        if name.lower() == own:
+            # The watchdog and the VIP's agent compare it with Pacemaker's node names, letter by letter.
+            remedy = f"clusters compare names exactly, so it must be in lower case. Run: hostnamectl hostname {own}"
+        elif name.lower().partition(".")[0] == own:
             # The watchdog and the VIP's agent look the host up by it, under the short name.
             remedy = f"the kernel needs the short name; /etc/hosts gets the full one. Run: hostnamectl hostname {own}"
         problems.append((f"host name is {name}, not {own}", remedy, "PREFLIGHT-HOSTNAME"))

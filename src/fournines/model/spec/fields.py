@@ -26,7 +26,7 @@ def _host_name(name: str) -> str:
     if RANGE.search(name):
         return name
     if not re.fullmatch(r"[a-z]([a-z0-9-]{0,61}[a-z0-9])?", name) or name == "localhost":
-        raise ValueError("must be a DNS label: a letter, then lower-case letters, digits and hyphens, at most 63")
+        raise ValueError("must be a DNS label: a letter, then letters, digits and hyphens, at most 63")
     return name
 
 
@@ -65,9 +65,10 @@ def public_name(name: str) -> str:
 
 
 def _dns_domain(name: str) -> str:
+    name = name.lower()
     labels = name.split(".")
     if len(name) > 189 or not all(re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", label) for label in labels):
-        raise ValueError("must be a DNS domain in lower case, such as dc1.example.net")
+        raise ValueError("must be a DNS domain, such as dc1.example.net")
     return name
 
 

@@ -13,7 +13,7 @@ from fournines.model.spec.compose import compose
 from fournines.model.spec.document import Mapping, plain
 from fournines.model.spec.edits import Edit, applies_before_expansion, apply, parse
 from fournines.model.spec.explain import explain
-from fournines.model.spec.host_names import split_domains, with_host_key
+from fournines.model.spec.host_names import lower_references, split_domains, with_host_key
 from fournines.model.spec.model import Spec, json_schema
 from fournines.model.spec.placeholders import unfilled
 from fournines.model.spec.prefixes import strip_prefixes
@@ -51,7 +51,7 @@ def _load(path: Path, further: FurtherChecks | None, changes: Sequence[Edit]) ->
         root = apply(root, [edit for edit in changes if edit not in before_expansion])
     except Problems as fatal:
         raise Problems([*problems, *fatal.problems]) from None
-    root = without_percent_sign(root)
+    root = lower_references(without_percent_sign(root))
     placeholders = list(unfilled(root))
     problems += range_problems + name_problems + placeholders
     root, prefix_problems = strip_prefixes(root)

@@ -208,7 +208,7 @@ class Spec(Model):
     site: Site = Site()
     """Site infrastructure that the hosts use, such as NTP servers."""
     hosts: Annotated[dict[HostName, Host], Field(min_length=1)]
-    """Hosts by hostname. A name may contain a range, such as c[1-3]."""
+    """Hosts by hostname, in any letter case. A name may contain a range, such as c[1-3]."""
     services: dict[str, Annotated[ServiceChoice, BeforeValidator(none_as_empty)]] = {}
     """Strategy and options by service. A service that is not listed keeps its defaults; an optional service runs only
     if it is listed. OpenStack's services and Ceph also take the keys of `hosts.NAME.services.NAME`."""

@@ -257,7 +257,7 @@ EDITS: list[tuple[str, str, list[Expected]]] = [
         [at("8:62", "FILE-BAD-ADDRESS", "networks.management.gateway", "10.71.0.0", "10.71.0.0/24", "host address")],
     ),
     # names
-    ("c[1-3]:", "C[1-3]:", [at("11:3", "FILE-BAD-VALUE", "hosts.C1", "'C1'", "DNS label", more=2)]),
+    ("c[1-3]:", "c_[1-3]:", [at("11:3", "FILE-BAD-VALUE", "hosts.c_1", "'c_1'", "DNS label", more=2)]),
     ("w1:", "localhost:", [at("15:3", "FILE-BAD-VALUE", "hosts.localhost", "'localhost'", "DNS label")]),
     ("w1:", "w1_a:", [at("15:3", "FILE-BAD-VALUE", "hosts.w1_a", "'w1_a'", "DNS label")]),
     ("w1:", "a2345678901234-6:", [at("15:3", "FILE-BAD-VALUE", "hosts.a2345678901234-6", "15")]),

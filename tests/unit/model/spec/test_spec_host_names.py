@@ -50,7 +50,7 @@ def test_set_changes_a_domain_and_removes_a_host(file):
     ("name", "code"),
     [
         ("cmp[2-3].dc1.example.net", "FILE-DUPLICATE-KEY"),
-        ("cmp[1-2].DC1.example.net", "FILE-BAD-VALUE"),
+        ("cmp[1-2].dc_1.example.net", "FILE-BAD-VALUE"),
         ("cmp[1-2].dc1..net", "FILE-BAD-VALUE"),
         ("cmp[1-2].", "FILE-BAD-VALUE"),
         ("10.20.0.[41-42]", "FILE-BAD-VALUE"),
