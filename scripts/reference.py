@@ -209,6 +209,7 @@ _ELSEWHERE = {
     "networks": "networks.md",
     "physical_networks": "networks.md",
     "provider_networks": "networks.md",
+    "internal": "networks.md",
     "public": "networks.md",
     "hosts": "hosts.md",
     "services": "services.md",
@@ -242,7 +243,7 @@ def cloud_file() -> Iterator[str]:
 
 def network_keys() -> Iterator[str]:
     yield "# Networks"
-    yield "The keys of a [cloud file](cloud-file.md) for networks and the public name."
+    yield "The keys of a [cloud file](cloud-file.md) for networks and the names of the APIs."
     yield from _spec_sections("networks.md")
 
 

@@ -130,7 +130,9 @@ def hosts_file(cloud: Cloud) -> str:
     for host in cloud.hosts:
         # The short name stays the canonical one. libvirt reports that, and nova-compute does not start if it changes.
         lines.append(f"{host.management} {host.name}" + (f" {host.name}.{host.domain}" if host.domain else ""))
-    lines += [f"{each.vip} {each.public.name}" for each in (cloud, cloud.identity) if each and each.public]
+    for each in filter(None, (cloud, cloud.identity)):
+        names = (each.internal_name, each.public.name if each.public else None)
+        lines += [f"{each.vip} {name}" for name in dict.fromkeys(names) if name]
     return "\n".join(lines) + "\n"
 
 

@@ -20,7 +20,7 @@ def render(cloud: Cloud, vault: Vault) -> str:
 
 def admin_interface(cloud: Cloud) -> str:
     """The operator's endpoints. Separate public ones may present another CA's certificate, or be out of reach."""
-    return "internal" if cloud.public or cloud.public_vips or regions.peers(cloud) else "public"
+    return "internal" if cloud.internal_name or cloud.public or cloud.public_vips or regions.peers(cloud) else "public"
 
 
 def render_customer(cloud: Cloud, name: str, password: str, authority: Path | None) -> str:

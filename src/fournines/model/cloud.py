@@ -11,13 +11,13 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from ipaddress import IPv4Address
 from pathlib import Path
-from typing import Any, Literal, cast
+from typing import Any, Literal
 
 from fournines.model.columns import Column, Letter, OwnBudgets
 from fournines.model.derived import per_cloud
 from fournines.model.disks import Disk
 from fournines.model.networks import FALLBACK, Network, PhysicalNetwork, ProviderNetwork, Public, PublicVip
-from fournines.model.overrides import Overrides, files_in
+from fournines.model.overrides import Overrides, files_in, texts_under
 from fournines.model.ports import Port
 from fournines.model.profile import Profile, profile_of
 from fournines.model.site import Bmc, PackageSource
@@ -327,6 +327,8 @@ class Cloud:
     """The other region that runs this one's Keystone and Horizon; see `fournines.model.regions`."""
     regions: Mapping[str, str] = field(default_factory=dict[str, str])
     """Region -> cloud, for the other regions that use this cloud's Keystone and Horizon."""
+    internal_name: str | None = None
+    """The DNS name of the internal VIP, if it has one."""
 
     def network(self, purpose: str) -> Network:
         """The network that carries this traffic: those in `FALLBACK` have defaults."""
@@ -349,6 +351,11 @@ class Cloud:
         if vip is None:
             raise LookupError("the management network has no vip; the loader refuses such a spec")
         return str(vip)
+
+    @property
+    def vip_names(self) -> tuple[str, ...]:
+        """The internal VIP's address, and its name if it has one."""
+        return (self.vip, self.internal_name) if self.internal_name else (self.vip,)
 
     @property
     def profile(self) -> Profile:
@@ -405,7 +412,7 @@ class Cloud:
         named = [host.bmc.password_file for host in self.hosts if host.bmc]
         named.append(self.public.certificate if self.public else None)
         for placement in self.services.values():
-            named += _values((placement.options, placement.host_options), keys)
+            named += texts_under((placement.options, placement.host_options), keys)
             named += files_in([value for each in placement.overrides.values() for value in each.config.values()])
         return [name for name in dict.fromkeys(named) if name]
 
@@ -423,7 +430,7 @@ class Cloud:
     def url(self, endpoint: str) -> str:
         """An endpoint's internal URL, used by the cloud's daemons and by `nines`. Raises KeyError."""
         server = self._serving(endpoint)
-        return server._url(server.vip, endpoint)
+        return server._url(server.internal_name or server.vip, endpoint)
 
     def public_url(self, endpoint: str) -> str:
         """An endpoint's URL for external clients. Raises KeyError."""
@@ -438,13 +445,3 @@ class Cloud:
     def _url(self, name: str, endpoint: str) -> str:
         found = self.endpoints[endpoint]
         return f"https://{name}:{found.vip_port}{found.path}"
-
-
-def _values(options: object, keys: Collection[str]) -> Iterable[str]:
-    """The texts under these keys, at any depth."""
-    if isinstance(options, Mapping):
-        for key, value in cast("Mapping[str, object]", options).items():
-            yield from [value] if key in keys and isinstance(value, str) else _values(value, keys)
-    elif isinstance(options, list | tuple):
-        for value in cast("Iterable[object]", options):
-            yield from _values(value, keys)

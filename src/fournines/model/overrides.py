@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, cast
 
@@ -50,3 +50,13 @@ def files_in(value: object) -> Iterator[str]:
         items = cast("Mapping[str, object] | list[object]", value)
         for each in items.values() if isinstance(items, Mapping) else items:
             yield from files_in(each)
+
+
+def texts_under(options: object, keys: Collection[str]) -> Iterable[str]:
+    """The texts under these keys, at any depth."""
+    if isinstance(options, Mapping):
+        for key, value in cast("Mapping[str, object]", options).items():
+            yield from [value] if key in keys and isinstance(value, str) else texts_under(value, keys)
+    elif isinstance(options, list | tuple):
+        for value in cast("Iterable[object]", options):
+            yield from texts_under(value, keys)

@@ -5,6 +5,7 @@ On real hosts the identity region never reads the others' files, so that an erro
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -65,6 +66,10 @@ def _mismatches(cloud: Cloud, other: Cloud, root: Document, loc: tuple[str, ...]
     elif not cloud.regions and other.regions.get(cloud.region) != cloud.name:
         entry = f"`{cloud.region}: {cloud.name}`"
         yield problem(root, f"{other.name} does not list this region; add {entry} to its identity.shared_with", *loc)
+    taken = (other.internal_name, other.public.name if other.public else None)
+    for key, name in (("internal", cloud.internal_name), ("public", cloud.public.name if cloud.public else None)):
+        if name and name in taken and name in (cloud.internal_name, other.internal_name):
+            yield problem(root, f"{other.name} has this name too; give each region its own", key, "name")
     if cloud.provider != other.provider:
         yield problem(root, f"{other.name} has another provider; a lab cannot reach real hosts", *loc)
     own, theirs = cloud.networks["management"], other.networks["management"]
@@ -75,3 +80,11 @@ def _mismatches(cloud: Cloud, other: Cloud, root: Document, loc: tuple[str, ...]
     if not cloud.profile.operator_hosts and lab_router(own.cidr) in used | {it.address for it in cloud.public_vips}:
         message = f"{lab_router(own.cidr)} is the lab's router to the other regions; leave that address free"
         yield problem(root, message, "networks", "management")
+
+
+def by_address(cloud: Cloud, url: str) -> str:
+    """The URL with an internal VIP's name replaced by its address, for a machine that may not resolve the name."""
+    for each in (cloud, cloud.identity):
+        if each and each.internal_name:
+            url = re.sub(rf"^https://{re.escape(each.internal_name)}(?=[:/]|$)", f"https://{each.vip}", url)
+    return url

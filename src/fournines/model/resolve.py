@@ -94,6 +94,7 @@ def resolve(spec: Spec, offers: Catalogue) -> Cloud:
         own_timers=_timers(spec, services.get("corosync")),
         open_ports=_open_ports(spec),
         public=_public(spec),
+        internal_name=spec.internal.name if spec.internal else None,
         ntp=spec.site.ntp,
         package_source=PackageSource(spec.site.proxy, spec.site.mirror, spec.site.security_mirror, release),
         public_vips=resolve_networks.public_vips(spec),

@@ -15,6 +15,7 @@ from fournines.clients.probes import GUEST, Api, Probe, ProbeError, Session, cat
 from fournines.errors import DrillError
 from fournines.model.cloud import Cloud
 from fournines.model.names import PROBE_PREFIX
+from fournines.model.regions import by_address
 from fournines.services.bind import service as bind
 from fournines.services.openstack.common.oslo import admin_password
 from fournines.services.openstack.neutron.backend import counterpart
@@ -68,7 +69,7 @@ def admin_of(cloud: Cloud, vault: Vault) -> Api:
         for name, each in cloud.endpoints.items()
     }
     if cloud.identity:
-        endpoints["keystone"] = cloud.url("keystone").removesuffix("/v3")
+        endpoints["keystone"] = by_address(cloud, cloud.url("keystone")).removesuffix("/v3")
     return Api(
         endpoints=endpoints,
         ca_file=str(vault.api_ca_file),

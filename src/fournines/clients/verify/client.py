@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.model.cloud import Cloud
+from fournines.model.regions import by_address
 from fournines.polling import Pacer
 from fournines.services.openstack.common.oslo import admin_password
 from fournines.state import Vault
@@ -100,9 +101,9 @@ def clients(
             logger.addHandler(logging.NullHandler())
 
     class Http(requests.Session):
-        def request(self, *args: Any, **more: Any) -> requests.Response:
+        def request(self, method: Any, url: Any, *args: Any, **more: Any) -> requests.Response:
             more["timeout"] = max(0.001, min(one_request, until - time.monotonic()))
-            return super().request(*args, **more)
+            return super().request(method, by_address(cloud, url), *args, **more)
 
     http = Http()
     # Ignore proxy settings in the environment.

@@ -10,6 +10,7 @@ import time
 from typing import Any
 
 from fournines.clients.verify.client import Client, regional
+from fournines.model.regions import by_address
 
 
 def s3(at: Client, endpoint: str, access: str, secret: str) -> Any:
@@ -23,7 +24,7 @@ def s3(at: Client, endpoint: str, access: str, secret: str) -> Any:
     return session.Session(session_vars=here).create_client(
         "s3",
         region_name=at.cloud.region,
-        endpoint_url=at.cloud.url(endpoint).removesuffix(at.cloud.endpoints[endpoint].path),
+        endpoint_url=by_address(at.cloud, at.cloud.url(endpoint)).removesuffix(at.cloud.endpoints[endpoint].path),
         aws_access_key_id=access,
         aws_secret_access_key=secret,
         verify=at.http.verify,

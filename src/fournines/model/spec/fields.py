@@ -57,10 +57,11 @@ def _machine(address: str) -> str:
 
 
 def public_name(name: str) -> str:
+    name = name.lower()
     labels = name.split(".")
     good = all(re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", label) for label in labels)
     if not good or len(labels) < 2 or len(name) > 253 or labels[-1].isdigit():
-        raise ValueError("must be a fully qualified DNS name in lower case, such as cloud.example.net")
+        raise ValueError("must be a fully qualified DNS name, such as cloud.example.net")
     return name
 
 

@@ -40,7 +40,7 @@ from fournines.model.spec.fields import (
     percentage,
 )
 from fournines.model.spec.identity import FIRST_REGION, Identity
-from fournines.model.spec.networks import Network, Public
+from fournines.model.spec.networks import Internal, Network, Public
 from fournines.model.spec.overrides import HostService, Overrides
 from fournines.model.spec.provider_networks import Device, PhysicalName, PhysicalNetwork, ProviderNetwork
 from fournines.model.spec.rates import Rates
@@ -203,6 +203,8 @@ class Spec(Model):
     """Interfaces without an address that carry provider networks or projects' VLANs, by name."""
     provider_networks: dict[DomainName, ProviderNetwork] = {}
     """Further external networks, and networks that guests attach to directly, by their name in Neutron."""
+    internal: Internal | None = None
+    """DNS name of the internal and admin endpoints. By default they have the internal VIP's address."""
     public: Public | None = None
     """Public DNS name and certificate of the APIs. By default clients use the VIP's address."""
     site: Site = Site()

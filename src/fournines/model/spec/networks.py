@@ -1,4 +1,4 @@
-"""The `networks` and `public` sections of a cloud file."""
+"""The `networks`, `internal` and `public` sections of a cloud file."""
 
 from __future__ import annotations
 
@@ -53,6 +53,13 @@ class Network(Model):
     """MTU of the network, in bytes."""
     trunk: bool = False
     """Declares that hosts have bonded links to at least two switches on this network, so that one switch may fail."""
+
+
+class Internal(Model):
+    """The name of the internal endpoints. The hosts have it in /etc/hosts, and need no DNS."""
+
+    name: Annotated[str, AfterValidator(public_name)]
+    """DNS name of the internal VIP, such as api.dc1.example.net. The cloud's own CA issues its certificate."""
 
 
 class Public(Model):

@@ -113,7 +113,8 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
         )
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
-        names = (cloud.vip, cloud.public.name) if cloud.public and not _public_with_certificate(cloud) else (cloud.vip,)
+        public = (cloud.public.name,) if cloud.public and not _public_with_certificate(cloud) else ()
+        names = tuple(dict.fromkeys((*cloud.vip_names, *public)))
         # The cloud's own hosts resolve the public name to the internal VIP, which therefore presents it too.
         yield Certificate("api", names, _CERTIFICATE, _tls_port(cloud))
         if cloud.public_vips:

@@ -236,9 +236,9 @@ def _config(
 ) -> dict[str, dict[str, str | int | bool | float]]:
     cache_s = options.cache_seconds or cloud.profile.keystone_cache_seconds
     short_cache_s = min(cache_s, _CACHE_S)
-    two_urls = cloud.public_url("keystone") != cloud.url("keystone")
+    two_urls = cloud.internal_name or cloud.public_url("keystone") != cloud.url("keystone")
     return {
-        # With a public URL besides the internal one, Keystone builds its links from the request's Host header.
+        # With more URLs than that of the internal VIP, Keystone builds its links from the request's Host header.
         "DEFAULT": {"use_stderr": True, **({} if two_urls else {"public_endpoint": f"https://{cloud.vip}:{PORT}"})},
         "database": {**database.oslo_options(cloud, vault, "keystone")},
         "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": short_cache_s},

@@ -68,7 +68,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
     return {
         "SECRET_KEY": vault.password("horizon secret key"),
         # The host's address and name are for health checks. HAProxy's send no Host header, so uWSGI uses the host name.
-        "ALLOWED_HOSTS": [cloud.vip, host.management, host.name, *public_names(cloud)],
+        "ALLOWED_HOSTS": [*cloud.vip_names, host.management, host.name, *public_names(cloud)],
         "WEBROOT": "/",
         "SECURE_PROXY_SSL_HEADER": ("HTTP_X_FORWARDED_PROTO", "https"),
         "SESSION_COOKIE_SECURE": True,

@@ -25,7 +25,7 @@ def glance_cors(cloud: Cloud) -> dict[str, dict[str, list[str]]]:
     if "horizon" not in cloud.services:
         return {}
     # Origins are compared as text, and browsers omit the default port.
-    return {"cors": {"allowed_origin": [f"https://{name}" for name in (cloud.vip, *public_names(cloud))]}}
+    return {"cors": {"allowed_origin": [f"https://{name}" for name in (*cloud.vip_names, *public_names(cloud))]}}
 
 
 def size_check() -> str:
