@@ -229,7 +229,8 @@ def check_cloud(root: Document, cloud: Cloud, offers: Catalogue) -> Iterator[Pro
         if placement.overrides:
             for each in Configurable.of(service).objections(cloud):
                 message = f"{'.'.join(each.loc)}: {each.text}"
-                yield Problem(place(root, each.loc, key=True), message, each.word, each.known, code=each.code)
+                mark = place(root, each.loc, key=True)
+                yield Problem(mark, message, each.word, each.known, code=each.code, only_typos=True)
 
 
 def _check_release(root: Document, cloud: Cloud, offers: Catalogue) -> Iterator[Problem]:

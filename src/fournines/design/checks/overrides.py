@@ -10,8 +10,10 @@ from fournines.design.checks import Check
 from fournines.design.checks._formatting import listed
 from fournines.design.checks.design import Design
 from fournines.design.checks.finding import Code, Finding
+from fournines.model.cloud import Cloud
 from fournines.model.overrides import Overrides
 from fournines.services import overrides, service_as
+from fournines.services.openstack.neutron import physical
 from fournines.services.protocols import Overridable
 
 AVAILABILITY = Code(
@@ -29,6 +31,14 @@ WIRING = Code(
     "nines connects the services, and creates the accounts, keys and firewall rules that match. With another value "
     "under `config`, a daemon is cut off from the rest of the cloud, or bypasses what makes it highly available.",
     "Remove the override, or accept the finding if the rest of the cloud is prepared for it.",
+)
+MTU = Code(
+    "OVERRIDE-MTU",
+    "warning",
+    "an override raises Neutron's MTU above the network's",
+    "nines derives Neutron's MTUs from the networks' `mtu`, and verifies that on the hosts. With a larger value under "
+    "`config`, small packets pass and large ones may be dropped.",
+    "Remove the override, and set `mtu` under `networks` and `physical_networks`.",
 )
 
 
@@ -160,20 +170,49 @@ _RULES = {"oslo": _OSLO, "ceph": _CEPH, "django": _DJANGO}
 
 class OverridesCheck(Check):
     name = "overrides"
-    codes = (AVAILABILITY, WIRING)
+    codes = (AVAILABILITY, WIRING, MTU)
 
     def check(self, design: Design) -> Iterable[Finding]:
+        # One finding for each option, however many services and hosts override it.
+        found: dict[tuple[Rule, str], list[tuple[Overrides, tuple[str, ...]]]] = {}
         for name, placement in design.cloud.services.items():
-            # The hosts of a group share one finding.
-            found: dict[tuple[Rule, str, bool], list[tuple[str, tuple[str, ...]]]] = {}
+            service = service_as(design.cloud, name, Overridable)
             for entry in placement.overrides.values():
-                for rule, key, loc in _matches(service_as(design.cloud, name, Overridable), entry):
-                    found.setdefault((rule, key, entry.host is None), []).append((entry.host or "", loc))
-            for (rule, key, everywhere), places in found.items():
-                where = "" if everywhere else f" on {listed([host for host, _ in places])}"
-                fix = f"Remove the override, and use `{rule.instead}`" if rule.instead else ""
-                why = f"{key} of {name} is overridden{where}. It decides {rule.effect}"
-                yield rule.code.found(name, why, places[0][1], fix=fix)
+                for rule, key, loc in (*_matches(service, entry), *_large_mtus(design.cloud, entry)):
+                    found.setdefault((rule, key), []).append((entry, loc))
+        for (rule, key), places in found.items():
+            services = list(dict.fromkeys(entry.service for entry, _ in places))
+            hosts = list(dict.fromkeys(entry.host or "" for entry, _ in places))
+            own = [host for host in hosts if host]
+            where = f"{' everywhere, and again' if '' in hosts else ''} on {listed(own)}" if own else ""
+            fix = f"Remove the override, and use `{rule.instead}`" if rule.instead else ""
+            why = f"{key} of {listed(services)} is overridden{where}. It decides {rule.effect}"
+            yield rule.code.found(services[0], why, places[0][1], fix=fix)
+
+
+def is_wiring(section: str, option: str) -> bool:
+    """Whether an override of this oslo.config option is an error."""
+    return any(rule.code is WIRING and re.fullmatch(rule.pattern, f"{section}.{option}") for rule in _OSLO)
+
+
+def _large_mtus(cloud: Cloud, entry: Overrides) -> Iterator[tuple[Rule, str, tuple[str, ...]]]:
+    """Like `_matches`, for Neutron's MTUs that are above those of the networks."""
+    for each in overrides.settings(entry):
+        key, text = f"{each.section}.{each.name}", str(each.value).strip()
+        if key == "DEFAULT.global_physnet_mtu":
+            limits = [(text, physical.largest_mtu(cloud))]
+        elif key == "ml2.path_mtu":
+            # 0 lifts the limit, and leaves global_physnet_mtu.
+            limits = [(str(physical.largest_mtu(cloud)) if text == "0" else text, cloud.network("tunnel").mtu)]
+        elif key == "ml2.physical_network_mtus":
+            pairs, known = re.findall(r"([\w-]+)\s*:\s*([0-9]+)", text), cloud.physical_networks
+            limits = [(mtu, known[name].mtu) for name, mtu in pairs if name in known]
+        else:
+            continue
+        for mtu, limit in limits:
+            if mtu.isdecimal() and float(mtu) > limit:
+                effect = f"the size of guests' packets: up to {mtu} bytes, where the network carries {limit}"
+                yield Rule(MTU, key, effect), key, each.loc
 
 
 def _matches(service: Overridable, entry: Overrides) -> Iterator[tuple[Rule, str, tuple[str, ...]]]:

@@ -27,6 +27,8 @@ class Problem:
     """An unknown name; the closest match in `known` is suggested."""
     known: Sequence[str] = ()
     code: str = SpecError.default_code
+    only_typos: bool = False
+    """`known` are upstream's names, of which many look alike: see `suggest_typo`."""
 
 
 class Problems(Exception):  # noqa: N818 - the loader turns it into the SpecError that users see
@@ -54,6 +56,19 @@ def suggest(word: str, known: Sequence[str]) -> str:
     return f"; choose from {few}" + (", ..." if len(known) > 12 else "")
 
 
+def suggest_typo(word: str, known: Sequence[str]) -> str:
+    """Like `suggest`, but sharing some words is not enough: the words that differ must be alike too."""
+    lower = {name.lower(): name for name in reversed(known)}
+    given = re.split(r"[\W_]+", word.lower())
+    for name in difflib.get_close_matches(word.lower()[:200], lower, n=5, cutoff=0.7):
+        parts = re.split(r"[\W_]+", name)
+        extra = "".join(part for part in given if part not in parts)
+        lacking = "".join(part for part in parts if part not in given)
+        if not (extra and lacking) or difflib.SequenceMatcher(None, extra, lacking).ratio() >= 0.65:
+            return f"; did you mean {lower[name]}?"
+    return f"; choose from {', '.join(known)}" if 0 < len(known) <= 12 else ""
+
+
 MAX_SUGGESTIONS = 200
 MAX_TEXT = 400
 
@@ -75,7 +90,8 @@ def spec_error(path: Path, problems: Iterable[Problem]) -> SpecError:
     failures: list[SpecError] = []
     for same, problem in first.items():
         # Fuzzy matching is slow, so only the first lines get a suggestion.
-        text = problem.text + (suggest(problem.word, problem.known) if len(failures) < MAX_SUGGESTIONS else "")
+        hint = suggest_typo if problem.only_typos else suggest
+        text = problem.text + (hint(problem.word, problem.known) if len(failures) < MAX_SUGGESTIONS else "")
         more = f" (and {count[same] - 1} more like it)" if count[same] > 1 else ""
         text = "".join(char if char.isprintable() else repr(char)[1:-1] for char in text[:MAX_TEXT])
         failures.append(SpecError(f"{name}:{problem.mark.line}:{problem.mark.column}: {text}{more}", code=problem.code))

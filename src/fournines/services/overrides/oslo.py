@@ -247,7 +247,8 @@ def _unknown(service: Overridable, setting: Setting, types: Types, sections: Map
         return Objection(setting.loc[:-1], text, code, setting.section, sorted(filter(current.get, current)))
     if elsewhere := sorted(section for section, names in current.items() if name in names):
         return Objection(setting.loc, f"not an option of this section; it belongs in {', '.join(elsewhere[:3])}", code)
-    return Objection(setting.loc, f"not an option of {service.name}", code, name, _current(types))
+    text = f"not an option of {service.name} (remove it, or list a driver's own under `unchecked`)"
+    return Objection(setting.loc, text, code, name, _current(types))
 
 
 def _current(types: Types) -> list[str]:

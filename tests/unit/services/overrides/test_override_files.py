@@ -350,6 +350,39 @@ def test_overriding_what_availability_rests_on_is_a_finding(site):
     ]
 
 
+def test_one_option_in_several_services_is_one_finding(site):
+    entry = "{config: {oslo_messaging_rabbit: {rabbit_quorum_queue: false}}}"
+    cloud = site(f"nova: {entry}, cinder: {entry}", f"nova-compute: {entry}")
+    (finding,) = OverridesCheck().check(Design(cloud))
+    assert all(name in finding.why for name in ("nova", "cinder", "nova-compute", "g1"))
+
+
+@pytest.mark.parametrize(
+    "config",
+    ["DEFAULT: {global_physnet_mtu: %d}", "ml2: {path_mtu: %d}", "ml2: {physical_network_mtus: ['external:%d']}"],
+)
+def test_an_mtu_above_the_networks_is_a_finding(site, config):
+    for mtu, codes in ((9001, ["OVERRIDE-MTU"]), (1500, [])):
+        cloud = site(f"neutron: {{config: {{{config % mtu}}}}}")
+        assert [each.code for each in OverridesCheck().check(Design(cloud))] == codes
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "nova: {config: {DEFAULT: {scheduler_host_subset_size: 3}}}",
+        "nova: {policy: {'os_compute_api:os-fping': '!'}}",
+        "ceph: {config: {osd: {osd_max_parrots: 3}}}",
+        "horizon: {config: {OPENSTACK_MANILA_FEATURES: x}}",
+    ],
+)
+def test_an_unrelated_name_is_not_suggested(site, text):
+    with pytest.raises(SpecError) as raised:
+        site(text)
+    assert raised.value.code == KEY
+    assert not re.search("did you mean|choose from", raised.value.message)
+
+
 def test_the_example_of_the_manual_is_valid(tmp_path):
     example = (ROOT / "docs/deploy/overrides.md").read_text().split("```")[1].removeprefix("yaml\n").split("hosts:")[0]
     path = tmp_path / "cloud.yaml"
