@@ -15,6 +15,8 @@ from fournines.model.spec.placeholders import FILL_IN
 _LAST_NUMBER = re.compile(r"([^.]*?)([0-9]+)([^.0-9]*(?:\..*)?)")
 """In the first label of a host name."""
 
+KeyPath = tuple[str, ...]
+
 
 @dataclass(slots=True)
 class Draft:
@@ -23,6 +25,20 @@ class Draft:
     to_fill: list[str] = field(default_factory=list[str])
     dropped: list[str] = field(default_factory=list[str])
     """Names and reasons. Never values, which may be secrets."""
+    differences: list[str] = field(default_factory=list[str])
+    """What is carried over, but does not mean quite the same."""
+    origins: dict[KeyPath, list[str]] = field(default_factory=dict[KeyPath, list[str]])
+    """Key path -> the settings of the source that its value comes from."""
+    remarks: dict[str, str] = field(default_factory=dict[str, str])
+    """Origin -> what to fill in, if its value passes validation."""
+
+    def put(self, path: KeyPath, value: object, origin: str) -> None:
+        """Set a key. The settings that gave it another value before are listed."""
+        parent = self.section(*path[:-1])
+        if parent.get(path[-1], value) != value:
+            self.dropped += [f"{each}: overridden by {origin}" for each in self.origins.pop(path, ())]
+        parent[path[-1]] = value
+        self.origins.setdefault(path, []).append(origin)
 
     def section(self, *path: str) -> dict[str, Any]:
         """The mapping at that key path, created if needed."""
@@ -33,11 +49,22 @@ class Draft:
 
     def report(self) -> list[str]:
         lines: list[str] = []
-        for title, items in ((f"To fill in (see {FILL_IN}):", self.to_fill), ("Not carried over:", self.dropped)):
+        for title, items in (
+            (f"To fill in (see {FILL_IN}):", self.to_fill),
+            ("Different here:", self.differences),
+            ("Not carried over:", self.dropped),
+        ):
             lines += ["", title] if items else []
             for item in dict.fromkeys(items):
                 printable = "".join(char if char.isprintable() else "?" for char in item)
-                lines += wrap(printable, 116, initial_indent="  - ", subsequent_indent="    ", break_on_hyphens=False)
+                lines += wrap(
+                    printable,
+                    116,
+                    initial_indent="  - ",
+                    subsequent_indent="    ",
+                    break_on_hyphens=False,
+                    break_long_words=False,
+                )
         return lines
 
     def text(self) -> str:

@@ -2,13 +2,15 @@
 
 import itertools
 import re
+from pathlib import Path
 
 import pytest
+from kolla_site import converted
 
 from fournines.cli.clouds import load
-from fournines.convert.kolla import convert
 from fournines.convert.kolla.inventory import read_inventory
 from fournines.errors import SpecError
+from fournines.model.spec.unknown_services import OTHER_PROJECTS
 
 SECRET = "hunter2"
 SITE = {
@@ -44,6 +46,7 @@ kolla_external_fqdn: cloud.example.net
 openstack_region_name: First
 openstack_region_name: North
 enable_neutron_provider_networks: "yes"
+neutron_tenant_network_types: vlan,vxlan
 enable_cinder: yes
 enable_octavia: "yes"
 enable_trove: "no"
@@ -77,13 +80,6 @@ user = cn=reader
 password = {SECRET}
 """,
 }
-
-
-def converted(folder, files):
-    for name, text in files.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
-    return convert(folder / "multinode", folder / "globals.yml", "site")
 
 
 @pytest.fixture
@@ -157,8 +153,8 @@ def test_all_in_one_without_ceph(tmp_path):
     assert (host["roles"][-1], host["disks"]) == ("storage", {"d0": {"device": "FILL-IN"}})
 
 
-def test_ranges_multiply_and_groups_may_form_a_cycle(tmp_path):
-    (tmp_path / "hosts").write_text("[a]\nr[a:b]n[8:10:2]\n[control:children]\na\n[a:children]\ncontrol\n")
+def test_ranges_multiply(tmp_path):
+    (tmp_path / "hosts").write_text("[a]\nr[a:b]n[8:10:2]\n[control:children]\na\n")
     assert list(read_inventory(tmp_path).hosts) == ["ran8", "ran10", "rbn8", "rbn10"]
 
 
@@ -171,6 +167,12 @@ def test_ranges_multiply_and_groups_may_form_a_cycle(tmp_path):
         ("multinode", "[control]\nc[1-3]\n", 2, "KOLLA-BAD-INVENTORY"),
         ("multinode", "[control]\nc[1:999999999]\n", 2, "KOLLA-BAD-INVENTORY"),
         ("multinode", "[control]\nc1 a='b\n", 2, "KOLLA-BAD-INVENTORY"),
+        ("multinode", "[a]\nc1\n[control:children]\na\n[a:children]\ncontrol\n", 6, "KOLLA-BAD-INVENTORY"),
+        ("multinode", "[control]\nc1\n[control:children]\ncontrol\n", 4, "KOLLA-BAD-INVENTORY"),
+        ("multinode", "[control]\nc1\n[control:children]\nall\n", 4, "KOLLA-BAD-INVENTORY"),
+        ("multinode", "[control]\nc1\n[network:children]\ncontorl\n", 4, "KOLLA-BAD-INVENTORY"),
+        ("multinode", "[control]\nc1\n[contorl:vars]\na=1\n", 3, "KOLLA-BAD-INVENTORY"),
+        ("multinode", "[control]\na[1:5000]\nb[1:5000]\nc[1:5000]\n", 4, "KOLLA-BAD-INVENTORY"),
         ("globals.yml", "a: 1\nb: c: d\n", 2, "FILE-SYNTAX"),
     ],
 )
@@ -179,3 +181,8 @@ def test_bad_input_has_a_position(tmp_path, name, text, line, code):
         converted(tmp_path, SITE | {name: text})
     assert caught.value.code == code
     assert caught.value.message.startswith(f"{tmp_path / name}:{line}:")
+
+
+def test_the_manual_names_every_missing_project():
+    manual = (Path(__file__).parents[3] / "docs/plan/install.md").read_text().partition("does not deploy")[2].lower()
+    assert [name for name in OTHER_PROJECTS if name not in manual] == []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from pathlib import Path
 from typing import cast
@@ -15,6 +16,17 @@ VAULT = "$ANSIBLE_VAULT"
 
 Ini = dict[str, dict[str, list[str]]]
 """Section -> key -> its values; a key may be repeated."""
+
+
+def files_below(folder: Path) -> list[Path]:
+    """The files that are not hidden, sorted. Follows links, except those to a folder that contains them."""
+    found: list[Path] = []
+    for parent, folders, names in os.walk(folder, followlinks=True):
+        here = Path(parent)
+        above = {each.resolve() for each in (here, *here.absolute().parents)}
+        folders[:] = [name for name in folders if name[0] != "." and (here / name).resolve() not in above]
+        found += [here / name for name in names if name[0] != "."]
+    return sorted(found)
 
 
 def read_text(path: Path) -> str:
@@ -36,7 +48,7 @@ def read_yaml(path: Path) -> dict[str, object]:
 
 
 def read_ini(path: Path) -> Ini:
-    """A file in oslo.config's format. configparser would lose repeated keys."""
+    """A file in oslo.config's format, where only [DEFAULT] is case-sensitive. configparser would lose repeated keys."""
     found: Ini = {}
     section: dict[str, list[str]] | None = None
     values: list[str] = []
@@ -45,7 +57,7 @@ def read_ini(path: Path) -> Ini:
         if not text or text[0] in "#;":
             values = []
         elif header := re.fullmatch(r"\[([^]]+)\]", text):
-            section, values = found.setdefault(header[1], {}), []
+            section, values = found.setdefault(header[1] if header[1] == "DEFAULT" else header[1].lower(), {}), []
         elif line[0].isspace() and values:
             values[-1] += f"\n{text}"
         elif section is not None and (option := re.fullmatch(r"([^=:]+?)\s*[=:]\s*([\"']?)(.*)\2", text)):

@@ -42,7 +42,14 @@ def load_spec(path: Path, further: FurtherChecks | None = None, changes: Sequenc
 
 def _load(path: Path, further: FurtherChecks | None, changes: Sequence[Edit]) -> Spec:
     root, problems = compose(tokens(read(path)))
-    root = without_extensions(root)
+    return validate(root, further, changes, problems)
+
+
+def validate(
+    root: Mapping, further: FurtherChecks | None = None, changes: Sequence[Edit] = (), earlier: Sequence[Problem] = ()
+) -> Spec:
+    """The spec of a parsed document. Raises Problems, which include the `earlier` ones of its parsing."""
+    root, problems = without_extensions(root), list(earlier)
     changes = [with_host_key(root, edit) for edit in changes]
     before_expansion = [edit for edit in changes if applies_before_expansion(root, edit)]
     try:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
 from typing import Annotated, Literal
@@ -18,7 +19,8 @@ from fournines.model.spec.problems import Mark, Problem, show
 
 Vlan = Annotated[int, Field(ge=1, le=4094)]
 Device = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,14}$")]
-PhysicalName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9-]{0,9}$")]
+_PHYSICAL_NAME = r"^[a-z][a-z0-9-]{0,9}$"
+PhysicalName = Annotated[str, Field(pattern=_PHYSICAL_NAME)]
 
 
 class PhysicalNetwork(Model):
@@ -63,6 +65,10 @@ _RESERVED = ("external", "int", "tun", "underlay")
 """The bridge br-NAME has another use."""
 _ROLES = ("network", "compute")
 _FLAG, _NUMBER = TypeAdapter(bool), TypeAdapter(int)
+
+
+def is_physical_name(name: str) -> bool:
+    return bool(re.fullmatch(_PHYSICAL_NAME, name)) and name not in _RESERVED
 
 
 def check(root: Mapping, lab: bool) -> Iterator[Problem]:

@@ -120,14 +120,18 @@ def _syntax(name: str, backend: Backend) -> Iterable[tuple[str, str]]:
             yield key, "a cinder.conf option needs a name without spaces and a single-line value"
 
 
+def supports_active_active(driver: str) -> bool:
+    """An out-of-tree driver is taken to."""
+    return not driver.startswith(_DRIVERS) or driver.startswith(tuple(f"{_DRIVERS}{m}." for m in _ACTIVE_ACTIVE))
+
+
 def _driver(cloud: Cloud, backend: Backend) -> Iterable[tuple[str, str]]:
     driver, cinder = backend["volume_driver"], cloud.services["cinder"]
-    clusterable = not driver.startswith(_DRIVERS) or driver.startswith(tuple(f"{_DRIVERS}{m}." for m in _ACTIVE_ACTIVE))
     if not re.fullmatch(r"\w+(\.\w+)+", driver):
         yield "volume_driver", f"{driver!r} is not the full name of a driver class, such as {NFS}"
     elif driver == _LVM and len(cinder.hosts) > 1:
         yield "volume_driver", "LVM volumes are local to one host, but cinder-volume runs on several; use RBD or NFS"
-    elif cinder.strategy == ACTIVE_ACTIVE and not clusterable:
+    elif cinder.strategy == ACTIVE_ACTIVE and not supports_active_active(driver):
         remedy = "set services.cinder.strategy: active-backup (only possible while the cloud has no volumes)"
         yield "volume_driver", f"Cinder does not support active-active with this driver; {remedy}"
 

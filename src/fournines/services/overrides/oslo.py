@@ -14,7 +14,7 @@ from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
 from fournines.model.overrides import Objection, Overrides, file_of
 from fournines.model.resources import File
-from fournines.services import service_as
+from fournines.services import catalogue, service_as
 from fournines.services.overrides import ini, policy, schema
 from fournines.services.overrides.format import BadValueError, Format, Setting, layers, read, unchecked, unusable
 from fournines.services.overrides.ini import Ini
@@ -145,6 +145,13 @@ class Oslo(Format):
             for each in (service_as(cloud, name, Overridable) for name in sorted(cloud.services))
             if each.config_format == "oslo" and service.name in self.sources(each)
         ]
+
+
+@cache
+def option_types(name: str) -> Mapping[str, Types]:
+    """By section, the options of that service and of all that may inherit from it."""
+    family = [each for each in map(Overridable.of, catalogue().values()) if name in (each.name, each.part_of)]
+    return _sections(tuple(namespace for each in family for namespace in _namespaces(each)), ())
 
 
 def written(value: object, kind: Type) -> list[str]:
