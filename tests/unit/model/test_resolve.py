@@ -268,6 +268,7 @@ def test_lab_is_golden() -> None:
     """After an intended change, run with NINES_UPDATE_GOLDEN=1 and review the diff."""
     resolved = asdict(load(ROOT / "clouds/lab.yaml", FOUR))
     assert resolved.pop("source") == (ROOT / "clouds/lab.yaml").read_bytes()
+    assert resolved.pop("internal_name") is None
     found = json.dumps(resolved, indent=1, default=plain) + "\n"
     if os.environ.get("NINES_UPDATE_GOLDEN"):
         GOLDEN.write_text(found)
