@@ -127,6 +127,7 @@ class NovaCompute(OpenStack, Validated, Monitored):
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         options = options_on(cloud, host)
         common = nova.common_sections(cloud, host, vault)
+        cell: Sections = cell_mappings.NO_UPCALLS if host.cell else {}
         return {
             _CONF: {
                 "DEFAULT": {
@@ -156,7 +157,11 @@ class NovaCompute(OpenStack, Validated, Monitored):
                     **_cpu(options.cpu_model),
                     **(_rbd(cloud, vault) if ceph.used(cloud) else {}),
                 },
-                **(cell_mappings.NO_UPCALLS if host.cell else {}),
+                **cell,
+                "workarounds": {
+                    **cell.get("workarounds", {}),
+                    "skip_cpu_compare_on_dest": not cpus.nova_compares(cloud),
+                },
                 **pinning.sections(options),
                 **pci.sections(cloud, options.pci_devices),
                 **{name: section for name, section in common.items() if name != "DEFAULT"},

@@ -8,6 +8,7 @@ from functools import cache
 from pathlib import Path
 
 from fournines.model.cloud import Cloud
+from fournines.model.derived import per_cloud
 from fournines.model.spec.problems import suggest
 from fournines.model.steps import Command, PreflightCheck
 from fournines.services.openstack.nova.options import CPU_MODES, key_path, options_by_host
@@ -44,6 +45,17 @@ def preflight_checks(cloud: Cloud) -> Iterable[PreflightCheck]:
                 found=Command.piped("cpu_model.py", host, name, *needed, awaits="the CPU's flags"),
                 remedy=f"change {'.'.join(key_path(cloud, host, 'cpu_model'))}{hint}",
             )
+
+
+@per_cloud
+def nova_compares(cloud: Cloud) -> bool:
+    """Whether Nova compares CPUs to choose a live migration's target. libvirt always does before it migrates.
+
+    Without a named model, Nova demands every flag of the source host, even those that KVM gives no guest, such as
+    `monitor`. It then rejects identical hosts. So it is useful only where all hosts name models, and these differ.
+    """
+    chosen = {frozenset(map(str.lower, _named(each.cpu_model))) for each in options_by_host(cloud).values()}
+    return len(chosen) > 1 and all(chosen)
 
 
 def migration_warnings(cloud: Cloud) -> Iterable[str]:

@@ -56,3 +56,18 @@ def test_a_common_model_does_not_bridge_vendors():
 )
 def test_no_warning_for_compatible_or_unknown_cpus(model, other):
     assert [*cpus.migration_warnings(cloud_with(model, NEW, frozenset(other)))] == []
+
+
+@pytest.mark.parametrize(
+    ("common", "of_one", "expected"),
+    [
+        ("host-model", "host-model", False),
+        ("host-passthrough", "host-passthrough", False),
+        ("Nehalem", "host-model", False),
+        ("Nehalem", "nehalem", False),
+        ("Nehalem", "Broadwell-noTSX", True),
+    ],
+)
+def test_nova_compares_cpus_only_between_different_named_models(common, of_one, expected):
+    edits = [f"services.nova-compute.cpu_model={common}", f"hosts.cmp01.services.nova-compute.cpu_model={of_one}"]
+    assert cpus.nova_compares(load_with_places(EXAMPLE, catalogue(), edits)[0]) is expected
