@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from fournines.errors import NinesError
 from fournines.events import Event, Observer
+from fournines.hosts import timeout_factor
 from fournines.polling import Pacer
 
 SETTLE_S = 300.0
@@ -60,12 +61,13 @@ class Guard:
         remedy = "find the cause with nines status and nines logs; the same command then continues"
         while True:
             passed, failing = time.monotonic() - began, self.failing_probes()
+            timed_out = passed >= SETTLE_S * timeout_factor()
             # An inspection would only load the hosts while their APIs are starting.
-            now = () if failing and passed < SETTLE_S else self.problems(scope, hosts)
+            now = () if failing and not timed_out else self.problems(scope, hosts)
             new = new_problems(now, baseline, self.accepted)
             if not (texts := [*dict.fromkeys(it.text for it in new), *(f"the probe {it} fails" for it in failing)]):
                 break
-            if passed >= SETTLE_S:
+            if timed_out:
                 flags = " ".join(dict.fromkeys(f"--accept {each.code}:{each.subject}".rstrip(":") for each in new))
                 remedy += f"; to go on regardless: {flags}" if flags else ""
                 raise NinesError(f"stopped after {step}: {'; '.join(texts)}", remedy, code="ROLLOUT-STOPPED")

@@ -8,6 +8,7 @@ from typing import Any
 
 from fournines.errors import NinesError, WaitError
 from fournines.events import Event
+from fournines.hosts import timeout_factor
 from fournines.ops.facts import Views, facts
 from fournines.ops.maintain.site import Site
 
@@ -44,7 +45,7 @@ def settle(site: Site, stage: str, timeout: float, pending: Callable[[], Collect
     """
     left = set(pending())
     began = progressed = time.monotonic()
-    while left and time.monotonic() - progressed <= timeout:
+    while left and time.monotonic() - progressed <= timeout * timeout_factor():
         site.observer(Event("wait", stage, f"{len(left)} {awaits}", seconds=time.monotonic() - began))
         time.sleep(1)
         if (still := left.intersection(pending())) != left:

@@ -15,7 +15,7 @@ from fournines.deploy.stages import stages
 from fournines.deploy.transport import call, get_host
 from fournines.errors import HostError, NinesError, WaitError, one_line
 from fournines.events import Event, Observer
-from fournines.hosts import Fleet, run
+from fournines.hosts import Fleet, run, timeout_factor
 from fournines.hosts.streams import stream
 from fournines.model.cloud import Cloud
 from fournines.model.steps import Command, Stage
@@ -111,7 +111,7 @@ class Site:
         began, pacer = time.monotonic(), Pacer(_POLL_S)
         while text := left():
             passed = time.monotonic() - began
-            if passed > bound:
+            if passed > bound * timeout_factor():
                 raise WaitError(f"{stage}: timed out after {passed:.0f} s waiting for {text}", remedy, code="TIMEOUT")
             self.observer(Event("wait", stage, text, seconds=passed))
             pacer.sleep()
