@@ -76,7 +76,7 @@ class Vm:
         argv = ["nsenter", f"--net=/run/netns/{self._names.fabric}", "env", "-C", str(self.folder)]
         argv += [f"QEMU_MODULE_DIR={usr}/lib/x86_64-linux-gnu/qemu"]
         argv += [*vm_image.program(self.image, "/usr/bin/qemu-system-x86_64"), "-nodefaults", "-display", "none"]
-        argv += ["-L", f"{usr}/share/qemu", "-L", f"{usr}/share/seabios", "-m", "6144"]
+        argv += ["-L", f"{usr}/share/qemu", "-L", f"{usr}/share/seabios", "-m", "6144", "-smp", "2"]
         argv += ["-accel", "tcg", "-cpu", f"{self.cpu},+svm,+npt,check=off", "-qmp", "unix:qmp,server=on,wait=off"]
         argv += ["-chardev", "file,id=console,path=console.log,append=on", "-serial", "chardev:console"]
         for nic in CABLES:
