@@ -86,7 +86,10 @@ def test_a_host_returns_unattended_from_a_reboot(site):
     host, before = guest(site)
     site.sh(host, "systemd-run --on-active=5 --timer-property=AccuracySec=1 systemctl reboot")
     site.eventually("c1", f"journalctl -u instance-ha --since=-1min | grep '{host}: admitted'")
+    # `nines status` in a loop would take half of the host's CPU.
+    site.eventually(host, "systemctl is-active nova-compute || { sleep 20; false; }")
     site.wait_healthy(1500)
+    assert site.sh(host, "journalctl -b -u libvirtd -o cat | grep -E 'KVM|test guest'") == "KVM works"
     assert_audits_ok(site, "null")
     _, after = guest(site)
     assert after.boot_id != before.boot_id

@@ -108,7 +108,7 @@ class Site:
 
         Raises WaitError with `remedy` after `bound` seconds.
         """
-        began, pacer = time.monotonic(), Pacer(_POLL_S)
+        began, pacer = time.monotonic(), Pacer(_POLL_S * timeout_factor())
         while text := left():
             passed = time.monotonic() - began
             if passed > bound * timeout_factor():

@@ -197,7 +197,8 @@ def _unit(host: Host) -> str:
             ("ExecStart", "/usr/sbin/libvirtd --listen"),
             # Guests are child processes, and must survive a restart.
             ("KillMode", "process"),
-            ("TimeoutStartSec", "120"),
+            # Covers both test guests of the probe.
+            ("TimeoutStartSec", "300"),
             *restart_after("1"),
             ("LimitNOFILE", "65536"),
             # A container cannot raise the limit.

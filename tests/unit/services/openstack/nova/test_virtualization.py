@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -42,6 +43,20 @@ def test_kvm_is_chosen_when_it_runs_the_guest(
     monkeypatch.setattr(virtualization, "ROOT", str(tmp_path))
     virtualization.main()
     assert wanted in found.read_text().splitlines()
+
+
+def test_a_busy_boot_is_not_taken_for_a_broken_kvm(tmp_path, monkeypatch):
+    elapsed = []
+
+    def run_test_guest(accelerator, timeout):
+        elapsed.append(min(70, timeout))
+        return 7 if timeout >= 70 else None
+
+    monkeypatch.setattr(virtualization, "time", SimpleNamespace(monotonic=lambda: sum(elapsed)))
+    monkeypatch.setattr(virtualization, "DETECTED_CONF", str(tmp_path / "conf"))
+    monkeypatch.setattr(virtualization, "run_test_guest", run_test_guest)
+    monkeypatch.setattr(virtualization, "KVM", "/dev/null")
+    assert virtualization.probe() == ""
 
 
 def test_the_cost_is_cpu_time_not_wall_clock_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,6 +19,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import time
 
 from fournines.atomic import write_atomic
 
@@ -39,7 +40,8 @@ _PORT = 0xF4
 _MAX_SLOWDOWN = 5
 """KVM is rejected if it takes more than this multiple of the CPU time of emulation."""
 _KVM_TIMEOUT_S = 20.0
-"""Under a broken KVM the guest never exits."""
+"""Under a broken KVM the guest never exits. The timeout grows if emulation was slow too, as on a busy host."""
+_MAX_TIMEOUT_S = 120.0
 
 
 def boot_sector() -> bytes:
@@ -104,6 +106,8 @@ def run_test_guest(accelerator: str, timeout: float) -> "float | None":
         disk.write(boot_sector().ljust(1 << 20, b"\0"))
         disk.flush()
         argv = [
+            # At boot it competes with every starting daemon.
+            *("nice", "-n", "-10"),
             *("qemu-system-x86_64", "-accel", accelerator, "-machine", "pc", "-m", "32", "-display", "none"),
             *(
                 "-nodefaults",
@@ -191,11 +195,13 @@ def probe() -> str:
         # A failure shows below as a missing device.
         with contextlib.suppress(OSError, subprocess.TimeoutExpired):
             subprocess.run(["modprobe", str(module())], stdin=subprocess.DEVNULL, timeout=20, check=False)
-    emulated = run_test_guest("tcg", 60)
+    began = time.monotonic()
+    emulated = run_test_guest("tcg", _MAX_TIMEOUT_S)
     if emulated is None:
         sys.exit("QEMU cannot run a test guest on this host, not even by emulation")
     if not (why := unusable()):
-        with_kvm = run_test_guest("kvm", _KVM_TIMEOUT_S)
+        patience = min(_MAX_SLOWDOWN * (time.monotonic() - began), _MAX_TIMEOUT_S)
+        with_kvm = run_test_guest("kvm", max(_KVM_TIMEOUT_S, patience))
         if with_kvm is None:
             why = "a test guest fails or hangs under KVM"
         elif with_kvm > _MAX_SLOWDOWN * emulated:
