@@ -20,6 +20,12 @@ from fournines.state import State
 RACK = Rack("vm-rack", 93, (BareHost("c1", 11, ("management",), (DISK,)), BareHost("s1", 31, ("management",), (DISK,))))
 FOLDER = Path(__file__).parents[1] / "vm"
 SERVICES = ("ceph-osd", "openvswitch", "libvirt")
+FOR_EMULATION = """
+echo 'w /sys/kernel/debug/sched/base_slice_ns - - - - 20000000' >/etc/tmpfiles.d/emulation.conf
+systemd-tmpfiles --create emulation.conf
+systemctl set-property user.slice CPUWeight=20
+"""
+"""Each context switch flushes QEMU's caches, and health checks over SSH would take half of a booting host's CPU."""
 
 
 @dataclass(frozen=True)
@@ -87,7 +93,7 @@ def install(file, cpu):
         vm.start()
         site.vms[vm.name] = vm
     for name in site.vms:
-        site.eventually(name, "true")
+        site.eventually(name, FOR_EMULATION)
     return site
 
 
