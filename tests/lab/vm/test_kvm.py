@@ -90,6 +90,8 @@ def test_a_host_returns_unattended_from_a_reboot(site):
     site.eventually(host, "systemctl is-active nova-compute || { sleep 20; false; }")
     site.wait_healthy(1500)
     assert site.sh(host, "journalctl -b -u libvirtd -o cat | grep -E 'KVM|test guest'") == "KVM works"
+    stops = "journalctl -b -1 -o cat _PID=1 | grep -oE '^(Stopped nova-compute|Stopping machine-qemu)' | tail -2"
+    assert site.sh(host, stops).splitlines() == ["Stopped nova-compute", "Stopping machine-qemu"]
     assert_audits_ok(site, "null")
     _, after = guest(site)
     assert after.boot_id != before.boot_id

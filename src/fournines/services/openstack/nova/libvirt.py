@@ -38,6 +38,8 @@ _QEMU_CONF = "/etc/libvirt/qemu.conf"
 PROBE = "/usr/local/lib/fournines/virtualization.py"
 _LOG_DROP_IN = "/etc/systemd/system/virtlogd.service.d/fournines.conf"
 _SYSTEM_UNIT = f"/etc/systemd/system/{UNIT}"
+_GUESTS_TARGET = "virt-guest-shutdown.target"
+"""At shutdown, systemd ends the guests after this target has stopped."""
 
 
 class Libvirt(Provisioned, Networked, Supervised):
@@ -87,6 +89,11 @@ class Libvirt(Provisioned, Networked, Supervised):
             yield from keys
             reads += [each.path for each in keys if isinstance(each, File)]
         yield File(path=_SYSTEM_UNIT, content=_unit(host))
+        if not host.container:
+            # If Nova saw a guest end, it would record it as stopped by its owner, and nothing would start it again.
+            folder = f"/etc/systemd/system/{_GUESTS_TARGET}.d"
+            yield Directory(path=folder)
+            yield File(path=f"{folder}/fournines.conf", content="[Unit]\nBefore=nova-compute.service\n")
         yield Unit(name="virtlogd.socket")
         yield Directory(path="/etc/systemd/system/virtlogd.service.d")
         yield File(
@@ -189,6 +196,7 @@ def _unit(host: Host) -> str:
         unit=[
             ("After", "network.target virtlogd.socket dbus.service"),
             ("Requires", "virtlogd.socket"),
+            *([] if host.container else [("Wants", _GUESTS_TARGET)]),
             ("StartLimitIntervalSec", "0"),
         ],
         service=[
