@@ -1,6 +1,7 @@
 """OpenStack with guests and routers on servers with their own kernel. The tests run in order, and judge no outage."""
 
 import json
+from contextlib import suppress
 from ipaddress import IPv4Address
 
 import pytest
@@ -8,6 +9,7 @@ from drill_support import TOO_SLOW, failed_audits
 from running_lab import wait_until
 
 from fournines.clients.demo.ask import ask
+from fournines.errors import NinesError
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(5400)]
 
@@ -28,9 +30,18 @@ def patience(monkeypatch):
 def guest(site):
     """The guest's host and status, once it has mounted its disk."""
     found = site.json("demo", timeout=1800)
-    address = IPv4Address(found["address"])
-    wait_until(lambda: ask(address, timeout=60).counter is not None, "the guest to mount its disk", 300, 5)
-    return found["host"], ask(address, timeout=60)
+    return found["host"], status_of(IPv4Address(found["address"]))
+
+
+def status_of(address):
+    """Unlike `nines demo`, this does not start or replace the guest."""
+
+    def mounted():
+        with suppress(NinesError, OSError):
+            return ask(address, timeout=60).counter is not None
+
+    wait_until(mounted, "the guest to mount its disk", 900, 5)
+    return ask(address, timeout=60)
 
 
 def boots(site, host):
@@ -84,6 +95,7 @@ def test_a_fault_on_the_guests_host(site, fault):
 
 def test_a_host_returns_unattended_from_a_reboot(site):
     host, before = guest(site)
+    address = IPv4Address(site.json("demo")["address"])
     site.sh(host, "systemd-run --on-active=5 --timer-property=AccuracySec=1 systemctl reboot")
     site.eventually("c1", f"journalctl -u instance-ha --since=-1min | grep '{host}: admitted'")
     # `nines status` in a loop would take half of the host's CPU.
@@ -92,8 +104,8 @@ def test_a_host_returns_unattended_from_a_reboot(site):
     assert site.sh(host, "journalctl -b -u libvirtd -o cat | grep -E 'KVM|test guest'") == "KVM works"
     stops = "journalctl -b -1 -o cat _PID=1 | grep -oE '^(Stopped nova-compute|Stopping machine-qemu)' | tail -2"
     assert site.sh(host, stops).splitlines() == ["Stopped nova-compute", "Stopping machine-qemu"]
+    after = status_of(address)
     assert_audits_ok(site, "null")
-    _, after = guest(site)
     assert after.boot_id != before.boot_id
     assert after.counter >= before.counter
 
