@@ -15,6 +15,7 @@ from fournines.services.openstack.patches.onhost.neutron_openvswitch_agent impor
     Details,
     is_rebinding,
     main,
+    provision_late_networks,
     retry_rebinding_ports,
 )
 
@@ -85,6 +86,32 @@ def test_only_rebinding_ports_are_added_to_the_failed_ones() -> None:
     assert found == {"devices": [{"device": "moving"}], "failed_devices": []}
 
 
+def agent_class():
+    class Agent:
+        def setup_physical_bridges(self, mappings):
+            self.flows = []
+
+        def port_bound(self, port, network, kind, physical, segment, addresses, owner, provisioning_needed):
+            if port == "failing":
+                raise TimeoutError
+            self.flows += [(network, segment)] * provisioning_needed
+            return True
+
+    return Agent
+
+
+def test_after_each_restart_of_the_switch_late_ports_restore_their_segments_once():
+    provision_late_networks(patched := agent_class())
+    agent = patched()
+    for _ in range(2):
+        agent.setup_physical_bridges({})
+        with pytest.raises(TimeoutError):
+            agent.port_bound("failing", "b", "vxlan", None, 2, [], ROUTER, True)
+        for network, segment, prompt in (("a", 1, True), ("a", 1, False), ("b", 2, False), ("b", 3, False)):
+            assert agent.port_bound("port", network, "vxlan", None, segment, [], ROUTER, prompt)
+        assert agent.flows == [("a", 1), ("b", 2), ("b", 3)]
+
+
 def test_main_raises_port_retries_and_disables_message_retries(monkeypatch: pytest.MonkeyPatch) -> None:
     def module(name: str, **has: object) -> ModuleType:
         made = ModuleType(name)
@@ -107,6 +134,7 @@ def test_main_raises_port_retries_and_disables_message_retries(monkeypatch: pyte
     openflow = "neutron.plugins.ml2.drivers.openvswitch.agent.openflow.native"
     module(f"{openflow}.ovs_oskenapp")
     module(f"{openflow}.ofswitch", OpenFlowSwitchMixin=Mixin)
+    module("neutron.plugins.ml2.drivers.openvswitch.agent.ovs_neutron_agent", OVSNeutronAgent=agent_class())
     module("os_ken.app.ofctl.api", send_msg=send_msg)
     # Returns the value that the agent's modules would read on import.
     module("neutron.cmd.eventlet.plugins.ovs_neutron_agent", main=lambda: vars(constants)["MAX_DEVICE_RETRIES"])

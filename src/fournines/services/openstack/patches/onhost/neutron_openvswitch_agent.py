@@ -1,4 +1,4 @@
-"""Neutron's Open vSwitch agent, with three patches.
+"""Neutron's Open vSwitch agent, with four patches.
 
 1. After a router failover, Neutron 26.0 unbinds the router's ports and binds them to the new host. An agent that reads
    a port in between treats it as invalid and drops its traffic, on the very host that has just taken over: a second
@@ -8,6 +8,9 @@
 3. Each second the agent queries the switch's canary flow. If the switch dies before it replies, Neutron resends the
    same message, which os-ken 3.0 rejects without notifying the caller: the restarted switch has no flows for 300 s.
    The patch lets that query fail, so that the next one detects the restart.
+4. After a restart of the switch, the agent restores a network's flows only for the ports of its next iteration. A port
+   that OVSDB reports later, or that is retried, leaves its network without inbound traffic until the agent restarts,
+   and routers become active twice. The patch restores each network with its first port, however late that comes.
 """
 
 import sys
@@ -18,7 +21,8 @@ from typing import Any
 _ROUTER_OWNERS = ("network:ha_router_replicated_interface", "network:router_gateway", "network:router_ha_interface")
 """Device owners of the ports that exist on all hosts of an HA router, wherever they are bound."""
 
-_OPENFLOW = "neutron.plugins.ml2.drivers.openvswitch.agent.openflow.native"
+_AGENT = "neutron.plugins.ml2.drivers.openvswitch.agent"
+_OPENFLOW = f"{_AGENT}.openflow.native"
 
 TRIES = 60
 """Per port: two hours if the calls time out, one minute if they return nothing usable."""
@@ -54,6 +58,25 @@ def retry_rebinding_ports(original: "Callable[..., Details]", port_type: str) ->
     return get_details
 
 
+def provision_late_networks(agent: Any) -> None:
+    """Patches the agent's class. It sets up its physical bridges whenever the switch has lost flows."""
+    setup, bound = agent.setup_physical_bridges, agent.port_bound
+    provisioned: set[tuple[str, object]] = set()
+
+    def setup_physical_bridges(self: Any, mappings: Any) -> Any:
+        provisioned.clear()
+        return setup(self, mappings)
+
+    def port_bound(self: Any, port: Any, network: str, kind: str, physical: Any, segment: Any, *rest: Any) -> Any:
+        *details, needed = rest
+        needed = needed or (network, segment) not in provisioned
+        result = bound(self, port, network, kind, physical, segment, *details, needed)
+        provisioned.add((network, segment))
+        return result
+
+    agent.setup_physical_bridges, agent.port_bound = setup_physical_bridges, port_bound
+
+
 def main() -> "int | None":
     # First, because it applies eventlet's monkey patching.
     agent = import_module("neutron.cmd.eventlet.plugins.ovs_neutron_agent")
@@ -68,6 +91,7 @@ def main() -> "int | None":
     import_module(f"{_OPENFLOW}.ovs_oskenapp")
     switch: Any = import_module(f"{_OPENFLOW}.ofswitch").OpenFlowSwitchMixin
     switch._send_msg_retry = staticmethod(import_module("os_ken.app.ofctl.api").send_msg)
+    provision_late_networks(import_module(f"{_AGENT}.ovs_neutron_agent").OVSNeutronAgent)
     return agent.main()
 
 
