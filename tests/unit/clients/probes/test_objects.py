@@ -90,6 +90,7 @@ def test_the_client_of_round_trips(keystone: FakeCloud, monkeypatch: pytest.Monk
     endpoint = Endpoint("radosgw", keystone.port, "/swift/v1")
     url = f"https://127.0.0.1:{keystone.port}{endpoint.path}"
     cloud = SimpleNamespace(region="RegionOne", url=lambda _: url, endpoints={"radosgw": endpoint})  # pyright: ignore[reportUnknownLambdaType]
+    cloud.identity = cloud.internal_name = None
     http = SimpleNamespace(verify=keystone.ca_file)
     at: Any = SimpleNamespace(cloud=cloud, http=http, until=time.monotonic() + 120, one_request=65)
     objects.ready(keystone.api(), S3_PROBES)
