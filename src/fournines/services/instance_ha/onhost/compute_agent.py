@@ -55,7 +55,7 @@ class Report:
     boot       differs after each boot of the host
     admitted   whether this boot may run guests
     running    ids of the guests that have a QEMU process here, in any state
-    crashed    ids of the guests whose process exited without a shutdown or destroy request
+    crashed    ids of the guests whose process exited without a shutdown or destroy request, or that KVM gave up on
     off        ids of all inactive libvirt domains
     nova       uptime of nova-compute in seconds; None if it is not running
     uptime     seconds since the kernel booted
@@ -133,6 +133,22 @@ def destroy(guest: str) -> None:
             subprocess.run(["virsh", "-q", *command], check=False, timeout=20)
 
 
+def kvm_failed(guest: str) -> bool:
+    """Whether QEMU has paused the guest after a KVM internal error, from which only a reset recovers.
+
+    libvirt has no reason for that pause, and Nova keeps the guest ACTIVE.
+    """
+    argv = ["virsh", "-q", "qemu-monitor-command", guest, '{"execute": "query-status"}']
+    with suppress(OSError, subprocess.SubprocessError, ValueError, KeyError):
+        done = subprocess.run(argv, capture_output=True, check=True, timeout=20)
+        return json.loads(done.stdout)["return"]["status"] == "internal-error"
+    return False
+
+
+def _in_state(domains: Iterable[Any], state: int, reason: int) -> list[str]:
+    return [domain.UUIDString() for domain in domains if tuple(domain.state()) == (state, reason)]
+
+
 class Crashes:
     """Caches the ids of crashed and of all inactive domains. libvirt is polled in a thread because it can hang while
     the guests are healthy, and a host whose agent does not respond is fenced."""
@@ -149,8 +165,10 @@ class Crashes:
             try:
                 connection = connection or libvirt.openReadOnly("qemu:///system")
                 domains = connection.listAllDomains(libvirt.VIR_CONNECT_LIST_DOMAINS_INACTIVE)
-                ended = (libvirt.VIR_DOMAIN_SHUTOFF, libvirt.VIR_DOMAIN_SHUTOFF_CRASHED)
-                self.found = sorted(domain.UUIDString() for domain in domains if tuple(domain.state()) == ended)
+                ended = _in_state(domains, libvirt.VIR_DOMAIN_SHUTOFF, libvirt.VIR_DOMAIN_SHUTOFF_CRASHED)
+                paused = connection.listAllDomains(libvirt.VIR_CONNECT_LIST_DOMAINS_PAUSED)
+                unexplained = _in_state(paused, libvirt.VIR_DOMAIN_PAUSED, libvirt.VIR_DOMAIN_PAUSED_UNKNOWN)
+                self.found = sorted([*ended, *filter(kvm_failed, unexplained)])
                 self.off = sorted(domain.UUIDString() for domain in domains)
             except libvirt.libvirtError:
                 connection, self.found, self.off = None, [], []
