@@ -9,6 +9,7 @@ import pytest
 from fournines.cli.clouds import connect
 from fournines.deploy import kernel
 from fournines.deploy.plan import plan
+from fournines.drills.faults.kernel_panic import KernelPanic
 from fournines.errors import NinesError
 from fournines.model.steps import HostPart, Stage
 from fournines.services import services_in
@@ -140,11 +141,13 @@ def test_a_reboot_and_a_power_cut_with_a_dead_cable_and_no_key_server(site):
 
 
 def test_a_panic_and_a_hung_kernel_both_reboot(site):
+    hosts = [site.fleet[name] for name in VMS]
     with rebooted(site):
         # Only the watchdog can reset v2.
         site.sh("v2", "echo 0 >/proc/sys/kernel/panic")
-        for host in VMS:
-            site.sh(host, "systemd-run sh -c 'sleep 5; echo c >/proc/sysrq-trigger'")
+        with pytest.raises(NinesError, match="v2 would not reboot"):
+            KernelPanic().possible(hosts)
+        KernelPanic().inject(hosts)
     site.wait_converged()
     assert_data_intact(site)
 

@@ -78,16 +78,6 @@ def test_a_second_apply_changes_nothing(site):
     assert (applied["changes"], applied["moved"], applied["steps"]) == ([], [], [])
 
 
-def test_a_kernel_update_migrates_the_guest_and_reboots_once(site):
-    host, before = guest(site)
-    kernel, count = site.sh(host, f"{NEWER_KERNEL}uname -r"), boots(site, host)
-    assert site.json("update", host, timeout=4800)["skipped"] == {}
-    assert site.sh(host, "uname -r") != kernel
-    assert site.json("update", host, "--dry-run")["pending"] == {}
-    now, after = guest(site)
-    assert (now, after.boot_id, boots(site, host)) == (OTHER[host], before.boot_id, count + 1)
-
-
 @pytest.mark.parametrize("fault", ["bond-link-loss", "ovs-kill", "clock-step", "disk-full", "memory-pressure"])
 def test_a_fault_on_the_guests_host(site, fault):
     assert_audits_ok(site, fault, "--target", "guests")
@@ -102,8 +92,8 @@ def test_a_host_returns_unattended_from_a_reboot(site):
     site.eventually(host, "systemctl is-active nova-compute || { sleep 20; false; }")
     site.wait_healthy(1500)
     assert site.sh(host, "journalctl -b -u libvirtd -o cat | grep -E 'KVM|test guest'") == "KVM works"
-    stops = "journalctl -b -1 -o cat _PID=1 | grep -oE '^(Stopped nova-compute|Stopping machine-qemu)' | tail -2"
-    assert site.sh(host, stops).splitlines() == ["Stopped nova-compute", "Stopping machine-qemu"]
+    stops = "journalctl -b -1 -o cat _PID=1 | grep -oE '^Stopped (nova-compute|machine-qemu)' | tail -2"
+    assert site.sh(host, stops).splitlines() == ["Stopped nova-compute", "Stopped machine-qemu"]
     after = status_of(address)
     assert_audits_ok(site, "null")
     assert after.boot_id != before.boot_id
@@ -116,6 +106,18 @@ def test_a_kernel_panic(site):
 
 def test_a_power_cut(site):
     assert_audits_ok(site, "compute-power-loss")
+
+
+def test_a_kernel_update_migrates_the_guest_and_reboots_once(site):
+    """After the evacuations: under emulation, the newer kernel ends guests with a KVM internal error."""
+    host, before = guest(site)
+    kernel, count = site.sh(host, f"{NEWER_KERNEL}uname -r"), boots(site, host)
+    assert site.json("update", host, timeout=4800)["skipped"] == {}
+    assert site.sh(host, "uname -r") != kernel
+    assert site.json("update", host, "--dry-run")["pending"] == {}
+    now, after = guest(site)
+    assert (now, after.boot_id, boots(site, host)) == (OTHER[host], before.boot_id, count + 1)
+    assert_audits_ok(site, "null")
 
 
 @pytest.mark.parametrize("host", OTHER)
