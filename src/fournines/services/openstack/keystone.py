@@ -20,7 +20,7 @@ from fournines.model.steps import Check, Command, Http, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
-from fournines.services.openstack import keystone_catalog
+from fournines.services.openstack import keystone_catalog, keystone_exemptions
 from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.daily_jobs import daily, delete_orphans
@@ -216,8 +216,8 @@ class Keystone(
         if cloud.identity is None:
             yield from database.steps(cloud, vault, self.database)
             yield _bootstrap(cloud, vault)
-            options = self.settings
-            yield from identity.steps(cloud, options.domains, options.lockout)
+            yield from identity.steps(cloud, self.settings.domains)
+            yield from keystone_exemptions.steps(cloud)
         yield keystone_catalog.step(cloud, vault)
         yield from identity.delete_retired(cloud, vault)
 

@@ -23,8 +23,6 @@ from fournines.state import Vault
 FOLDER = "/etc/keystone/fournines-domains"
 _CA = f"{FOLDER}/ca.crt"
 """The CAs of all domains: libldap has one TLS context per process."""
-_EXEMPT = "1002"
-"""Keystone's id of the user option `ignore_lockout_failure_attempts`."""
 AUTH_METHODS = (
     *("external", "password", "token", "oauth1", "mapped", "application_credential"),
     *("totp", "kerberos", "openid", "saml2", "x509"),
@@ -223,9 +221,8 @@ def _domain_config(ldap: Ldap, password: str | None, threads: int) -> str:
     return "[identity]\ndriver = ldap\n\n[ldap]\n" + "".join(f'{key} = "{value}"\n' for key, value in quoted.items())
 
 
-def steps(cloud: Cloud, domains: Domains, lockout: Lockout | None) -> Iterable[Step]:
-    """They precede Keystone's start or restart: it ignores the file of a domain that does not exist yet, and must never
-    enforce a lockout before the exemptions."""
+def steps(cloud: Cloud, domains: Domains) -> Iterable[Step]:
+    """They precede Keystone's start or restart: it ignores the file of a domain that does not exist yet."""
     stale = f"find {FOLDER} -name 'keystone.*.conf'" + "".join(f" ! -path {_path(n)}" for n in _directories(domains))
     for host in cloud.services["keystone"].hosts:
         yield Step(
@@ -249,8 +246,6 @@ def steps(cloud: Cloud, domains: Domains, lockout: Lockout | None) -> Iterable[S
                 timeout=180,
             ),
         )
-    if lockout:
-        yield _exemptions(cloud)
 
 
 def _service_users(cloud: Cloud) -> list[tuple[str, str]]:
@@ -278,20 +273,3 @@ def delete_retired(cloud: Cloud, vault: Vault) -> Iterable[Step]:
         done = admin_steps.no_differences("the retired service users to be deleted", [query])
         name, program = "delete the retired service users", "keystone_delete_users.py"
         yield admin_steps.identity_step(cloud, vault, name=name, done=done, program=program, users=retired)
-
-
-def _exemptions(cloud: Cloud) -> Step:
-    """Otherwise anyone who reaches the API could lock the cloud out. Accounts that are created later are exempt from
-    the start (`onhost/keystone_objects.py`)."""
-    users = _from_users([("Default", "admin"), *_service_users(cloud)])
-    exempt = f"SELECT user_id FROM keystone.user_option WHERE option_id = '{_EXEMPT}' AND option_value = 'true'"
-    return Step(
-        name="exempt the admin and service users from lockout",
-        host=database.hosts(cloud)[0].name,
-        when="before",
-        done=database.sql("the exemptions", f"SELECT count(*) {users} AND u.user_id NOT IN ({exempt})", "0"),
-        run=database.write(
-            "REPLACE INTO keystone.user_option (user_id, option_id, option_value)"
-            f" SELECT u.user_id, '{_EXEMPT}', 'true' {users}"
-        ),
-    )

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import configparser
+import sqlite3
 import subprocess
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -17,6 +19,18 @@ from fournines.state import Vault
 
 LAB = (Path(__file__).parents[4] / "clouds/lab.yaml").read_text()
 KEYSTONE = catalogue()["keystone"]
+USERS = """
+ATTACH ':memory:' AS keystone;
+CREATE TABLE keystone.user_option (user_id, option_id, option_value);
+CREATE TABLE keystone.local_user (user_id, domain_id, name);
+CREATE TABLE keystone.project (id, domain_id, name, is_domain);
+CREATE TABLE keystone.assignment (actor_id, target_id);
+INSERT INTO local_user VALUES ('admin', 'default', 'admin'), ('nova', 'default', 'nova'), ('customer', 'own', 'admin'),
+    ('rotated', 'default', 'placement@two-2'), ('stack', 'h', 'heat_domain_admin');
+INSERT INTO project VALUES ('s', 'default', 'service', 0), ('h', '', 'heat', 1), ('x', 'own', 'service', 0),
+    ('y', 'own', 'heat', 0);
+INSERT INTO assignment VALUES ('nova', 's'), ('rotated', 's'), ('stack', 'h'), ('customer', 'x'), ('customer', 'y');
+"""
 
 
 def read(folder: Path, options: str) -> Cloud:
@@ -55,12 +69,18 @@ def test_files_of_removed_domains_are_deleted(tmp_path: Path, vault: Vault, opti
     assert [each.name for each in folder.iterdir()] == left
 
 
-def test_domains_and_exemptions_precede_the_restart(tmp_path: Path, vault: Vault) -> None:
+@pytest.mark.parametrize(
+    "policy", ["lockout: {attempts: 5}", "config: {security_compliance: {password_expires_days: 90}}"]
+)
+def test_domains_and_exemptions_precede_the_restart(tmp_path: Path, vault: Vault, policy: str) -> None:
     usual = {step.name for step in KEYSTONE.steps(read(tmp_path, ""), vault)}
-    steps = KEYSTONE.steps(read(tmp_path, ldap() + ", lockout: {attempts: 5}"), vault)
+    steps = KEYSTONE.steps(read(tmp_path, f"{ldap()}, {policy}"), vault)
     domains, exemptions = (step for step in steps if step.name not in usual)
     assert (domains.when, exemptions.when) == ("before", "before")
-    assert all(f"'{name}'" in exemptions.run.stdin for name in ("admin", "nova", "placement", "heat_domain_admin"))
+    with closing(sqlite3.connect(":memory:")) as database:
+        database.executescript(USERS + exemptions.run.stdin)
+        exempt = dict(database.execute("SELECT user_id, count(*) FROM user_option GROUP BY 1"))
+    assert exempt == dict.fromkeys(("admin", "nova", "rotated", "stack"), 4)
 
 
 @pytest.mark.parametrize(

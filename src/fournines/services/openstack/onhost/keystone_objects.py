@@ -41,8 +41,9 @@ def ensure(kind: str, wanted: dict[str, Any], **query: str) -> str:
 def ensure_user(name: str, password: str, domain: str) -> str:
     """Returns the user's ID. The password is set only if it differs: setting it, even to the same value, revokes the
     user's tokens, and RADOS Gateway 18 does not request a new token until the old one expires."""
-    # Under a lockout, anyone could otherwise stop a service with a few wrong passwords.
-    wanted: dict[str, Any] = {"options": {"ignore_lockout_failure_attempts": True}}
+    # Each of these policies would stop the service: a lockout after anyone's wrong passwords, the others in time.
+    policies = ("lockout_failure_attempts", "password_expiry", "change_password_upon_first_use", "user_inactivity")
+    wanted: dict[str, Any] = {"options": {f"ignore_{each}": True for each in policies}}
     if not password_works(name, password, domain):
         wanted["password"] = password
     return ensure("user", wanted, name=name, domain_id=domain)
