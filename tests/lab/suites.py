@@ -57,7 +57,7 @@ SUITES = {
     ),
     "everyday": (
         "a customer's operations; encrypted volumes; MFA",
-        ("everyday", "encrypted_volumes", "mfa", "password_policy", "pagination"),
+        ("everyday", "client_defaults", "encrypted_volumes", "mfa", "password_policy", "pagination"),
     ),
     "site": (
         "a site's networks, overrides, storage and identity",

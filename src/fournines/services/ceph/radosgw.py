@@ -148,6 +148,8 @@ def _conf(cloud: Cloud, host: Host, vault: Vault, options: RadosgwOptions) -> st
         # a lab's three gateways cost its OSDs 0.7 of a core, for ten seconds while a host was booting.
         "rgw_objexp_hints_num_shards": 7 if small else 127,
         "rgw_enable_apis": "s3, swift",
+        # Clients send the catalog's region, or the zonegroup's name, which is `default`. There is only one location.
+        "rgw_relaxed_region_enforcement": True,
         # HAProxy forwards the original protocol and client address.
         "rgw_trust_forwarded_https": True,
         "rgw_remote_addr_param": "HTTP_X_FORWARDED_FOR",

@@ -154,6 +154,8 @@ class NovaCompute(OpenStack, Validated, Monitored):
                     "live_migration_permit_auto_converge": True,
                     "live_migration_permit_post_copy": False,
                     "live_migration_timeout_action": "abort",
+                    # Each volume and port of a q35 guest takes one. By default, only one is free for hotplug.
+                    "num_pcie_ports": 24,
                     **_cpu(options.cpu_model),
                     **(_rbd(cloud, vault) if ceph.used(cloud) else {}),
                 },
