@@ -8,8 +8,11 @@ import botocore.session
 import pytest
 import requests
 from botocore.config import Config
-from everyday_support import IMAGE, new_customer, ssh
+from everyday_support import new_customer, ssh
 from running_lab import wait_available, wait_until
+
+from fournines.clients.demo.guest import image as guest_image
+from fournines.events import silent
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
@@ -21,12 +24,14 @@ def customer(built_lab, tmp_path_factory):
 
 
 def test_a_q35_guest_takes_several_volumes(customer):
-    cinder, image = customer.sdk.block_storage, customer.sdk.image.find_image(IMAGE)
+    # Like a stock image: without ACPI's routing, the interrupts of PCIe ports get lost.
+    data = guest_image.ensure(silent).read_bytes().replace(b"acpi=noirq", b" " * 10)
+    properties = {"disk_format": "raw", "container_format": "bare", "hw_machine_type": "q35"}
+    cinder, image = customer.sdk.block_storage, customer.sdk.image.create_image("q35", data=data, **properties)
     root, *volumes = (cinder.create_volume(size=1, **source) for source in ({"image_id": image.id}, {}, {}, {}))
     for each in (root, *volumes):
         wait_available(cinder.get_volume, each.id)
-    body = {"os-set_image_metadata": {"metadata": {"hw_machine_type": "q35"}}}
-    assert cinder.post(f"/volumes/{root.id}/action", json=body).ok
+    customer.sdk.image.delete_image(image)
     disk = {"uuid": root.id, "source_type": "volume", "destination_type": "volume", "boot_index": 0}
     server = customer.boot("q35", block_device_mapping=[{**disk, "delete_on_termination": True}])
     address = customer.floating_ip(server).floating_ip_address
