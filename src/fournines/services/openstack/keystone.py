@@ -1,13 +1,8 @@
-"""Keystone: identity, on every controller behind the VIP.
-
-Fernet tokens need no replication except for the keys, which each controller derives itself (`onhost/fernet_keys.py`).
-"""
+"""Keystone: identity, on every controller behind the VIP."""
 
 from __future__ import annotations
 
-import base64
 import json
-import math
 from collections.abc import Iterable
 
 from pydantic import Field, PositiveInt
@@ -15,12 +10,12 @@ from pydantic import Field, PositiveInt
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.ports import Serving
 from fournines.model.protocols import LoadBalanced, Scheduled, Upgradable, Validated
-from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.resources import File, Resource, Unit
 from fournines.model.steps import Check, Command, Http, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
-from fournines.services.openstack import keystone_catalog, keystone_exemptions
+from fournines.services.openstack import keystone_admin, keystone_catalog, keystone_exemptions, keystone_keys
 from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.daily_jobs import daily, delete_orphans
@@ -29,7 +24,7 @@ from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
 from fournines.services.openstack.common.uwsgi import audited, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.protocols import External, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
-from fournines.services.render import REQUEST_PATH_PRIORITY, ini, timer, unit
+from fournines.services.render import REQUEST_PATH_PRIORITY, ini
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -44,23 +39,11 @@ _LOGINS = ("!{ path /v3/s3tokens /v3/ec2tokens }", 401)
 """Keystone accepts many spellings of a login's path, so this names the exceptions: services send those two on behalf of
 anyone."""
 _UNIT = "/etc/systemd/system/keystone.service"
-_CREDENTIAL_KEYS = "/etc/keystone/credential-keys"
-_FERNET_KEYS = "/etc/keystone/fernet-keys"
-_MASTER = "/etc/keystone/fernet-master"
-_PROGRAM = "/usr/local/lib/fournines/fernet_keys.py"
-_TIMER_SERVICE = "/etc/systemd/system/keystone-fernet.service"
-_TIMER = "/etc/systemd/system/keystone-fernet.timer"
 _REGION = "/etc/fournines/region"
 _PURGE = f"keystone-manage trust_flush && {delete_orphans(_CONF, 'trust_role', 'trust_id', 'trust', 'id')}"
 
 _OSLO = ("keystone", *(f"oslo.{lib}" for lib in ("cache", "db", "log", "messaging", "middleware", "policy")))
 
-# Keystone's default `allow_expired_window`: seconds for which it accepts an expired token along with a service token.
-_EXPIRED_WINDOW = 172_800
-
-_ROTATION_S = 43_200
-"""The Fernet rotation period. Not an option, since the keys are derived from it: a change would invalidate all tokens,
-and controllers would reject each other's during a rolling apply."""
 _CACHE_S = 60
 """The longest that a controller which missed an invalidation accepts a revoked token or serves an old catalogue."""
 _REGION_ID_S = 600
@@ -132,32 +115,11 @@ class Keystone(
         options = self.settings
         keep = fernet_key_count(options)
         yield File.private(_CONF, ini(_config(cloud, vault, options, keep)), group="keystone", oslo=_OSLO)
-        yield Directory(path=_CREDENTIAL_KEYS, owner="keystone", group="keystone", mode=0o700)
-        for number in range(2):
-            yield File.private(
-                f"{_CREDENTIAL_KEYS}/{number}",
-                base64.urlsafe_b64encode(vault.key(f"keystone credential {number}")).decode(),
-                "keystone",
-            )
-        yield Directory(path=_FERNET_KEYS, owner="keystone", group="keystone", mode=0o700)
-        yield File.private(
-            _MASTER, base64.b64encode(vault.key("keystone fernet master")).decode(), "keystone", mode=0o400
-        )
+        yield from keystone_keys.resources(vault, keep)
         domains = tuple(identity.resources(options.domains, _threads(cloud, options)))
         yield from domains
         yield from startup_hook(cloud)
         yield from server_programs(cloud)
-        yield File(path=_PROGRAM, content=on_host("fernet_keys.py"))
-        keys = f"/usr/bin/python3 {_PROGRAM} {_MASTER} {_FERNET_KEYS} {_ROTATION_S} {keep}"
-        yield File(
-            path=_TIMER_SERVICE,
-            content=unit(
-                "Keystone's fernet keys of this hour",
-                service=[("Type", "oneshot"), ("User", "keystone"), ("ExecStart", keys)],
-                wanted_by=None,
-            ),
-        )
-        yield File(path=_TIMER, content=_timer())
         yield File(path=_APPLICATION, content=on_host("keystone_public.py"))
         yield File(
             path=_UWSGI,
@@ -182,8 +144,8 @@ class Keystone(
             ),
         )
         yield from daily("keystone-purge", "Purge of expired and deleted trusts", user="keystone", command=_PURGE)
-        yield Unit(name="keystone-fernet.timer", reads=(_TIMER,))
-        reads = (_CONF, _UWSGI, _UNIT, _APPLICATION, f"{_CREDENTIAL_KEYS}/0")
+        yield keystone_keys.TIMER_UNIT
+        reads = (_CONF, _UWSGI, _UNIT, _APPLICATION, f"{keystone_keys.CREDENTIAL_KEYS}/0")
         yield Unit(name="keystone.service", reads=(*reads, *(each.path for each in domains if isinstance(each, File))))
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
@@ -218,7 +180,7 @@ class Keystone(
     def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         if cloud.identity is None:
             yield from database.steps(cloud, vault, self.database)
-            yield _bootstrap(cloud, vault)
+            yield from keystone_admin.steps(cloud, vault)
             yield from identity.steps(cloud, self.settings.domains)
             yield from keystone_exemptions.steps(cloud)
         yield keystone_catalog.step(cloud, vault)
@@ -227,7 +189,7 @@ class Keystone(
 
 def fernet_key_count(options: KeystoneOptions) -> int:
     """The number of keys that covers every token that is still acceptable, plus one."""
-    return math.ceil((options.token_expiration_seconds + _EXPIRED_WINDOW) / _ROTATION_S) + 1
+    return keystone_keys.key_count(options.token_expiration_seconds)
 
 
 def _threads(cloud: Cloud, options: KeystoneOptions) -> int:
@@ -245,11 +207,11 @@ def _config(
         "DEFAULT": {"use_stderr": True, **({} if two_urls else {"public_endpoint": f"https://{cloud.vip}:{PORT}"})},
         "database": {**database.oslo_options(cloud, vault, "keystone")},
         "token": {"provider": "fernet", "expiration": options.token_expiration_seconds, "cache_time": short_cache_s},
-        "fernet_tokens": {"key_repository": _FERNET_KEYS, "max_active_keys": keep + 1},
+        "fernet_tokens": {"key_repository": keystone_keys.FERNET_KEYS, "max_active_keys": keep + 1},
         # The two steps of an MFA login may reach different controllers.
-        "fernet_receipts": {"key_repository": _FERNET_KEYS, "max_active_keys": keep + 1},
+        "fernet_receipts": {"key_repository": keystone_keys.FERNET_KEYS, "max_active_keys": keep + 1},
         "auth": {"methods": ",".join(identity.AUTH_METHODS)},
-        "credential": {"key_repository": _CREDENTIAL_KEYS},
+        "credential": {"key_repository": keystone_keys.CREDENTIAL_KEYS},
         "identity": {
             "password_hash_rounds": options.password_hash_rounds or cloud.profile.keystone_hash_rounds,
             # bcrypt's limit. With a higher one, every login logs a truncation warning.
@@ -273,43 +235,3 @@ def _config(
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_messaging_notifications": {"driver": "noop"},
     }
-
-
-def _timer() -> str:
-    # Twelve runs per period, so that a host that was down catches up early. Also when the clock is set: a host that
-    # boots with a wrong clock has the wrong keys, so that it and the others reject each other's tokens.
-    every = f"OnUnitActiveSec={_ROTATION_S // 12}"
-    return timer("Rotation of Keystone's fernet keys", "OnBootSec=10", every, "AccuracySec=10", "OnClockChange=yes")
-
-
-def _bootstrap(cloud: Cloud, vault: Vault) -> Step:
-    url, public = cloud.url("keystone"), cloud.public_url("keystone")
-    command = (
-        "keystone-manage bootstrap --bootstrap-username admin --bootstrap-project-name admin "
-        f"--bootstrap-region-id {cloud.region} --bootstrap-public-url {public} --bootstrap-internal-url {url} "
-        f"--bootstrap-admin-url {url}"
-    )
-    return Step(
-        name="create the admin user, project and identity endpoint",
-        host=database.hosts(cloud)[0].name,
-        when="before",
-        done=Command.shell(
-            "mariadb -N -B keystone 2>/dev/null | grep -qx 3",
-            awaits="the admin user and the identity endpoints",
-            stdin="SELECT count(*) FROM endpoint e JOIN local_user u ON u.name = 'admin' "
-            f"WHERE e.url = IF(e.interface = 'public', '{public}', '{url}') AND e.region_id = '{cloud.region}'",
-        ),
-        run=Command(
-            # The password goes through standard input and the environment, so that no command line shows it.
-            argv=(
-                "sh",
-                "-ec",
-                "systemctl start keystone-fernet.service; "
-                "read -r OS_BOOTSTRAP_PASSWORD; export OS_BOOTSTRAP_PASSWORD; "
-                f"exec su -m -s /bin/sh keystone -c '{command}'",
-            ),
-            stdin=vault.password("admin") + "\n",
-            timeout=180,
-            secret=True,
-        ),
-    )
