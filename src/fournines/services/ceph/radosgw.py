@@ -147,7 +147,7 @@ class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Moni
         yield _zone(hosts[0], ceph.login(cloud, vault, _user(hosts[0])))
         yield admin_steps.role(cloud, vault, _RESELLER)
         if sse_kms.used(cloud):
-            yield sse_kms.step(cloud, vault)
+            yield sse_kms.USER.step(cloud, vault)
 
 
 def _user(host: Host) -> str:

@@ -8,17 +8,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import replace
 
 from fournines.model.cloud import Cloud
 from fournines.model.resources import File
-from fournines.model.steps import Step
-from fournines.services.openstack.common import admin_steps, database
-from fournines.services.openstack.common.oslo import account, regional
+from fournines.services.openstack.common.oslo import regional
+from fournines.services.openstack.common.permanent_user import PermanentUser
 from fournines.state import Vault
 
 NAME = "radosgw-kms"
 """Of the user, and of its project."""
+USER = PermanentUser(NAME, "Reader of SSE-KMS keys", project=NAME)
 ENVIRONMENT = "/etc/ceph/radosgw.env"
 _USER_OPTION = re.compile("rgw.keystone.barbican.user")
 """Ceph also accepts spaces and hyphens in names."""
@@ -47,32 +46,4 @@ def options(cloud: Cloud) -> Mapping[str, str]:
 
 def environment(cloud: Cloud, vault: Vault) -> File:
     """The password, which keeps the gateway's configuration free of secrets."""
-    password = vault.password(account(_generation(cloud, vault)))
-    return File.private(ENVIRONMENT, f"CEPH_ARGS=--rgw_keystone_barbican_password={password}\n")
-
-
-def step(cloud: Cloud, vault: Vault) -> Step:
-    """Directly before the gateways restart: after a change of the password, they cannot fetch keys until then."""
-    user, generation = regional(cloud, NAME), _generation(cloud, vault)
-    description = f"Reader of SSE-KMS keys, with the password of {generation}"
-    query = (
-        "SELECT count(*) FROM keystone.user u JOIN keystone.local_user l ON l.user_id = u.id"
-        f" WHERE (l.domain_id, l.name, JSON_VALUE(u.extra, '$.description')) = ('default', '{user}', '{description}')"
-    )
-    found = admin_steps.identity_step(
-        cloud,
-        vault,
-        name=f"set up the user {user}",
-        done=database.sql("the gateways' user for Barbican", query, "1"),
-        program="keystone_reader.py",
-        project=NAME,
-        user=user,
-        user_password=vault.password(account(generation)),
-        description=description,
-    )
-    return replace(found, when="before")
-
-
-def _generation(cloud: Cloud, vault: Vault) -> str:
-    """The password's name: that of the oldest valid generation, so it changes in a rotation's last phase."""
-    return vault.generations("keystone").valid(regional(cloud, NAME))[0]
+    return File.private(ENVIRONMENT, f"CEPH_ARGS=--rgw_keystone_barbican_password={USER.password(cloud, vault)}\n")

@@ -17,6 +17,7 @@ from fournines.services.openstack.common import admin_steps, database, long_jobs
 from fournines.services.openstack.common.base import ApiOptions, OpenStack, Worker, WsgiApp
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
+from fournines.services.openstack.common.permanent_user import PermanentUser
 from fournines.services.sizing import sizes
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
@@ -27,6 +28,7 @@ _DOMAIN, _DOMAIN_ADMIN = admin_steps.STACK_ADMIN
 _STACK_ROLE = "heat_stack_user"
 """Guests signal wait conditions and deployments as users of this domain, whose role allows nothing else."""
 _DOMAIN_PASSWORD = "heat domain admin"  # noqa: S105 - its name in the vault
+_TRUSTEE = PermanentUser(admin_steps.TRUSTEE, "Trustee of stacks")
 
 
 class HeatOptions(ApiOptions):
@@ -77,8 +79,9 @@ class Heat(OpenStack, Scheduled, Upgradable):
             generations.valid(oslo.regional(cloud, _DOMAIN_ADMIN)), generations.valid(_DOMAIN_PASSWORD), strict=True
         ):
             yield _stack_domain(cloud, vault, user, vault.password(secret))
-        if _trustee_twin(cloud, vault) != oslo.regional(cloud, admin_steps.TRUSTEE):
-            yield _trustee(cloud, vault)
+        # At first the trustee is Heat's service user.
+        if _TRUSTEE.generation(cloud, vault) != oslo.regional(cloud, _TRUSTEE.name):
+            yield _TRUSTEE.step(cloud, vault)
 
     def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
         # No engine takes over the resources of a stopped one: their stack stays in progress. Heartbeats are 60 s apart.
@@ -116,8 +119,8 @@ class Heat(OpenStack, Scheduled, Upgradable):
                 # Stacks use Keystone trusts, so Heat stores no user passwords.
                 "trustee": {
                     **{key: login[key] for key in ("auth_type", "auth_url")},
-                    "username": oslo.regional(cloud, admin_steps.TRUSTEE),
-                    "password": vault.password(oslo.account(_trustee_twin(cloud, vault))),
+                    "username": oslo.regional(cloud, _TRUSTEE.name),
+                    "password": _TRUSTEE.password(cloud, vault),
                     "user_domain_name": login["user_domain_name"],
                 },
                 "clients": {"ca_file": api_authority_file(cloud), "endpoint_type": "internalURL"},
@@ -133,32 +136,6 @@ class Heat(OpenStack, Scheduled, Upgradable):
 
     def _engines(self, cloud: Cloud) -> int:
         return self.settings.engine_workers or sizes(cloud).workers
-
-
-def _trustee_twin(cloud: Cloud, vault: Vault) -> str:
-    """The service user whose password the trustee has: the oldest valid one, which at first is the trustee itself."""
-    return vault.generations("keystone").valid(oslo.regional(cloud, Heat.name))[0]
-
-
-def _trustee(cloud: Cloud, vault: Vault) -> Step:
-    """Directly before Heat's restart: until then, its engines cannot create or use trusts."""
-    twin, user = _trustee_twin(cloud, vault), oslo.regional(cloud, admin_steps.TRUSTEE)
-    description = f"Trustee of stacks, with the password of {twin}"
-    query = (
-        "SELECT count(*) FROM keystone.user u JOIN keystone.local_user l ON l.user_id = u.id"
-        f" WHERE (l.domain_id, l.name, JSON_VALUE(u.extra, '$.description')) = ('default', '{user}', '{description}')"
-    )
-    step = admin_steps.identity_step(
-        cloud,
-        vault,
-        name="set the trustee's password",
-        done=database.sql("the trustee's password", query, "1"),
-        program="heat_trustee.py",
-        user=user,
-        user_password=vault.password(oslo.account(twin)),
-        description=description,
-    )
-    return replace(step, when="before")
 
 
 def _stack_domain(cloud: Cloud, vault: Vault, user: str, password: str) -> Step:

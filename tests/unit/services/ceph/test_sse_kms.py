@@ -13,7 +13,7 @@ RADOSGW = catalogue()["radosgw"]
 
 def test_the_password_is_only_in_a_secret_file_that_the_gateway_reads(cloud, vault):
     *files, unit = RADOSGW.resources(cloud, cloud.services["radosgw"].hosts[0], vault)
-    password = json.loads(sse_kms.step(cloud, vault).run.stdin)["user_password"]
+    password = json.loads(sse_kms.USER.step(cloud, vault).run.stdin)["user_password"]
     (file,) = (each for each in files if password in getattr(each, "content", ""))
     assert (file.secret, file.mode, file.path in unit.reads) == (True, 0o600, True)
 
