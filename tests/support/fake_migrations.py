@@ -20,6 +20,7 @@ class Server:
     """The group's policy, which is also its name."""
     zone: str | None = None
     specs: dict[str, str] = field(default_factory=dict)
+    tpm: bool = False
     seconds: float = 20
     """How long its task or migration takes."""
     outcome: str = "completed"
@@ -150,7 +151,8 @@ class FakeNova:
         self.actions.append((server.id, body))
         ((action, options),) = body.items()
         force, wanted = (options or {}).get("force"), (options or {}).get("host")
-        if server.outcome == "refused" or (force and int(version.rpartition(".")[2]) > 67):
+        refused = server.outcome == "refused" or (server.tpm and action in ("os-migrateLive", "evacuate"))
+        if refused or (force and int(version.rpartition(".")[2]) > 67):
             return 400
         to = wanted if force else self._schedule(server, wanted)
         if action == "confirmResize":

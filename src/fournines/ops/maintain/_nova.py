@@ -2,23 +2,31 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from fournines.clients.verify.client import failures
 from fournines.errors import HostError
+from fournines.model.steps import Command
 from fournines.ops.maintain._guests import Guest
 from fournines.ops.maintain.site import Site, api_read
 from fournines.services.instance_ha.onhost.server_groups import DETAILS, MIGRATIONS, Move, plan
 from fournines.services.openstack.nova.compute import ACCEPTS_AFFINITY_GROUPS
 
 HOST = "OS-EXT-SRV-ATTR:host"
+WITH_TPM = Command.shell(
+    """grep -lsZ '<tpm ' "$NINES_ROOT"/run/libvirt/qemu/*.xml | xargs -0r sed -n 's,.*<uuid>\\(.*\\)</uuid>,\\1,p'""",
+    timeout=60,
+)
+"""Lists the running guests that have a TPM. Nova's API does not show the image properties of a volume-backed one."""
 
 
 class Nova:
     def __init__(self, site: Site, host: str) -> None:
         self.site, self.host = site, host
         self.sdk: Any = site.client().sdk
+        self._tpm: dict[str, bool] = {}
 
     def get(self, path: str, version: str = DETAILS) -> dict[str, Any]:
         """Empty for a 404: customers may delete anything at any time."""
@@ -79,6 +87,8 @@ class Nova:
         """What to do about one of the host's `guests`. An affinity group leaves only if all its members can."""
         if guest.kind == "immovable":
             return Move("stay", why=guest.reason)
+        if guest.kind == "live" and self._runs_with_tpm(guest, guests):
+            return Move("stay", why="it has a vTPM, and can migrate only when stopped")
         if guest.kind == "busy":
             return Move("wait", why=f"it is still {guest.task or 'building'}")
         if not (server := self.server(guest.id)) or server[HOST] != self.host or Guest.parse(server) != guest:
@@ -90,14 +100,23 @@ class Nova:
         if move.verb != "force" or group is None:
             return move
         members = [each for each in guests if each.id in {other.id for other in group.others}]
-        if other := next((each for kind in ("immovable", "busy") for each in members if each.kind == kind), None):
-            why = f"its affinity group {group.name} keeps it with {other.text}"
-            return Move("wait" if other.kind == "busy" else "stay", why=why)
+        staying = [each for each in members if each.kind == "immovable" or self._runs_with_tpm(each, guests)]
+        if others := staying or [each for each in members if each.kind == "busy"]:
+            why = f"its affinity group {group.name} keeps it with {others[0].text}"
+            return Move("wait" if others[0].kind == "busy" else "stay", why=why)
         if guest.kind == "cold":
             return Move("stay", why=f"it can only follow a running member of its affinity group {group.name}")
         if host := next((each for each in move.hosts if not group.others or self._accepts_groups(each)), None):
             return Move("force", (host,))
         return Move("stay", why=f"its affinity group {group.name} can move only after nines apply")
+
+    def _runs_with_tpm(self, guest: Guest, guests: Sequence[Guest]) -> bool:
+        """Asks the host once for all its `guests`. If it does not respond, Nova still refuses the guest itself."""
+        if guest.running and guest.id not in self._tpm:
+            self._tpm |= {each.id: False for each in (guest, *guests) if each.running and each.id not in self._tpm}
+            with contextlib.suppress(HostError):
+                self._tpm |= dict.fromkeys(self.site.run(self.host, WITH_TPM).split(), True)
+        return guest.running and self._tpm[guest.id]
 
     def _accepts_groups(self, host: str) -> bool:
         try:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import SimpleNamespace
@@ -16,6 +18,7 @@ from fournines.events import Event
 from fournines.model import Cloud
 from fournines.model.steps import Command
 from fournines.ops.maintain import _cold_migration, _live_migration, compute
+from fournines.ops.maintain._nova import WITH_TPM
 from fournines.ops.maintain.site import Site
 from fournines.services.instance_ha.onhost.instance_ha_rule import GUESTS_REMAIN
 from fournines.state import Vault
@@ -37,6 +40,8 @@ class FakeSite(Site):
         if host in self.failing:
             raise HostError(host, "failed", code="HOST-UNREACHABLE")
         own = [each.id for each in self.nova.servers.values() if each.host == host and each.power in (1, 3)]
+        if command == WITH_TPM:
+            return "\n".join(name for name in own if self.nova.servers[name].tpm)
         return "\n".join(own + self.strays)
 
 
@@ -95,17 +100,19 @@ def test_guests_in_every_state_move_unchanged_or_are_listed(at: FakeSite) -> Non
     add("apart", group="anti-affinity")
     add("peer", group="anti-affinity", host="g2")
     add("stuck", task="rebooting", seconds=1e9)
-    add("vtpm", outcome="refused")
+    add("vtpm", tpm=True)
+    add("stopped-vtpm", "SHUTOFF", 4, tpm=True)
+    add("other", outcome="refused")
     add("dirty", outcome="cancelled")
     known = {"rescued": "unrescue", "error": "hard-reboot", "resized": "confirmed", "gpu": "PCI", "zoned": "z-g1"}
-    known |= {"apart": "anti-affinity"}
+    known |= {"apart": "anti-affinity", "vtpm": "vTPM"}
     assert {line.split()[0] for line in compute.immovable(at, "g1")} == known.keys()
     assert (at.nova.actions, at.nova.services["g1"]["status"]) == ([], "enabled")
     before = [(each.status, each.power) for each in at.nova.servers.values()]
     left = drain(at)
     assert drain(at) == left, "idempotent"
     assert "not running" in left.pop("suspended")
-    running = known | {"stuck": "rebooting", "vtpm": "refused", "dirty": "aborted"}
+    running = known | {"stuck": "rebooting", "other": "refused", "dirty": "aborted"}
     assert left.keys() == running.keys() == {line.split()[0] for line in compute.running_guests(at, "g1")}
     assert all(why in left[name].partition("STILL RUNS")[2] for name, why in running.items()), left
     assert [(each.status, each.power) for each in at.nova.servers.values()] == before
@@ -127,6 +134,27 @@ def test_or_stays_whole(at: FakeSite, why: str) -> None:
     at.failing.update(["g2"] * (why == "nines apply"))
     assert why in drain(at)["a"]
     assert at.nova.actions == []
+
+
+@pytest.mark.parametrize("tpm", ["a", "b"])
+def test_a_running_guest_with_a_tpm_keeps_its_affinity_group(at: FakeSite, tpm: str) -> None:
+    at.nova.add("a b", group="affinity")
+    at.nova.servers[tpm].tpm = True
+    assert len(compute.immovable(at, "g1")) == 2
+    assert (drain(at).keys(), at.nova.actions) == ({"a", "b"}, [])
+    at.nova.servers[tpm].status, at.nova.servers[tpm].power = "SHUTOFF", 4
+    assert (drain(at), at.nova.hosts()) == ({}, {"a": "g2", "b": "g2"})
+
+
+def test_tpms_are_read_from_the_running_domains(tmp_path: Path) -> None:
+    def listed() -> list[str]:
+        return subprocess.check_output(WITH_TPM.argv, env=os.environ | {"NINES_ROOT": str(tmp_path)}, text=True).split()
+
+    assert listed() == []
+    (folder := tmp_path / "run/libvirt/qemu").mkdir(parents=True)
+    for name, device in (("a", "<tpm model='tpm-tis'>"), ("b", "<nova:name>&lt;tpm x</nova:name>")):
+        (folder / f"{name}.xml").write_text(f"<domain>\n    <uuid>{name}</uuid>\n      {device}\n</domain>\n")
+    assert listed() == ["a"]
 
 
 def test_migrations_that_progress_have_no_time_limit(at: FakeSite) -> None:

@@ -261,9 +261,7 @@ class TestAFailedHost:
 
 
 class TestEveryState:
-    @pytest.mark.parametrize(
-        ("state", "action"), [("paused", "pause"), ("suspended", "suspend"), ("rescued", "rescue")]
-    )
+    @pytest.mark.parametrize(("state", "action"), [("paused", "pause"), ("rescued", "rescue")])
     def test_a_halted_guest_returns_stopped(self, there, scenario, state, action):
         there.guests = [guest(None, state)]
         assert scenario.step().waiting == ("a",)
@@ -272,6 +270,25 @@ class TestEveryState:
         scenario.step()
         assert there.bodies() == [RESET, {"os-resetState": {"state": "active"}}, EVACUATE]
         assert there.versions[-1] == "compute 2.95"
+
+    def test_a_suspended_guest_is_reset_once_only_its_state_is_in_the_way(self, there, scenario):
+        there.guests, there.write_status = [guest(None, "suspended")], 409
+        assert scenario.step().waiting == ("a",)
+        there.guests, there.actions = [guest(None, "error")], ["resetState", "suspend", "create"]
+        there.write_status = 202
+        scenario.expire_backoff()
+        scenario.step()
+        assert there.bodies() == [EVACUATE, RESET, {"os-resetState": {"state": "active"}}, EVACUATE]
+        assert there.versions[-1] == "compute 2.95"
+
+    @pytest.mark.parametrize("status", [400, 503])
+    def test_a_suspended_guest_that_nova_refuses_keeps_its_state(self, there, scenario, status):
+        """400: it has a TPM."""
+        there.guests, there.write_status = [guest(None, "suspended")], status
+        scenario.step()
+        assert there.bodies() == [EVACUATE]
+        (stranded,) = scenario.program.evacuations.stranded("g1")
+        assert f": {status} " in stranded["reason"]
 
     @pytest.mark.parametrize(("last", "version"), [("pause", "2.95"), ("unpause", "2.53")])
     def test_a_successor_keeps_the_power_state_of_a_guest_that_was_just_reset(self, there, scenario, last, version):

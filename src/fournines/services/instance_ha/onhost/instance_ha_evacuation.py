@@ -154,9 +154,24 @@ class Evacuations:
         # If it cannot leave anyway, a suspended guest should keep its saved memory.
         if state in HALTED and not task and not self._possible_move(details, stop=True):
             return ""
+        if state == "suspended" and not task and self._try_evacuation(name):
+            return "is being evacuated"
         # If the task is in fact still running, the next round shows it.
         self.nova.act(name, {"os-resetState": {"state": "error"}})
         return f"was {f'stuck in {task}' if task else state}; state reset"
+
+    def _try_evacuation(self, guest: str) -> bool:
+        """False if only the guest's state is in the way, which Nova checks last. Raises ApiError for any other refusal.
+
+        That is how to learn of a TPM: the API does not show the image properties of a volume-backed guest.
+        """
+        try:
+            self.nova.act(guest, {"evacuate": {}}, STAY_OFF)
+        except ApiError as error:
+            if error.status != 409:
+                raise
+            return False
+        return True
 
     def _confirm_resize(self, guest: str) -> bool:
         """The resize's source host confirms it. False if that is down too. Raises ApiError."""
