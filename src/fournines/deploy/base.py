@@ -12,7 +12,7 @@ from fournines.model.steps import Command, HostPart, PreflightCheck, Stage, Step
 from fournines.services import catalogue
 from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
 from fournines.services.openstack.patches import digests
-from fournines.services.tls import REGIONS_FILE, authority_file
+from fournines.services.tls import NODES_FILE, REGIONS_FILE, authority_file
 from fournines.state import Vault
 
 NAME = "base"
@@ -31,7 +31,7 @@ sys.exit(outdated or open(own).read() != wanted or wanted.strip() not in open(bu
 
 def stage(cloud: Cloud, vault: Vault) -> Stage:
     """The first stage, on every host."""
-    authorities = {authority_file(cloud): vault.ca()}
+    authorities = {authority_file(cloud): vault.ca(), NODES_FILE: vault.node_cas()}
     if regions.peers(cloud):
         authorities[REGIONS_FILE] = vault.api_cas()
     resources: tuple[Resource, ...] = (

@@ -12,11 +12,11 @@ from fournines.model.cloud import Cloud, Host, Placement
 from fournines.model.derived import per_cloud
 from fournines.model.protocols import Validated
 from fournines.model.resources import File, Leftovers, Package, Resource, Unit
-from fournines.model.steps import DEFAULT_STEP_TIMEOUT, Disruption, HostPart, Stage, Step
+from fournines.model.steps import DEFAULT_STEP_TIMEOUT, Command, Disruption, HostPart, PreflightCheck, Stage, Step
 from fournines.services import Service, catalogue, implementing, overrides, service_as, services_in
 from fournines.services.pacemaker import managed
 from fournines.services.protocols import Drainable, External, Networked, Provisioned, Supervised
-from fournines.services.tls import authority_file
+from fournines.services.tls import NODES_FILE, authority_file
 from fournines.state import Vault
 
 LAST = "leftovers"
@@ -62,8 +62,15 @@ def renewal(cloud: Cloud, vault: Vault, hosts: Collection[str]) -> tuple[Stage, 
             if own and part.host in hosts:
                 parts.append(replace(part, resources=own))
         if parts:
-            found.append(replace(stage, after=(), parts=tuple(parts), steps=(), preflight_checks=()))
+            checks = tuple(_trusts_node_ca(part.host) for part in parts if stage.name == base.NAME)
+            found.append(replace(stage, after=(), parts=tuple(parts), steps=(), preflight_checks=checks))
     return tuple(found)
+
+
+def _trusts_node_ca(host: str) -> PreflightCheck:
+    """Hosts that an earlier release deployed would reject the renewed certificates of compute and network hosts."""
+    found = Command.shell(f"[ ! -e {NODES_FILE} ] && echo {host} does not trust the node CA yet")
+    return PreflightCheck(host=host, found=found, remedy="run nines apply first")
 
 
 def _renewed(resource: Resource, paths: AbstractSet[str]) -> Resource | None:

@@ -66,6 +66,8 @@ class Certificate:
     """The PEM file on the host, with chain and key."""
     port: int | None
     """A port on the first of `addresses` that presents it by implicit TLS. None for a client certificate."""
+    node: bool = False
+    """Issued by the node CA, which only `tls.NODES_FILE` has. Required on hosts that are not controllers."""
 
 
 @dataclass(frozen=True, slots=True)

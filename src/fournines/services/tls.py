@@ -10,6 +10,8 @@ from fournines.state import Vault
 CA_FILE_PREFIX = "/usr/local/share/ca-certificates/fournines-"
 REGIONS_FILE = "/usr/local/share/ca-certificates/regions-fournines.crt"
 """`Vault.api_cas`, on every host of a cloud with other regions."""
+NODES_FILE = "/usr/local/share/ca-certificates/nodes-fournines.crt"
+"""`Vault.node_cas`, on every host."""
 
 
 def authority_file(cloud: Cloud) -> str:
@@ -24,6 +26,6 @@ def api_authority_file(cloud: Cloud) -> str:
 
 def pem_file(vault: Vault, certificate: Certificate, owner: str = "root", readers: str | None = None) -> File:
     """The chain and key in one file, so a daemon never reads a mismatched pair. `readers`: a group with read access."""
-    chain, key = vault.certificate(certificate.name, certificate.addresses)
+    chain, key = vault.certificate(certificate.name, certificate.addresses, node=certificate.node)
     mode = 0o640 if readers else 0o600
     return File(path=certificate.path, content=chain + key, owner=owner, group=readers or owner, mode=mode, secret=True)

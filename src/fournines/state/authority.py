@@ -1,4 +1,7 @@
-"""A cloud's certificate authority and the certificates that it issues, stored in the vault's folder.
+"""A cloud's certificate authorities and the certificates that they issue, stored in the vault's folder.
+
+The node CA issues the certificates that compute, network and storage hosts hold. etcd and Galera do not trust it, since
+they accept every certificate of a trusted CA.
 
 This is a separate module so that commands without certificates (check, predict) skip the slow import of `cryptography`.
 """
@@ -38,12 +41,14 @@ def _subject_names(addresses: Iterable[str]) -> x509.SubjectAlternativeName:
     return x509.SubjectAlternativeName(names)
 
 
-def certificate(folder: Path, name: str, addresses: Iterable[str], days: int, renew_before: int) -> tuple[str, str]:
+def certificate(
+    folder: Path, name: str, addresses: Iterable[str], days: int, renew_before: int, *, node: bool = False
+) -> tuple[str, str]:
     """Implements `Vault.certificate`. Not thread-safe."""
     wanted = _subject_names(sorted(set(addresses)))
-    issuer, _ = authority(folder)
-    # A certificate that outlived the CA would look valid but fail verification.
-    ca_expiry = issuer.not_valid_after_utc
+    issuer, _ = authority(folder, node=node)
+    # A certificate that outlived the CA would look valid but fail verification. The node CA is never the older one.
+    ca_expiry = authority(folder)[0].not_valid_after_utc
     path, key_path = folder / f"{name}.pem", folder / f"{name}.key"
     if path.exists() and key_path.exists():
         old = x509.load_pem_x509_certificate(path.read_bytes())
@@ -56,7 +61,7 @@ def certificate(folder: Path, name: str, addresses: Iterable[str], days: int, re
         # Delete the certificate before replacing its key, so that a crash leaves no mismatched pair.
         path.unlink()
     now = dt.datetime.now(dt.UTC)
-    chain, private = _issue(folder, name, wanted, now - _DAY, min(now + days * _DAY, ca_expiry))
+    chain, private = _issue(folder, name, wanted, now - _DAY, min(now + days * _DAY, ca_expiry), node)
     # The key first: an existing certificate marks the pair as complete.
     write_private(key_path, private)
     write_private(path, chain)
@@ -79,10 +84,15 @@ def _builder(
 
 
 def _issue(
-    folder: Path, name: str, addresses: x509.SubjectAlternativeName, not_before: dt.datetime, not_after: dt.datetime
+    folder: Path,
+    name: str,
+    addresses: x509.SubjectAlternativeName,
+    not_before: dt.datetime,
+    not_after: dt.datetime,
+    node: bool = False,
 ) -> tuple[bytes, bytes]:
     """A new certificate and its new key, as PEM."""
-    issuer, issuer_key = authority(folder)
+    issuer, issuer_key = authority(folder, node=node)
     key = ec.generate_private_key(ec.SECP256R1())
     signed = (
         _builder(_name(name), issuer.subject, key, not_before, not_after)
@@ -95,12 +105,26 @@ def _issue(
     return signed.public_bytes(serialization.Encoding.PEM), _pem(key)
 
 
-def authority(folder: Path) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
+def _files(folder: Path, node: bool) -> tuple[Path, Path, Path]:
+    """A CA's trusted certificates, its key, and its next key."""
+    stem, suffix = ("node-ca", "crt") if node else ("ca", "pem")
+    return folder / f"{stem}.{suffix}", folder / f"{stem}.key", folder / f"{stem}-next.key"
+
+
+def trusted(folder: Path, *, node: bool = False) -> str:
+    """A CA's certificate as PEM; two during a rotation."""
+    authority(folder, node=node)
+    return _files(folder, node)[0].read_text()
+
+
+def authority(folder: Path, *, node: bool = False) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
     """The certificate and key of the CA that issues certificates, created on first use."""
-    path, key_path = folder / "ca.pem", folder / "ca.key"
+    path, key_path, _ = _files(folder, node)
     if not path.exists():
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-        write_private(path, _self_signed(_new_key(key_path)))
+        if node:
+            authority(folder)
+        write_private(path, _self_signed(_new_key(key_path), node))
     return _issuer(path.read_bytes(), key_path.read_bytes())
 
 
@@ -109,19 +133,21 @@ def _issuer(certificates_pem: bytes, key_pem: bytes) -> tuple[x509.Certificate, 
     key = serialization.load_pem_private_key(key_pem, password=None)
     if not isinstance(key, ec.EllipticCurvePrivateKey):
         raise TypeError("ca.key is not an elliptic-curve key")
-    trusted = x509.load_pem_x509_certificates(certificates_pem)
-    return next((each for each in trusted if each.public_key() == key.public_key()), trusted[0]), key
+    known = x509.load_pem_x509_certificates(certificates_pem)
+    return next((each for each in known if each.public_key() == key.public_key()), known[0]), key
 
 
 def rotate(folder: Path, phase: Phase) -> None:
-    """Bring the CA's files into that phase. Idempotent, and each write leaves a usable vault."""
-    path, next_key = folder / "ca.pem", folder / "ca-next.key"
-    if phase == "add" and len(x509.load_pem_x509_certificates(path.read_bytes())) == 1:
-        write_private(path, path.read_bytes() + _self_signed(_new_key(next_key)))
-    elif phase == "switch" and next_key.exists():
-        next_key.replace(folder / "ca.key")
-    elif phase == "retire":
-        write_private(path, authority(folder)[0].public_bytes(serialization.Encoding.PEM))
+    """Bring both CAs' files into that phase. Idempotent, and each write leaves a usable vault."""
+    for node in (False, True):
+        current, _ = authority(folder, node=node)
+        path, key, next_key = _files(folder, node)
+        if phase == "add" and len(x509.load_pem_x509_certificates(path.read_bytes())) == 1:
+            write_private(path, path.read_bytes() + _self_signed(_new_key(next_key), node))
+        elif phase == "switch" and next_key.exists():
+            next_key.replace(key)
+        elif phase == "retire":
+            write_private(path, current.public_bytes(serialization.Encoding.PEM))
 
 
 def _new_key(path: Path) -> ec.EllipticCurvePrivateKey:
@@ -136,9 +162,9 @@ def _pem(key: ec.EllipticCurvePrivateKey) -> bytes:
     )
 
 
-def _self_signed(key: ec.EllipticCurvePrivateKey) -> bytes:
+def _self_signed(key: ec.EllipticCurvePrivateKey, node: bool) -> bytes:
     now = dt.datetime.now(dt.UTC)
-    subject = _name(f"fournines CA {secrets.token_hex(4)}")
+    subject = _name(f"fournines {'node CA' if node else 'CA'} {secrets.token_hex(4)}")
     certificate = (
         _builder(subject, subject, key, now - _DAY, now + 3650 * _DAY)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)

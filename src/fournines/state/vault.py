@@ -7,6 +7,7 @@
     vault/regions.json          the CA certificates of other regions; see `peers.py`
     vault/ca.pem, ca.key        valid for ten years, path length 0; during a rotation ca.pem has the old and the new CA
     vault/ca-next.key           the new CA's key, until that CA issues certificates
+    vault/node-ca*              the same for the node CA; see `authority.py`
     vault/identity.key          the key of shared states, once it no longer derives from ca.key
     vault/NAME.pem, NAME.key    one certificate per name, for server and client use, renewed before it expires
 
@@ -111,8 +112,14 @@ class Vault:
         from fournines.state import authority
 
         with self._lock:
-            authority.authority(self._folder)
-            return (self._folder / "ca.pem").read_text()
+            return authority.trusted(self._folder)
+
+    def node_cas(self) -> str:
+        """`ca`, and the node CA's certificates."""
+        from fournines.state import authority
+
+        with self._lock:
+            return self.ca() + authority.trusted(self._folder, node=True)
 
     @property
     def ca_file(self) -> Path:
@@ -140,17 +147,17 @@ class Vault:
             return path
 
     def certificate(
-        self, name: str, addresses: Iterable[str], days: int = 397, renew_before: int = 30
+        self, name: str, addresses: Iterable[str], days: int = 397, renew_before: int = 30, *, node: bool = False
     ) -> tuple[str, str]:
         """A certificate for these DNS names and addresses: (chain, private key), both PEM.
 
         It is valid for both server and client authentication. It is stored and reused until `renew_before` days before
-        it expires, or until the addresses or the CA change.
+        it expires, or until the addresses or the CA change. `node`: the node CA issues it.
         """
         from fournines.state import authority
 
         with self._lock:
-            return authority.certificate(self._folder, name, addresses, days, renew_before)
+            return authority.certificate(self._folder, name, addresses, days, renew_before, node=node)
 
     def expired(self, name: str, addresses: Iterable[str]) -> tuple[str, str]:
         """Like `certificate`, but the certificate expired yesterday and is not stored."""

@@ -31,10 +31,13 @@ class NamedVault(Vault):
     def ca(self) -> str:
         return "CA\n"
 
+    def node_cas(self) -> str:
+        return "CA\nNODE CA\n"
+
     def certificate(
-        self, name: str, addresses: Iterable[str], days: int = 397, renew_before: int = 30
+        self, name: str, addresses: Iterable[str], days: int = 397, renew_before: int = 30, *, node: bool = False
     ) -> tuple[str, str]:
-        return f"CERTIFICATE({name}: {', '.join(addresses)})\n", f"KEY({name})\n"
+        return f"{'NODE ' * node}CERTIFICATE({name}: {', '.join(addresses)})\n", f"KEY({name})\n"
 
 
 @pytest.fixture(scope="session")

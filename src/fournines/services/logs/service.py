@@ -20,7 +20,7 @@ from fournines.services.external import Server, read_authority
 from fournines.services.logs import FOLDER, NAME
 from fournines.services.protocols import Networked, Supervised
 from fournines.services.render import restart_after, server_unit, template
-from fournines.services.tls import authority_file, pem_file
+from fournines.services.tls import NODES_FILE, pem_file
 from fournines.state import Vault
 
 _PORT = 2514
@@ -28,7 +28,8 @@ _UNIT = "fournines-rsyslog.service"
 _CONF, _SITE_CA = "/etc/fournines/rsyslog.conf", "/etc/fournines/syslog-ca.crt"
 _ROTATE = "/usr/local/lib/fournines/rotate_logs.py"
 _SENDER, _COLLECTOR = (
-    Certificate(it, (it,), f"/etc/fournines/{it}.pem", None) for it in ("log-sender", "log-collector")
+    Certificate(it, (it,), f"/etc/fournines/{it}.pem", None, node=it == "log-sender")
+    for it in ("log-sender", "log-collector")
 )
 
 
@@ -86,7 +87,7 @@ class Logs(Scheduled, Networked, Supervised):
             host=host,
             collectors=collectors(cloud),
             port=_PORT,
-            authority=authority_file(cloud),
+            authority=NODES_FILE,
             sender=_SENDER,
             collector=_COLLECTOR,
             syslog=own.syslog,
@@ -100,9 +101,7 @@ class Logs(Scheduled, Networked, Supervised):
         yield (unit := File(path=f"/etc/systemd/system/{_UNIT}", content=_unit()))
         # Debian's would copy the journal into /var/log/syslog, without a size limit.
         yield Unit(name="rsyslog.service", masked=True, enabled=None, running=None)
-        yield Unit(
-            name=_UNIT, reads=(_CONF, unit.path), reload_reads=(authority_file(cloud), *(it.path for it in files))
-        )
+        yield Unit(name=_UNIT, reads=(_CONF, unit.path), reload_reads=(NODES_FILE, *(it.path for it in files)))
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Command(awaits="rsyslog to run", argv=("true",), units=self.log_units)

@@ -56,9 +56,9 @@ def remotes(cloud: Cloud, port: int) -> str:
     return ",".join(f"ssl:{host.management}:{port}" for host in cloud.services[DATABASE].hosts)
 
 
-def tls_arguments(cloud: Cloud, pem: str) -> str:
+def tls_arguments(cloud: Cloud, pem: str, authority: str | None = None) -> str:
     """OVN's daemons reread these files when they change."""
-    return f"--private-key={pem} --certificate={pem} --ca-cert={authority_file(cloud)}"
+    return f"--private-key={pem} --certificate={pem} --ca-cert={authority or authority_file(cloud)}"
 
 
 def client_options(cloud: Cloud, database: str, port: int, pem: str) -> dict[str, IniValue]:

@@ -56,7 +56,7 @@ class OvnController(OvnService, Validated, Provisioned, Networked, Supervised, D
                 )
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate]:
-        return (Certificate(common.chassis_name(host), (host.name,), CHASSIS_PEM, None),)
+        return (Certificate(common.chassis_name(host), (host.name,), CHASSIS_PEM, None, node=True),)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield User(name=common.USER)

@@ -20,7 +20,7 @@ from fournines.services.ovn.common import CENTRAL_PEM, CHASSIS_PORT, NORTH_PORT,
 from fournines.services.ovn.onhost.ovn_cluster import CONFIG, DATABASES, RUN, STORE
 from fournines.services.protocols import Drainable, Monitored, Networked, Provisioned, QuorumBased, Supervised
 from fournines.services.render import QUORUM_PRIORITY
-from fournines.services.tls import authority_file, pem_file
+from fournines.services.tls import NODES_FILE, authority_file, pem_file
 from fournines.state import Vault
 
 _PORTS = {"nb": NORTH_PORT, "sb": SOUTH_PORT}
@@ -64,7 +64,7 @@ class OvnDatabase(OvnService, FailsOver, Provisioned, Networked, Supervised, Mon
             # ovsdb-server opens it for writing too.
             yield File(path=server, content=_server(cloud, host, name), owner=USER)
             yield File(path=path, content=_unit(cloud, name, server))
-            yield Unit(name=f"ovn-{name}.service", reads=(server, path, authority_file(cloud)))
+            yield Unit(name=f"ovn-{name}.service", reads=(server, path, _trusted(cloud, name)))
 
     def disruptions(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Disruption]:
         yield Disruption(units=self.log_units, impact="network API requests may wait for a leader; traffic continues")
@@ -141,8 +141,13 @@ def _server(cloud: Cloud, host: Host, name: str) -> str:
     return json.dumps({"remotes": remotes, "databases": databases}, indent=1) + "\n"
 
 
+def _trusted(cloud: Cloud, name: str) -> str:
+    """Chassis connect only to the southbound database."""
+    return NODES_FILE if name == "sb" else authority_file(cloud)
+
+
 def _unit(cloud: Cloud, name: str, server: str) -> str:
-    control, tls = f"{RUN}/{name}.ctl", common.tls_arguments(cloud, CENTRAL_PEM)
+    control, tls = f"{RUN}/{name}.ctl", common.tls_arguments(cloud, CENTRAL_PEM, _trusted(cloud, name))
     return common.daemon_unit(
         f"{DATABASES[name]} database",
         [
