@@ -16,6 +16,8 @@ from typing import Any, Literal
 from fournines.model.columns import Column, Letter, OwnBudgets
 from fournines.model.derived import per_cloud
 from fournines.model.disks import Disk
+from fournines.model.endpoints import ALIVE as ALIVE
+from fournines.model.endpoints import Endpoint as Endpoint
 from fournines.model.networks import FALLBACK, Network, PhysicalNetwork, ProviderNetwork, Public, PublicVip
 from fournines.model.overrides import Overrides, files_in, texts_under
 from fournines.model.ports import Port
@@ -99,71 +101,6 @@ class Spread:
     def domain_of(self, host: Host) -> str:
         """Name of the host's failure domain. A host without a rack is its own domain."""
         return host.rack or host.name if self.domain == "rack" else host.name
-
-
-ALIVE = "/alive"
-"""Path of uWSGI's health check (`services/openstack/common/uwsgi.py`)."""
-
-
-@dataclass(frozen=True, slots=True)
-class Endpoint:
-    """Where clients of a service connect through the VIP."""
-
-    name: str
-    """Unique in the cloud. A service's first endpoint has the service's name."""
-    port: int
-    path: str = ""
-    kind: str = ""
-    """Service type in Keystone's catalog, such as `identity`; empty for an endpoint that is not in the catalog."""
-    also: tuple[tuple[str, str], ...] = ()
-    """(type, path) of further catalog entries on the same port, for a daemon with several APIs."""
-    check: str = f"GET {ALIVE}"
-    """The load balancer's health check. It must not use the database, or a slow database would eject every server."""
-    check_every_s: float | None = None
-    """Check interval, for a check much costlier or cheaper than an API request. None: `timers.api_check_interval`."""
-    public: bool = True
-    """Open to the cloud's clients; otherwise only to its own hosts."""
-    published: int | None = None
-    """Port on the VIP, if it differs from the daemons' port."""
-    plain: int | None = None
-    """Port on the VIP that redirects plain HTTP to HTTPS on 443, for browsers."""
-    balance: str = "leastconn"
-    """HAProxy's `balance` algorithm. With `leastconn` a hung server gets no second request while the first is open."""
-    idle_s: float = 60
-    """Idle timeout of a request or an open console, in seconds."""
-    lasting: str = ""
-    """Path suffix of long-running requests, such as uploads from a slow client. They get at most two thirds of the
-    servers' threads, so that other requests are still served."""
-    whole: bool = False
-    """HAProxy buffers each request completely and limits it to 14 kB with headers. For a server that reads a request
-    before authenticating it, where nine slow clients would otherwise occupy every thread (slowloris)."""
-    http2: bool = True
-    """Offer HTTP/2 to clients."""
-    keep_alive: bool = False
-    """Keep client connections open between requests. A request on a reused connection fails when the VIP's holder dies,
-    whereas a new connection waits for the failover."""
-    page_sizes: tuple[tuple[str, int], ...] = ()
-    """(path of a list, the `limit` that a request without one gets)."""
-    logins: tuple[str, int] | None = None
-    """(HAProxy's condition for the paths that check a password, the status of a failed login)."""
-    rules: tuple[str, ...] = ()
-    """Further directives for HAProxy's listener."""
-    names: tuple[str, ...] = ()
-    """Further DNS names that clients use, for the VIPs' certificates. They may be wildcards."""
-
-    @property
-    def hashed(self) -> bool:
-        """Whether the server is chosen by a hash of the request, not by load or round robin."""
-        return self.balance not in ("leastconn", "roundrobin")
-
-    @property
-    def vip_port(self) -> int:
-        return self.published or self.port
-
-    @property
-    def vip_ports(self) -> tuple[int, ...]:
-        """All of this endpoint's ports on the VIP."""
-        return (self.vip_port,) if self.plain is None else (self.vip_port, self.plain)
 
 
 @dataclass(frozen=True, slots=True)
@@ -335,6 +272,8 @@ class Cloud:
     """Region -> cloud, for the other regions that use this cloud's Keystone and Horizon."""
     internal_name: str | None = None
     """The DNS name of the internal VIP, if it has one."""
+    internal_tls: bool = False
+    """TLS from HAProxy to other hosts' API servers, to the database, and to guests' consoles."""
 
     def network(self, purpose: str) -> Network:
         """The network that carries this traffic: those in `FALLBACK` have defaults."""
@@ -442,6 +381,16 @@ class Cloud:
         """An endpoint's URL for external clients. Raises KeyError."""
         server = self._serving(endpoint)
         return server._url(server.public.name if server.public else server.public_address, endpoint)
+
+    def server_ports(self, endpoint: Endpoint) -> tuple[int, ...]:
+        """The ports on which each of its servers takes requests."""
+        return (endpoint.port, endpoint.tls_port) if self.internal_tls else (endpoint.port,)
+
+    def server_url(self, host: Host, endpoint: str) -> str:
+        """The root URL at which other controllers reach that host's own server of an endpoint. Raises KeyError."""
+        found = self.endpoints[endpoint]
+        scheme, port = ("https", found.tls_port) if self.internal_tls else ("http", found.port)
+        return f"{scheme}://{host.management}:{port}"
 
     def _serving(self, endpoint: str) -> Cloud:
         """A service without endpoints here is that of the identity region."""

@@ -37,6 +37,8 @@ def place_services(spec: Spec, offers: Catalogue, hosts: tuple[Host, ...]) -> di
         if name not in offers:
             message = f"services: unknown service {name}; choose from {', '.join(offers)}"
             raise SpecError(message, code="FILE-UNKNOWN-NAME")
+        if rules[name].terminates_tls:
+            raise SpecError(f"services.{name}: remove it, and set internal.tls instead", code="FILE-SERVICE-DEPENDENCY")
         if not rules[name].wanted(listed):
             raise SpecError(unwanted_message(name), code="FILE-SERVICE-DEPENDENCY")
     roles = {str(role) for host in hosts for role in host.roles}
@@ -47,6 +49,7 @@ def place_services(spec: Spec, offers: Catalogue, hosts: tuple[Host, ...]) -> di
         name: placement
         for name, service in sorted(offers.items())
         if rules[name].wanted(listed)
+        and not rules[name].terminates_tls
         and (profile_of(spec.provider.kind).resource_patches or not rules[name].resource_patch)
         and (placement := _place(service, spec, hosts))
     }
@@ -65,6 +68,8 @@ def place_services(spec: Spec, offers: Catalogue, hosts: tuple[Host, ...]) -> di
         elif members and (placement := _place(service, spec, hosts, members)):
             placed[name] = placement
     placed = _with_cells(spec, offers, hosts, placed)
+    for name in [name for name in offers if rules[name].terminates_tls and internal_tls(spec)]:
+        placed = _with_tls_proxy(offers[name], hosts, placed)
     placed = {
         name: replace(
             placement, needs=tuple(need for need in placement.needs if need.target in placed or not need.optional)
@@ -85,6 +90,24 @@ def place_services(spec: Spec, offers: Catalogue, hosts: tuple[Host, ...]) -> di
     except CycleError as error:
         cycle: list[str] = error.args[1]
         raise SpecError(f"service dependency cycle: {' <- '.join(cycle)}", code="FILE-SERVICE-DEPENDENCY") from None
+
+
+def internal_tls(spec: Spec) -> bool:
+    chosen = spec.internal.tls if spec.internal else None
+    return profile_of(spec.provider.kind).internal_tls if chosen is None else chosen
+
+
+def _with_tls_proxy(proxy: Service, hosts: tuple[Host, ...], placed: dict[str, Placement]) -> dict[str, Placement]:
+    apis = {name: each for name, each in placed.items() if each.endpoints}
+    members = tuple(host for host in hosts if any(host in each.hosts for each in apis.values()))
+    if not members:
+        return placed
+    need = Needs(proxy.name, "local")
+    return {
+        **placed,
+        **{name: replace(each, needs=(*each.needs, need)) for name, each in apis.items()},
+        proxy.name: Placement(proxy.name, proxy.strategies[0], members, proxy.needs, ()),
+    }
 
 
 def _with_cells(

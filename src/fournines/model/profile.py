@@ -102,6 +102,8 @@ class Profile:
     keystone_cache_seconds: int
     keystone_hash_rounds: int
     """bcrypt's cost."""
+    internal_tls: bool = True
+    """The default of `internal.tls`. In a lab, the handshakes would take CPU from other hosts."""
 
     # Ceph
     osd_memory_megabytes: int
@@ -131,6 +133,7 @@ LAB = Profile(
     dc_deadtime_seconds=5,
     reserved_memory_megabytes=1024,
     allow_emulation=True,
+    internal_tls=False,
     sizes=Sizes(
         workers=1,
         nova_api_processes=1,

@@ -61,6 +61,8 @@ class Scheduled(Capability):
     """Another service whose option `role` also moves this one to the hosts of that role."""
     arbitrates: ClassVar[str | None] = None
     """Another service. This one runs on its `tie_breaker` host, and nowhere else."""
+    terminates_tls: ClassVar[bool] = False
+    """Runs only with `internal.tls`, on the hosts of the services with endpoints. Those then need it."""
 
     def wanted(self, chosen: Mapping[str, Mapping[str, object]]) -> bool:
         """Whether the cloud runs the service. `chosen` holds the entries under `services`, not yet validated."""
@@ -120,6 +122,8 @@ class LoadBalanced(Capability):
     administers: ClassVar[bool] = True
     """Its Keystone account is an administrator, because it calls other services on its own behalf. Otherwise the
     account can only validate tokens."""
+    keystone_roles: ClassVar[tuple[str, ...]] = ()
+    """Further roles of that account. A service that is `part_of` another has an account of its own only with these."""
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int | None:
         """Concurrent requests that one member can serve at that endpoint; None: no known limit. HAProxy stays below

@@ -21,7 +21,7 @@ from fournines.model.offers import (
     check_cloud,
     check_services,
 )
-from fournines.model.placement import place_services
+from fournines.model.placement import internal_tls, place_services
 from fournines.model.ports import Port
 from fournines.model.profile import profile_of
 from fournines.model.service import Catalogue
@@ -95,6 +95,7 @@ def resolve(spec: Spec, offers: Catalogue) -> Cloud:
         open_ports=_open_ports(spec),
         public=_public(spec),
         internal_name=spec.internal.name if spec.internal else None,
+        internal_tls=internal_tls(spec),
         ntp=spec.site.ntp,
         package_source=PackageSource(spec.site.proxy, spec.site.mirror, spec.site.security_mirror, release),
         public_vips=resolve_networks.public_vips(spec),

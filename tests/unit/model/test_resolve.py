@@ -279,7 +279,9 @@ def test_lab_with_the_real_services() -> None:
     cloud = load(ROOT / "clouds/lab.yaml", catalogue())
     order = list(cloud.services)
     roles = {role for host in cloud.hosts for role in host.roles}
-    default = (each for each in catalogue().values() if each.wanted({}) and not each.arbitrates)
+    default = (
+        each for each in catalogue().values() if each.wanted({}) and not (each.arbitrates or each.terminates_tls)
+    )
     assert set(order) == {each.name for each in default if roles & {*each.roles}}
     for name, placement in cloud.services.items():
         with_role = [host.name for host in cloud.hosts if host.roles & {*catalogue()[name].roles}]

@@ -93,6 +93,8 @@ def test_no_secret_on_a_command_line(cloud: Cloud, vault: Vault, name: str):
     elif name.startswith(("ovn-", "octavia")):
         cloud = edited(file=GOLDEN.parents[1] / "clouds/ovn.yaml")
     service = catalogue()[name]
+    if service.terminates_tls:
+        cloud = edited("internal={tls: true}", file=GOLDEN.parents[1] / "clouds/lab.yaml")
     if service.arbitrates:
         cloud = edited(f"services.{service.arbitrates}={{tie_breaker: s1}}", file=GOLDEN.parents[1] / "clouds/lab.yaml")
     for step in service.steps(cloud, vault):

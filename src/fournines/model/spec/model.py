@@ -204,7 +204,7 @@ class Spec(Model):
     provider_networks: dict[DomainName, ProviderNetwork] = {}
     """Further external networks, and networks that guests attach to directly, by their name in Neutron."""
     internal: Internal | None = None
-    """DNS name of the internal and admin endpoints. By default they have the internal VIP's address."""
+    """The name of the internal endpoints, and TLS behind the load balancer."""
     public: Public | None = None
     """Public DNS name and certificate of the APIs. By default clients use the VIP's address."""
     site: Site = Site()

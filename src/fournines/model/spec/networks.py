@@ -56,10 +56,13 @@ class Network(Model):
 
 
 class Internal(Model):
-    """The name of the internal endpoints. The hosts have it in /etc/hosts, and need no DNS."""
+    """Traffic between the cloud's own hosts."""
 
-    name: Annotated[str, AfterValidator(public_name)]
-    """DNS name of the internal VIP, such as api.dc1.example.net. The cloud's own CA issues its certificate."""
+    name: Annotated[str, AfterValidator(public_name)] | None = None
+    """DNS name of the internal and admin endpoints, such as api.dc1.example.net. Default: the internal VIP's address.
+    The hosts have the name in /etc/hosts, and the cloud's own CA issues its certificate."""
+    tls: bool | None = None
+    """TLS from HAProxy to the API servers, to the database, and to guests' consoles. Default: true; false in a lab."""
 
 
 class Public(Model):

@@ -109,10 +109,11 @@ def proxied(cloud: Cloud) -> tuple[tuple[Placement, Proxy], ...]:
 def _dependent_ports(cloud: Cloud, host: Host) -> list[int]:
     """The ports of that host's API servers that depend on its local proxy."""
     return sorted(
-        endpoint.port
+        port
         for placement in cloud.services.values()
         if host in placement.hosts and any(need.target == HaproxyLocal.name for need in placement.needs)
         for endpoint in placement.endpoints
+        for port in cloud.server_ports(endpoint)
     )
 
 

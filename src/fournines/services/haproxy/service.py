@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from functools import partial
 from ipaddress import IPv4Network, IPv6Network
 
 from pydantic import Field
@@ -30,12 +31,12 @@ from fournines.services import (
     service_as,
     services_in,
 )
-from fournines.services.haproxy import public_vip
+from fournines.services.haproxy import backend_tls, public_vip
 from fournines.services.pacemaker import restart
 from fournines.services.protocols import Drainable, Monitored, Networked, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, template
 from fournines.services.sizing import sizes
-from fournines.services.tls import authority_file, pem_file
+from fournines.services.tls import NODES_FILE, authority_file, pem_file
 from fournines.state import Vault
 
 HEALTH_PORT = 8404
@@ -62,7 +63,7 @@ class HaproxyOptions(Options):
 class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
     name = "haproxy"
     strategies = (ADDRESS,)
-    needs = (Needs("pacemaker", "majority"),)
+    needs = (Needs("pacemaker", "majority"), Needs(backend_tls.NAME, soft=True, first=True, optional=True))
     packages = ("haproxy",)
     ports = (Port(HEALTH_PORT, reach="host"),)
     options = HaproxyOptions
@@ -92,6 +93,7 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
                 threads=self.settings.threads or sizes(cloud).haproxy_threads,
                 vip=cloud.vip,
                 placements=placements,
+                server=partial(backend_tls.server, cloud, host),
                 certificates=(_CERTIFICATE, *by_name),
                 public_vips=public_vip.hosts(cloud),
                 public_certificates=(public_vip.CERTIFICATE, *by_name),
@@ -115,9 +117,8 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
         if cloud.public_vips:
             yield from public_vip.resources(cloud)
         issued = (certificate.path for certificate in self.certificates(cloud, host))
-        yield Unit(
-            name="haproxy.service", reads=(_DROP_IN,), reload_reads=(_CFG, authority_file(cloud), *issued, *by_name)
-        )
+        authorities = (authority_file(cloud), NODES_FILE)
+        yield Unit(name="haproxy.service", reads=(_DROP_IN,), reload_reads=(_CFG, *authorities, *issued, *by_name))
 
     def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
         public = () if _public_with_certificate(cloud) else _public_names(cloud)

@@ -30,7 +30,7 @@ class Liveness(Monitored):
     """Facts: see `digests.facts`. They are reported here because this service runs on every OpenStack host."""
 
     name = "liveness"
-    roles = ("control", "network", "compute", "cell")
+    roles = ("control", "network", "compute", "cell", "storage")
     strategies = (LOCAL,)
     packages = ()
     log_units = (_UNIT,)

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from pydantic import Field
 
-from fournines.model.cloud import Cloud, Host, Needs, Placement
+from fournines.model.cloud import Cloud, Endpoint, Host, Needs, Placement
 from fournines.model.ports import Port
 from fournines.model.protocols import LoadBalanced, Scheduled
 from fournines.model.resources import File, Resource
@@ -77,7 +77,8 @@ class Outlier(Scheduled, Networked, Supervised, Monitored):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield File(path=_PROGRAM, content=on_host("outlier.py"))
-        gate = template("gate.sh.j2", table="outlier", address=host.management, ports=_ports(cloud, host), drain=DRAIN)
+        ports = sorted(port for endpoint in _endpoints(cloud, host) for port in cloud.server_ports(endpoint))
+        gate = template("gate.sh.j2", table="outlier", address=host.management, ports=ports, drain=DRAIN)
         yield File(path=_GATE, content=gate, mode=0o755)
         yield File(path=_CONF, content=self._config(cloud, host))
         yield from daemon(_UNIT, _unit(), _PROGRAM, _CONF)
@@ -143,7 +144,7 @@ class Outlier(Scheduled, Networked, Supervised, Monitored):
             "disks": _DISKS,
             "room": rabbitmq.disk_reserve(cloud),
             "health": f"http://127.0.0.1:{haproxy.HEALTH_PORT}/",
-            "servers": sorted(f"{host.management}:{port}" for port in _ports(cloud, host)),
+            "servers": sorted(f"{host.management}:{each.port}" for each in _endpoints(cloud, host)),
             "own": [one for service in here for one in Supervised.of(service).units(cloud)],
             "first": [
                 one
@@ -164,9 +165,8 @@ def _ejected_services(cloud: Cloud, host: Host) -> Iterator[tuple[Service, Place
             yield service, placement
 
 
-def _ports(cloud: Cloud, host: Host) -> list[int]:
-    """The backend ports of the host's API servers."""
-    return sorted(one.port for _, placement in _ejected_services(cloud, host) for one in placement.endpoints)
+def _endpoints(cloud: Cloud, host: Host) -> list[Endpoint]:
+    return [one for _, placement in _ejected_services(cloud, host) for one in placement.endpoints]
 
 
 def _units(cloud: Cloud, service: Service) -> Iterable[str]:

@@ -12,6 +12,7 @@ from fournines.model.steps import CachedResult, Command, PreflightCheck, Step
 from fournines.services import catalogue
 from fournines.services.external import is_external
 from fournines.services.galera.options import GaleraOptions
+from fournines.services.tls import authority_file
 from fournines.state import Vault
 
 NEEDS = (Needs("galera", "majority"), Needs("haproxy-local", "local"))
@@ -85,7 +86,9 @@ def django_server(cloud: Cloud) -> dict[str, object]:
 
 def django_options(cloud: Cloud) -> dict[str, object]:
     """Part of that entry's `OPTIONS`."""
-    return {"read_default_file": EXTERNAL_CNF, "init_command": _session(cloud)} if external_server(cloud) else {}
+    if external_server(cloud):
+        return {"read_default_file": EXTERNAL_CNF, "init_command": _session(cloud)}
+    return {"ssl": {"ca": authority_file(cloud)}, "ssl_mode": "VERIFY_IDENTITY"} if cloud.internal_tls else {}
 
 
 def login(vault: Vault, service: str) -> tuple[str, str]:
@@ -105,6 +108,8 @@ def url(cloud: Cloud, vault: Vault, service: str, schema: str | None = None) -> 
         # No percent-encoding: Keystone passes the URL to ConfigParser, which would interpolate it.
         more = f"&init_command={_session(cloud).replace(' ', '+')}"
         more += f"&ssl_ca={EXTERNAL_CA}" if server.ca_file else ""
+    elif cloud.internal_tls:
+        more = f"&ssl_ca={authority_file(cloud)}"
     return (
         f"mysql+pymysql://{user}:{password}@{address}/{schema or service}?charset=utf8{more}"
         f"&connect_timeout={timers.database_connect:g}"

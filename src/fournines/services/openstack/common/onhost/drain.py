@@ -44,6 +44,8 @@ BALANCER_DELAY = 1.5
 TABLE = "inet fournines_drain"
 LOAD_LOCK = "/run/fournines-loads.lock"
 """Each server holds a shared lock while its application loads. The kernel releases it when the holder exits."""
+TLS_OFFSET = 10_000
+"""From a server's port to that of its TLS proxy, which is closed and drained with it."""
 HAPROXY = "/run/haproxy.sock"
 
 # States in /proc/net/tcp in which a client may still send a request or await a response:
@@ -53,7 +55,7 @@ _OPEN = {"01", "03", "08", "0C"}
 
 def rules(address: str, port: int, *, refuse: bool) -> str:
     """An nftables transaction that refuses new connections to the server, or accepts them again."""
-    element = f"element {TABLE} closed {{ {address} . {port} }}\n"
+    element = f"element {TABLE} closed {{ {address} . {port}, {address} . {port + TLS_OFFSET} }}\n"
     return (
         f"add table {TABLE}\n"
         f"add set {TABLE} closed {{ type ipv4_addr . inet_service; }}\n"
@@ -107,7 +109,8 @@ def wait_until_drained(address: str, port: int) -> None:
     idle_polls = 0
     while time.monotonic() < end:
         with open("/proc/net/tcp", encoding="ascii") as file:
-            left = still_open(file, address, port)
+            lines = file.readlines()
+        left = still_open(lines, address, port) + still_open(lines, address, port + TLS_OFFSET)
         # On a busy host, a connection accepted just before the rule may take a while to appear in the table.
         idle_polls = 0 if left else idle_polls + 1
         if idle_polls == IDLE_POLLS:
