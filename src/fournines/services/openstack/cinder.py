@@ -25,7 +25,7 @@ from fournines.services import FactsByHost, StatusLine, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.etcd import service as etcd
-from fournines.services.openstack import barbican, cinder_backends, cinder_jobs, cinder_types
+from fournines.services.openstack import barbican, cinder_backends, cinder_jobs, cinder_types, host_roles
 from fournines.services.openstack.common import database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
     BUS,
@@ -152,6 +152,7 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield User(name="cinder", groups=(etcd.GROUP,))
+        yield from host_roles.policy(self.name)
         yield from super().resources(cloud, host, vault)
         yield from single_process_removal(cloud, "cinder_volume.py")
 

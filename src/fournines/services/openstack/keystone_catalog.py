@@ -7,10 +7,16 @@ from typing import Any
 from fournines.model.cloud import Cloud
 from fournines.model.protocols import LoadBalanced
 from fournines.model.steps import Step
-from fournines.services import service_as
+from fournines.services import implementing, service_as
 from fournines.services.openstack.common import admin_steps, database
 from fournines.services.openstack.common.oslo import account, regional
 from fournines.state import Vault
+
+
+def _with_accounts(cloud: Cloud, name: str) -> list[LoadBalanced]:
+    """That service, and its parts that have an account of their own."""
+    parts = (each for each in implementing(cloud, LoadBalanced) if each.part_of == name and each.keystone_roles)
+    return [service_as(cloud, name, LoadBalanced), *parts]
 
 
 def step(cloud: Cloud, vault: Vault) -> Step:
@@ -20,18 +26,15 @@ def step(cloud: Cloud, vault: Vault) -> Step:
         listed = [endpoint for endpoint in placement.endpoints if endpoint.kind and endpoint.name != "keystone"]
         services += [
             {
-                "users": {
-                    user: vault.password(account(user)) for user in generations.valid(regional(cloud, placement.name))
-                },
-                "roles": ["admin", "service"]
-                if service_as(cloud, placement.name, LoadBalanced).administers
-                else ["service"],
+                "users": {user: vault.password(account(user)) for user in generations.valid(regional(cloud, own.name))},
+                "roles": sorted(("service", *(["admin"] if own.administers else []), *own.keystone_roles)),
                 "name": name,
                 "type": kind,
                 "url": f"{cloud.url(endpoint.name).removesuffix(endpoint.path)}{path}",
                 "public": f"{cloud.public_url(endpoint.name).removesuffix(endpoint.path)}{path}",
             }
             for endpoint in listed
+            for own in _with_accounts(cloud, placement.name)
             for name, kind, path in (
                 (endpoint.name, endpoint.kind, endpoint.path),
                 *((kind, kind, path) for kind, path in endpoint.also),

@@ -14,6 +14,7 @@ from fournines.model.resources import Resource
 from fournines.model.steps import Command, PreflightCheck, Step
 from fournines.services import FactsByHost, StatusLine, Upgrade
 from fournines.services.instance_ha.onhost.instance_ha_rule import MAINTAINED
+from fournines.services.openstack import host_roles
 from fournines.services.openstack.common import admin_steps, database, oslo, removed_hosts
 from fournines.services.openstack.common.base import (
     BUS,
@@ -188,6 +189,7 @@ class Neutron(OpenStack, FailsOver, Validated, Upgradable, Monitored):
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield from ml2.resources() if backend.uses_ovn(cloud) else ()
+        yield from host_roles.policy(self.name)
         yield from super().resources(cloud, host, vault)
         yield from single_process_removal(cloud, "neutron_workers.py")
 

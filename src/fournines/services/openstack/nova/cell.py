@@ -15,18 +15,27 @@ from fournines.model import cells
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.ports import Serving
 from fournines.model.protocols import ConfigError, PerCell, Validated
+from fournines.model.resources import Resource
 from fournines.model.steps import Check, Command, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE
 from fournines.programs import on_host
-from fournines.services import FactsByHost, Options, StatusLine
+from fournines.services import Certificate, FactsByHost, Options, StatusLine
 from fournines.services.galera.base import DatabaseFacts
 from fournines.services.openstack.common import cell_access, database, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.database import Database
 from fournines.services.openstack.common.oslo import Sections
-from fournines.services.openstack.nova import cell_status, departures
-from fournines.services.openstack.nova.service import CONF, CONSOLE, CONSOLE_PROXY, MAX_CONSOLES, Nova, common_sections
-from fournines.services.protocols import Monitored
+from fournines.services.openstack.nova import cell_status, consoles, departures
+from fournines.services.openstack.nova.service import (
+    CONF,
+    CONSOLE,
+    CONSOLE_PROXY,
+    MAX_CONSOLES,
+    Nova,
+    common_sections,
+    proxy_options,
+)
+from fournines.services.protocols import Monitored, Networked
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -45,7 +54,7 @@ class NovaCellOptions(Options):
     """nova-conductor processes on each cell controller. Default: 1 to 8, by its cores and memory; 1 in a lab."""
 
 
-class NovaCell(OpenStack, PerCell, Validated, Monitored):
+class NovaCell(OpenStack, PerCell, Validated, Monitored, Networked):
     """Facts: those of `cell_status.facts`."""
 
     name = "nova-cell"
@@ -86,6 +95,12 @@ class NovaCell(OpenStack, PerCell, Validated, Monitored):
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
         return MAX_CONSOLES
 
+    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        return (consoles.CERTIFICATE,)
+
+    def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
+        return (consoles.proxy_certificate(vault), *super().resources(cloud, host, vault))
+
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         common = common_sections(cloud, host, vault)
         return {
@@ -93,7 +108,7 @@ class NovaCell(OpenStack, PerCell, Validated, Monitored):
                 **common,
                 "database": database.oslo_options(cloud, vault, self.user),
                 "conductor": {"workers": self._conductors(cloud)},
-                "vnc": {"novncproxy_host": host.management, "novncproxy_port": CONSOLE.port, **common["vnc"]},
+                "vnc": {**proxy_options(host), **common["vnc"]},
                 **oslo.messaging(cloud),
             }
         }

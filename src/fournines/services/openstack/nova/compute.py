@@ -14,7 +14,7 @@ from fournines.services import FactsByHost, StatusLine, memory
 from fournines.services.ceph import cluster as ceph
 from fournines.services.facts import Facts
 from fournines.services.instance_ha import compute_agent
-from fournines.services.openstack import barbican, cinder_backends
+from fournines.services.openstack import barbican, cinder_backends, host_roles
 from fournines.services.openstack.common import database, long_jobs, oslo
 from fournines.services.openstack.common.base import BUS, OpenStack, Worker
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
@@ -79,6 +79,8 @@ class NovaCompute(OpenStack, Validated, Monitored):
         nova.CELLS,
         # It admits a booting host. Running guests do not depend on it.
         Needs("instance-ha", "any", soft=True, first=True, optional=True),
+        # Its policy must know this service's role.
+        Needs("neutron", "any", soft=True, first=True),
         Needs("neutron-dhcp", "any", soft=True, optional=True),
         Needs("cinder", "any", soft=True),
         Needs("glance", "any", soft=True),
@@ -91,6 +93,8 @@ class NovaCompute(OpenStack, Validated, Monitored):
     per_host = PER_HOST
     log_units = ("nova-compute.service",)
     primary = "guests"
+    administers = False
+    keystone_roles = (host_roles.COMPUTE,)
 
     def extra_packages(self, cloud: Cloud) -> Iterable[str]:
         return cinder_backends.packages(cloud)
@@ -126,7 +130,7 @@ class NovaCompute(OpenStack, Validated, Monitored):
 
     def files(self, cloud: Cloud, host: Host, vault: Vault) -> Mapping[str, Sections]:
         options = options_on(cloud, host)
-        common = nova.common_sections(cloud, host, vault)
+        common = nova.common_sections(cloud, host, vault, self.name)
         cell: Sections = cell_mappings.NO_UPCALLS if host.cell else {}
         return {
             _CONF: {

@@ -18,7 +18,7 @@ from fournines.programs import on_host
 from fournines.services import Certificate
 from fournines.services.ceph import cluster as ceph
 from fournines.services.openstack.neutron.backend import uses_ovn
-from fournines.services.openstack.nova import guest_keys
+from fournines.services.openstack.nova import consoles, guest_keys
 from fournines.services.protocols import Networked, Provisioned, Supervised
 from fournines.services.render import restart_after, unit
 from fournines.services.tls import pem_file
@@ -103,17 +103,18 @@ class Libvirt(Provisioned, Networked, Supervised):
         yield Unit(name="virtlogd.service", reload_reads=(_LOG_DROP_IN,))
         # Guests survive a restart. QEMU reads its certificates at each migration, libvirtd only at start.
         yield Unit(name=UNIT, reads=(*reads, libvirtd.path, _CA))
+        yield from consoles.renewal(cloud, qemu.path, _CA)
 
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate, Certificate]:
-        """One for libvirtd, and one for QEMU's migration stream.
+        """One for libvirtd, and one for QEMU's migration stream and consoles.
 
         They are separate because a guest escape exposes QEMU's. That one is in the folder that AppArmor lets QEMU read.
         """
         names = (host.management, host.name, "127.0.0.1", "localhost")
         names += (migration_address(cloud, host),) if "migration" in cloud.networks else ()
         return (
-            Certificate(_certificate_name(host.name), names, f"{_PKI}/fournines.pem", _TLS_PORT),
-            Certificate(f"qemu-{host.name}", names, f"{_PKI}/qemu/fournines.pem", None),
+            Certificate(_certificate_name(host.name), names, f"{_PKI}/fournines.pem", _TLS_PORT, node=True),
+            Certificate(f"qemu-{host.name}", names, f"{_PKI}/qemu/fournines.pem", None, node=True),
         )
 
     def health(self, cloud: Cloud, host: Host) -> Check:
@@ -137,7 +138,7 @@ def _certificate_name(host: str) -> str:
 
 def _certificate_files(vault: Vault, libvirtd: Certificate, qemu: Certificate) -> Iterable[Resource]:
     """The files that libvirt and QEMU expect. For each, the server and client names link to a single PEM file."""
-    authority = vault.ca()
+    authority = vault.node_cas()
     yield Directory(path=f"{_PKI}/CA")
     yield Directory(path=f"{_PKI}/libvirt")
     yield Directory(path=f"{_PKI}/libvirt/private")
@@ -176,6 +177,7 @@ def _qemu(cloud: Cloud, host: Host) -> Mapping[str, str | int | list[str]]:
         "migration_port_max": _MIGRATION_PORTS[1],
         "default_tls_x509_cert_dir": f"{_PKI}/qemu",
         "default_tls_x509_verify": 1,
+        **consoles.qemu_settings(cloud),
         "remote_display_port_min": _CONSOLE_PORTS[0],
         "remote_display_port_max": _last_console_port(cloud),
     }

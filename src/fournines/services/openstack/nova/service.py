@@ -15,7 +15,7 @@ from fournines.model.cloud import Cloud, Endpoint, Host, Needs
 from fournines.model.protocols import Upgradable, Validated
 from fournines.model.resources import Resource
 from fournines.model.steps import Command, PreflightCheck, Step
-from fournines.services import FactsByHost, Options, StatusLine, Upgrade
+from fournines.services import Certificate, FactsByHost, Options, StatusLine, Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools as ceph_pools
 from fournines.services.openstack import barbican
@@ -23,9 +23,9 @@ from fournines.services.openstack.common import admin_steps, database, oslo
 from fournines.services.openstack.common.base import BUS, NEEDS, OpenStack, Worker, WsgiApp, wsgi_module
 from fournines.services.openstack.common.database import RETENTION_DAYS, Database
 from fournines.services.openstack.common.oslo import DAEMONS, Sections
-from fournines.services.openstack.nova import cell_mappings, cell_status, departures, flavors, pci, scheduling
+from fournines.services.openstack.nova import cell_mappings, cell_status, consoles, departures, flavors, pci, scheduling
 from fournines.services.pacemaker import managed
-from fournines.services.protocols import Monitored
+from fournines.services.protocols import Monitored, Networked
 from fournines.services.sizing import sizes
 from fournines.services.tls import api_authority_file
 from fournines.state import Vault
@@ -70,7 +70,7 @@ class NovaOptions(Options):
     """nova-scheduler processes. Default: 1 to 8; 1 in a lab."""
 
 
-class Nova(OpenStack, Validated, Upgradable, Monitored):
+class Nova(OpenStack, Validated, Upgradable, Monitored, Networked):
     name = user = "nova"
     needs = (
         *NEEDS,
@@ -130,8 +130,11 @@ class Nova(OpenStack, Validated, Upgradable, Monitored):
         return cell_status.status_lines(cloud, self.name, facts)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
-        declared = super().resources(cloud, host, vault)
+        declared = (consoles.proxy_certificate(vault), *super().resources(cloud, host, vault))
         return cell_mappings.resources(cloud, vault, declared, CONF) if cloud.cells else declared
+
+    def certificates(self, cloud: Cloud, host: Host) -> Iterable[Certificate]:
+        return (consoles.CERTIFICATE,)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         options = self.settings
@@ -213,7 +216,7 @@ class Nova(OpenStack, Validated, Upgradable, Monitored):
                 "service_metadata_proxy": True,
                 "metadata_proxy_shared_secret": vault.password("nova metadata"),
             },
-            "vnc": {"novncproxy_host": host.management, "novncproxy_port": _CONSOLE_PORT, **common["vnc"]},
+            "vnc": {**proxy_options(host), **common["vnc"]},
             "oslo_middleware": {"enable_proxy_headers_parsing": True},
             **oslo.messaging(cloud),
         }
@@ -224,15 +227,20 @@ class Nova(OpenStack, Validated, Upgradable, Monitored):
         return {"conductor": options.conductor_workers or default, "scheduler": options.scheduler_workers or default}
 
 
-def common_sections(cloud: Cloud, host: Host, vault: Vault) -> Sections:
-    """Options of all Nova daemons, on controllers and compute hosts, except those of `oslo.messaging`."""
-    user = Nova.name
+def proxy_options(host: Host) -> oslo.Options:
+    return {"novncproxy_host": host.management, "novncproxy_port": _CONSOLE_PORT, **consoles.PROXY_OPTIONS}
+
+
+def common_sections(cloud: Cloud, host: Host, vault: Vault, user: str = Nova.name) -> Sections:
+    """Options of all Nova daemons, on controllers and compute hosts, except those of `oslo.messaging`.
+
+    `user`: the Keystone account."""
     return {
         "DEFAULT": {
             "use_stderr": True,
             "my_ip": host.management,
             "host": host.name,
-            "transport_url": oslo.transport_url(cloud, vault, user, host.cell),
+            "transport_url": oslo.transport_url(cloud, vault, Nova.name, host.cell),
             "state_path": "/var/lib/nova",
             "report_interval": cloud.timers.service_report,
             "service_down_time": cloud.timers.service_down,

@@ -11,14 +11,16 @@ from fournines.services.openstack.onhost.keystone_objects import ensure, ensure_
 if request["region"] not in {region["id"] for region in find("region")}:
     call_api("POST", f"{request['keystone']}/regions", {"region": {"id": request["region"]}})
 project = ensure("project", {}, name="service", domain_id="default")
-roles = {name: ensure("role", {}, name=name) for name in ("admin", "service")}
+wanted = {role for service in request["services"] for role in service["roles"]}
+roles = {name: ensure("role", {}, name=name) for name in sorted({"admin", "service", *wanted})}
 users: dict[str, str] = {}
 for service in request["services"]:
     for name in service["users"].keys() - users.keys():
         users[name] = ensure_user(name, service["users"][name], "default")
         url = f"{request['keystone']}/projects/{project}/users/{users[name]}/roles"
         assigned = {role["id"] for role in call_api("GET", url)["roles"]}
-        for role, role_id in roles.items():
+        # Grants first, so that an account whose roles change can always work.
+        for role, role_id in sorted(roles.items(), key=lambda each: each[0] not in service["roles"]):
             if (role in service["roles"]) != (role_id in assigned):
                 call_api("DELETE" if role_id in assigned else "PUT", f"{url}/{role_id}")
     entry = ensure("service", {"name": service["name"]}, type=service["type"])

@@ -1,0 +1,8 @@
+"get_floatingip": "rule:admin_only or role:compute-host or role:reader and project_id:%(project_id)s"
+"get_network:provider:network_type": "rule:admin_only or role:compute-host or !"
+"get_network:provider:physical_network": "rule:admin_only or role:compute-host or !"
+"get_network:provider:segmentation_id": "rule:admin_only or role:compute-host or !"
+"get_network:segments": "rule:admin_only or role:compute-host or !"
+"get_port:resource_request": "rule:admin_only or role:compute-host or !"
+"get_security_group": "rule:admin_only or role:compute-host or role:reader and project_id:%(project_id)s or rule:shared_security_group"
+"get_subnet": "rule:admin_only or role:compute-host or role:reader and project_id:%(project_id)s or rule:shared or rule:external_network or role:reader and rule:network_owner"
