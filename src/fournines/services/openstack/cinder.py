@@ -172,6 +172,7 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
         )
         if ceph.used(cloud):
             yield cinder_types.encrypted_step(cloud, vault)
+            yield from cinder_types.multiattach_steps(cloud, vault)
             yield cinder_types.step(cloud, vault)
 
     def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:

@@ -1,4 +1,4 @@
-"""Cinder's volume types: an encrypted one, and one for each of Ceph's device classes."""
+"""Cinder's volume types: an encrypted one, one for multi-attach, and one for each of Ceph's device classes."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from fournines.state import Vault
 ONLY_ON_REQUEST: oslo.Options = {"filter_function": "extra.volume_backend_name == stats.volume_backend_name"}
 """For a class's backend. Otherwise a volume of the default type would go to whichever class has most room, and Cinder
 refuses to tie a type to a backend once it has volumes."""
+MULTIATTACH_TYPE = "multiattach"
 _LUKS = "LUKS, with a key in Barbican"
 _ENCRYPTED, _REPLICATED = f"[scs:encrypted] {_LUKS}", f"[scs:encrypted, replicated] {_LUKS}"
 """Descriptions that name the type's aspects as Sovereign Cloud Stack's standard 0114 specifies."""
@@ -50,6 +51,25 @@ def encrypted_step(cloud: Cloud, vault: Vault) -> Step:
         type=ENCRYPTED_TYPE,
         description=description,
         outdated=outdated,
+    )
+
+
+def multiattach_steps(cloud: Cloud, vault: Vault) -> Iterable[Step]:
+    """The step that creates a type whose volumes several guests can attach, unless the cloud has types of its own."""
+    if MULTIATTACH_TYPE in options(cloud).classes:
+        return
+    own = (
+        f"SELECT 1 FROM cinder.volume_types WHERE deleted = 0 AND name NOT IN ('__DEFAULT__', '{ENCRYPTED_TYPE}')"
+        " AND name NOT LIKE 'fournines-%'"
+    )
+    yield admin_steps.step(
+        cloud,
+        vault,
+        name=f"create the volume type {MULTIATTACH_TYPE}",
+        done=admin_steps.no_differences("a volume type", [f"SELECT 1 FROM DUAL WHERE NOT EXISTS ({own})"]),
+        program="cinder_multiattach_type.py",
+        cinder=admin_steps.url(cloud, "cinder"),
+        type=MULTIATTACH_TYPE,
     )
 
 
