@@ -39,7 +39,7 @@ def sections(cloud: Cloud) -> Sections:
     filters = ["PciPassthroughFilter"] if any(each.pci_devices for each in hosts) else []
     filters += ["NUMATopologyFilter"] if pinning or any(each.huge_pages for each in hosts) else []
     # Hints come last, because a moving guest drops them if no remaining host meets them.
-    enabled = [*DEFAULT_FILTERS, *_AGGREGATE_FILTERS, *filters, "SchedulerHintsFilter"]
+    enabled = [*DEFAULT_FILTERS, *_AGGREGATE_FILTERS, "IgnoredImagePropertiesFilter", *filters, "SchedulerHintsFilter"]
     found: dict[str, Options] = {"filter_scheduler": {"enabled_filters": enabled}}
     if pinning:
         # Otherwise Nova also pins guests on hosts without dedicated CPUs, where other guests run on the same ones.

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from fournines.services.openstack.nova.onhost.filter_rules import SCOPE, aggregate_specs, hinted
+from fournines.services.openstack.nova.onhost.filter_rules import SCOPE, aggregate_specs, hinted, ignored_property
 
 HOSTS = [{"a"}, {"b", "c"}, set()]
 
@@ -48,3 +48,20 @@ def test_no_hint_leaves_an_existing_guest_without_a_host():
     for _ in range(500):
         hints = {name: chance.sample("abcd", chance.randrange(3)) for name in ("same_host", "different_host", "query")}
         assert any(hinted(hints, chance.sample(HOSTS, chance.randint(1, 3)), new=False)), hints
+
+
+@pytest.mark.parametrize(
+    ("image", "flavor", "can_pin", "named"),
+    [
+        ({}, {}, False, ""),
+        ({"os_secure_boot": "required"}, {}, True, "hw_firmware_type=uefi"),
+        ({"os_secure_boot": "required", "hw_firmware_type": "uefi"}, {}, False, ""),
+        ({"os_secure_boot": "optional"}, {}, False, ""),
+        ({"hw_cpu_policy": "dedicated"}, {}, False, "dedicated CPUs"),
+        ({"hw_cpu_policy": "dedicated"}, {}, True, ""),
+        ({"hw_cpu_policy": "dedicated"}, {"hw:cpu_policy": "dedicated"}, False, ""),
+    ],
+)
+def test_an_image_is_refused_only_if_its_demand_would_be_ignored(image, flavor, can_pin, named):
+    reason = ignored_property(image, flavor, can_pin=can_pin)
+    assert named in reason if named else not reason

@@ -27,6 +27,18 @@ def aggregate_specs(
     }
 
 
+def ignored_property(image: Mapping[str, object], flavor: Mapping[str, str], *, can_pin: bool) -> str:
+    """Why Nova would start the guest without something that its image demands; empty if it would not.
+
+    `can_pin`: a candidate host has dedicated CPUs. Without any, Nova pins the guest to CPUs that all others use too.
+    """
+    if image.get("os_secure_boot") == "required" and image.get("hw_firmware_type") != "uefi":
+        return "The image property os_secure_boot=required needs hw_firmware_type=uefi and hw_machine_type=q35."
+    if image.get("hw_cpu_policy") == "dedicated" and "hw:cpu_policy" not in flavor and not can_pin:
+        return "The image has the property hw_cpu_policy=dedicated, and no host has dedicated CPUs."
+    return ""
+
+
 def hinted(hints: Mapping[str, Sequence[str]], guests: Sequence[Collection[str]], *, new: bool) -> list[bool]:
     """Whether each host passes, given the IDs of its guests.
 

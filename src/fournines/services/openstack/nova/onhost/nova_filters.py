@@ -5,7 +5,13 @@ from collections.abc import Iterable
 from importlib import import_module
 from typing import Any
 
-from fournines.services.openstack.nova.onhost.filter_rules import HINTS, UNSUPPORTED_HINTS, aggregate_specs, hinted
+from fournines.services.openstack.nova.onhost.filter_rules import (
+    HINTS,
+    UNSUPPORTED_HINTS,
+    aggregate_specs,
+    hinted,
+    ignored_property,
+)
 
 _FILTERS = "nova.scheduler.filters"
 _context: Any = import_module("nova.context")
@@ -26,6 +32,23 @@ class AggregateExtraSpecsFilter(_ExtraSpecsFilter):
         spec = spec.obj_clone()
         spec.flavor.extra_specs = required
         return _ExtraSpecsFilter.filter_all(self, hosts, spec)
+
+
+class IgnoredImagePropertiesFilter(_BaseFilter):
+    """Raises, because the owner sees the reason of that exception but not which filter left no host."""
+
+    run_filter_once_per_request = True
+
+    def filter_all(self, hosts: Iterable[Any], spec: Any) -> Iterable[Any]:
+        hosts = list(hosts)
+        if "image" not in spec or not spec.image or "properties" not in spec.image:
+            return hosts
+        cells = (cell for host in hosts if host.numa_topology for cell in host.numa_topology.cells)
+        can_pin = any(cell.pcpuset - cell.cpuset for cell in cells)
+        extra_specs: dict[str, str] = spec.flavor.extra_specs if "extra_specs" in spec.flavor else {}
+        if (reason := ignored_property(spec.image.properties, extra_specs, can_pin=can_pin)) and _is_new(spec):
+            raise _exception.NoValidHost(reason=reason)
+        return hosts
 
 
 class SchedulerHintsFilter(_BaseFilter):
