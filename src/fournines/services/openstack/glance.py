@@ -8,20 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Literal
+from typing import Annotated, Literal
 from uuid import UUID
 
-from pydantic import PositiveInt
+from pydantic import Field, PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.protocols import Upgradable
-from fournines.model.resources import Directory, File, Resource
+from fournines.model.resources import Directory, File, Resource, Unit
 from fournines.model.steps import Command, Disruption, Step
 from fournines.programs import on_host
 from fournines.services import Upgrade
 from fournines.services.ceph import cluster as ceph
 from fournines.services.ceph import pools
-from fournines.services.openstack import barbican
+from fournines.services.openstack import barbican, glance_staging
 from fournines.services.openstack.common import database, long_jobs, oslo
 from fournines.services.openstack.common.base import NEEDS, ApiOptions, OpenStack, WsgiApp
 from fournines.services.openstack.common.daily_jobs import daily
@@ -34,6 +34,7 @@ from fournines.state import Vault
 
 _CONF = "/etc/glance/glance-api.conf"
 _APPLICATION = "/usr/local/lib/fournines/glance_locations.py"
+_UNIT = "glance-api.service"
 _IMAGES = "/var/lib/glance/images"
 _POLICY = "/etc/glance/policy.d/90-fournines.yaml"
 # Setting an image's location gives read access to other projects' images, so only admins and services may do it.
@@ -48,6 +49,8 @@ _RBD = {
 _CONVERT_TO_RAW: Sections = {
     "image_import_opts": {"image_import_plugins": "[image_conversion]"},
     "image_conversion": {"output_format": "raw"},
+    # The default is the running program, which is uWSGI.
+    "wsgi": {"python_interpreter": "/usr/bin/python3"},
 }
 _PURGE_TRASH = "rbd --id {rbd_store_user} trash purge --no-progress {rbd_store_pool} || test $? = 39"
 """An image that is deleted while it has clones goes to RBD's trash. Exit status 39: some still have clones."""
@@ -62,17 +65,19 @@ class GlanceOptions(ApiOptions):
     """Threads of each API process."""
     project_gigabytes: PositiveInt = ceph.PROJECT_GIGABYTES
     """Quota for all images of a project."""
-    import_methods: tuple[Literal["glance-direct", "web-download"], ...] = ()
-    """Allowed in addition to plain uploads. Both let any project write without limit to the disk that holds a
-    controller's database and broker. web-download also lets it make controllers fetch any URL, including addresses on
-    the management network (SSRF). With Ceph, imported images are converted to raw."""
+    import_methods: tuple[Literal["glance-direct", "web-download"], ...] = ("glance-direct",)
+    """Allowed in addition to plain uploads. web-download lets any project make controllers fetch any URL, including
+    addresses on the management network (SSRF). With Ceph, imported images are converted to raw."""
+    staging_gigabytes: Annotated[float, Field(ge=0.1, le=100_000)] | None = None
+    """Room for imports in progress, reserved on each controller's system disk. Default: a quarter of its free space, at
+    most 50; in a container 1, in memory. A change discards what is staged."""
 
 
 class Glance(OpenStack, Upgradable):
     name = user = "glance"
     administers = False
     needs = (*NEEDS, *ceph.NEEDS)
-    endpoints = (Endpoint("glance", 9292, "", "image", idle_s=300, lasting="/file"),)
+    endpoints = (Endpoint("glance", 9292, "", "image", idle_s=300, lasting="/file /stage"),)
     oslo = ("glance.api", "glance", "glance.multi_store", barbican.CLIENT_OSLO, "oslo.db", "oslo.messaging", *LIBRARIES)
     packages = ("glance-api", *ceph.CLIENT_PACKAGES)
     ceph_clients = (ceph.Client("glance", ceph.rbd_caps("images"), (pools.IMAGES,)),)
@@ -92,7 +97,7 @@ class Glance(OpenStack, Upgradable):
         check="glance-status upgrade check",
         expand="glance-manage db expand && glance-manage db migrate",
     )
-    log_units = ("glance-api.service", "glance-purge.service")
+    log_units = (_UNIT, "glance-purge.service")
     jobs = ("glance-purge.service",)
 
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
@@ -107,9 +112,9 @@ class Glance(OpenStack, Upgradable):
         yield replace(api, program=File(path=_APPLICATION, content=on_host("glance_locations.py")))
 
     def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
-        """Balances by URI hash only if controllers store or stage images. Hashing sends all listings to one server, and
-        drops healthy servers when the load balancer's host loses packets."""
-        if ceph.used(cloud) and not self.settings.import_methods:
+        """Balances by URI hash only if controllers store images. Hashing sends all listings to one server, and drops
+        healthy servers when the load balancer's host loses packets."""
+        if ceph.used(cloud):
             return endpoint
         # Hashes /v2/images/ID, so that one controller handles all requests for an image.
         return replace(endpoint, balance="uri depth 3")
@@ -117,31 +122,40 @@ class Glance(OpenStack, Upgradable):
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         yield Directory(path=_IMAGES, owner="glance", group="glance", mode=0o750)
         yield File(path=_POLICY, content=_LOCATION_POLICY)
-        yield from super().resources(cloud, host, vault)
+        imports = self.settings.import_methods
+        yield from (
+            glance_staging.resources(host, self.settings.staging_gigabytes) if imports else glance_staging.removal()
+        )
+        for each in super().resources(cloud, host, vault):
+            mounts = imports and isinstance(each, Unit) and each.name == _UNIT
+            yield replace(each, reads=(*each.reads, glance_staging.DROP_IN)) if mounts else each
         if ceph.used(cloud):
             purge = _PURGE_TRASH.format_map(_rbd(cloud, vault))
             yield from daily("glance-trash", "Purge of deleted images in Ceph", user=self.user, command=purge)
 
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        yield from super().steps(cloud, vault)
+        for host in cloud.services[self.name].hosts if self.settings.import_methods else ():
+            yield glance_staging.step(host)
+
     def long_jobs(self, cloud: Cloud, host: Host, reason: str) -> Iterable[Disruption]:
-        placement, port, unit = cloud.services[self.name], self.endpoints[0].port, "glance-api.service"
-        server, imports = f"{host.management}:{port}", GlanceOptions.model_validate(placement.options).import_methods
-        if imports:
-            # Glance does not record where an import runs.
-            fresh = long_jobs.recent("updated_at", long_jobs.WAIT_S)
-            query = f"SELECT 'image', id FROM glance.images WHERE status = 'importing' AND {fresh}"
-            wait = long_jobs.wait(cloud, host, unit, "image imports", query)
-            yield long_jobs.disruption(cloud, self.name, unit, "image imports", wait)
+        placement, port = cloud.services[self.name], self.endpoints[0].port
+        server = f"{host.management}:{port}"
         close, reopen = Command(argv=("true",)), None
         peers = {each.name for each in placement.hosts} - {host.name} - cloud.away
         # New requests go elsewhere only if the others can serve every image.
-        if peers and ceph.used(cloud) and not imports and placement.strategy.supervisor == "systemd":
+        if peers and ceph.used(cloud) and placement.strategy.supervisor == "systemd":
             close = Command(argv=("python3", DRAIN, "close", server), timeout=60)
             is_open = f"! nft get element {TABLE} closed '{{ {host.management} . {port} }}'"
             done = Command.shell(is_open, awaits="its port to open")
             reopen = Step(name="reopen glance-api", host=host.name, done=done, run=out_of_service([server], out=False))
+        # While the port is still open: only this host can import what it has staged.
+        imported = Command.shell(glance_staging.IS_IDLE, awaits="image imports to end")
+        imports = long_jobs.step(host, "image imports", imported, Command(argv=("true",)))
         jobs = "image transfers"
-        idle = Command.shell(_NO_TRANSFERS, "sh", server, awaits=f"{jobs} to end")
-        yield long_jobs.disruption(cloud, self.name, unit, jobs, long_jobs.step(host, jobs, idle, close), after=reopen)
+        idle = Command.shell(f"{_NO_TRANSFERS} && {glance_staging.IS_IDLE}", "sh", server, awaits=f"{jobs} to end")
+        transfers = long_jobs.step(host, jobs, idle, close)
+        yield long_jobs.disruption(cloud, self.name, _UNIT, jobs, imports, transfers, after=reopen)
 
     def oslo_groups(self, cloud: Cloud) -> Iterable[tuple[str, str]]:
         yield from ((section, "file") for section in ("local", "os_glance_staging_store", "os_glance_tasks_store"))
@@ -173,7 +187,7 @@ class Glance(OpenStack, Upgradable):
                 **(_CONVERT_TO_RAW if shared and options.import_methods else {}),
                 # For image signatures, and the keys of images that were made from encrypted volumes.
                 **barbican.client_sections(cloud, vault, self.name),
-                "os_glance_staging_store": {"filesystem_store_datadir": "/var/lib/glance/staging"},
+                "os_glance_staging_store": {"filesystem_store_datadir": glance_staging.FOLDER},
                 "os_glance_tasks_store": {"filesystem_store_datadir": "/var/lib/glance/tasks"},
                 **glance_cors(cloud),
                 "oslo_middleware": {"enable_proxy_headers_parsing": True},

@@ -62,16 +62,14 @@ def test_every_server_has_a_connection_limit(cloud: Cloud, vault: Vault) -> None
     assert [line for line in servers if " maxconn " not in line] == []
 
 
-def test_image_requests_are_hashed_only_if_controllers_store_or_stage_images(cloud: Cloud, vault: Vault) -> None:
+def test_image_requests_are_hashed_only_if_controllers_store_images(cloud: Cloud, vault: Vault) -> None:
     def balance(of: Cloud) -> set[str]:
         sections = re.split(r"\n\n", configuration(of, vault))
         glance = [each for each in sections if re.search(r"^(listen|backend) glance", each, re.MULTILINE)]
         return {how for each in glance for how in re.findall(r"balance (.*)", each)}
 
-    staging = replace(cloud.services["glance"], options={"import_methods": ["glance-direct"]})
     without_ceph = replace(cloud, services={name: each for name, each in cloud.services.items() if "ceph" not in name})
     assert balance(cloud) == {"leastconn"}
-    assert balance(replace(cloud, services={**cloud.services, "glance": staging})) == {"uri depth 3"}
     assert balance(without_ceph) == {"uri depth 3"}
 
 

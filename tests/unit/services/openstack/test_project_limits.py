@@ -27,9 +27,9 @@ def with_options(cloud: Cloud, service: str, **options: object) -> Cloud:
     return replace(cloud, services={**cloud.services, service: placement})
 
 
-def test_image_import_is_off_by_default(cloud: Cloud, vault: Vault) -> None:
+def test_web_download_is_off_by_default(cloud: Cloud, vault: Vault) -> None:
     path = "/etc/glance/glance-api.conf"
-    assert rendered_ini(cloud, vault, "glance", path)["DEFAULT"]["enabled_import_methods"] == "[]"
+    assert rendered_ini(cloud, vault, "glance", path)["DEFAULT"]["enabled_import_methods"] == "[glance-direct]"
     chosen = with_options(cloud, "glance", import_methods=["glance-direct", "web-download"])
     assert (
         rendered_ini(chosen, vault, "glance", path)["DEFAULT"]["enabled_import_methods"]

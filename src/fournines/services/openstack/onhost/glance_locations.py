@@ -9,6 +9,8 @@ import runpy
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from fournines.services.openstack.patches.onhost.glance_import import patch_imports
+
 _FIELDS = ("direct_url", "locations")
 _PRIVILEGED = {"HTTP_X_ROLES": "admin", "HTTP_X_SERVICE_ROLES": "service"}
 """keystonemiddleware sets these from valid tokens, after it has removed the client's own."""
@@ -61,3 +63,4 @@ def _without_locations(text: bytes) -> bytes:
 
 if __name__ == "application":
     application = hiding_locations(runpy.run_path("/usr/bin/glance-wsgi-api", run_name="application")["application"])
+    patch_imports()

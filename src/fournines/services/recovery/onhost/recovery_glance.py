@@ -7,20 +7,26 @@ from functools import partial
 from fournines.services.recovery.onhost.recovery_access import Access, Row
 from fournines.services.recovery.onhost.recovery_rule import Operation
 
+STAGED_HOURS = 6
+"""Staged data that is not imported expires after this time."""
+_IMPORT_PROPERTIES = ("os_glance_stage_host", "os_glance_import_task", "os_glance_importing_to_stores")
+
 
 def images(access: Access) -> Iterator[Operation]:
-    # An import has no marker. Glance itself gives its lock up after an hour without progress.
+    # An image stays `uploading` until it is imported. Glance records the host once it has all the data.
+    staged = "SELECT 1 FROM image_properties p WHERE p.image_id = i.id AND p.deleted = 0 AND p.name = %s"
+    # Daemons of earlier releases do not mark their imports. A task that copies data reports each minute.
+    progress = "SELECT 1 FROM tasks t WHERE t.image_id = i.id AND t.updated_at > UTC_TIMESTAMP() - INTERVAL 5 MINUTE"
     query = (
         "SELECT id, status, owner, updated_at FROM images i WHERE deleted = 0 AND (status = 'saving'"
-        " OR status = 'importing' AND NOT EXISTS (SELECT 1 FROM tasks t WHERE t.image_id = i.id"
-        " AND t.updated_at > UTC_TIMESTAMP() - INTERVAL 1 HOUR))"
+        f" OR status = 'importing' AND NOT EXISTS ({progress}) OR status = 'uploading'"
+        f" AND (NOT EXISTS ({staged}) OR updated_at < UTC_TIMESTAMP() - INTERVAL {STAGED_HOURS} HOUR))"
     )
-    for row in access.rows("glance", query):
+    for row in access.rows("glance", query, "os_glance_stage_host"):
         yield Operation(
             *(("glance",), "image", row["id"], row["status"], str(row["updated_at"])),
             remedy="delete the partial data, and set it to queued",
             action=partial(_requeue, access, row),
-            automatic=row["status"] == "saving",
             project=row["owner"] or "",
         )
 
@@ -32,7 +38,11 @@ def _requeue(access: Access, row: Row) -> None:
         if row["id"] in access.rbd(user, "ls", pool).split() and is_partial(access, user, f"{pool}/{row['id']}"):
             # Fails while a client has the image open. Ceph forgets a dead one after 30 s.
             access.rbd(user, "rm", "--no-progress", f"{pool}/{row['id']}")
-    access.update("glance", "images", row, {"status": "queued"})
+    access.update("glance", "images", row, {"status": "queued", "size": None, "virtual_size": None})
+    # The task's lock would refuse another import for an hour.
+    query = "SELECT id, value FROM image_properties WHERE deleted = 0 AND image_id = %s AND name IN %s"
+    for each in access.rows("glance", query, row["id"], _IMPORT_PROPERTIES):
+        access.update("glance", "image_properties", each, {"deleted": 1})
 
 
 def is_partial(access: Access, user: str, image: str) -> bool:

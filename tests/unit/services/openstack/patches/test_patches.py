@@ -106,6 +106,7 @@ def symbols(*names):
                 "keystone_public",
                 "keystone_token",
                 "heat_cfn",
+                "glance_import",
                 "aodh_api",
                 "aodh_evaluator",
                 "ceilometer_polling",
