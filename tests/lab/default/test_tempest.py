@@ -1,4 +1,4 @@
-"""Tempest's smoke tests and scenarios pass, and leave the cloud as it was."""
+"""Tempest's smoke tests, scenarios and tests of optional features pass, and leave the cloud as it was."""
 
 from __future__ import annotations
 
@@ -48,3 +48,17 @@ def test_smoke_passes_and_leaves_nothing(lab: RunningLab):
     assert (found["leftovers"], found["ok"]) == ([], True)
     assert after == before
     assert not (lab.state.folder / "tempest/private").exists()
+
+
+def test_image_import_and_multi_attach_pass(lab: RunningLab):
+    """With several controllers, an import may also reach one that did not stage the data."""
+    wanted = {
+        "test_image_glance_direct_import",
+        "test_list_get_volume_attachments_multiattach",
+        "test_boot_from_multiattach_volume",
+        "test_volume_retype_multiattach",
+    }
+    found = lab.json("verify", "--tempest", rf"\.({'|'.join(sorted(wanted))})\b", timeout=3600, exits=(0, 1))
+    results = {each["id"].rpartition(".")[2]: each["status"] for each in found["tests"]}
+    assert results == dict.fromkeys(wanted, "passed"), [each["reason"] for each in found["tests"]]
+    assert (found["leftovers"], found["ok"]) == ([], True)

@@ -14,6 +14,7 @@ from fournines.errors import NinesError
 from fournines.model.cloud import Cloud
 from fournines.services import implementing
 from fournines.services.ceph import options as ceph
+from fournines.services.openstack.glance import GlanceOptions
 from fournines.services.protocols import TempestPlugin
 from fournines.services.render import ini
 
@@ -75,7 +76,7 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
     services = cloud.services
     interface = admin_interface(cloud)
     rbd, barbican = ceph.used(cloud), "barbican" in services
-    imports: Any = services["glance"].options.get("import_methods", ()) if "glance" in services else ()
+    imports = GlanceOptions.model_validate(services["glance"].options).import_methods if "glance" in services else ()
     found: Sections = {
         "identity": {
             "uri_v3": cloud.url("keystone"),
@@ -106,9 +107,9 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
             "config_drive": True,
             "hostname_fqdn_sanitization": True,
             "attach_encrypted_volume": barbican,
-            # libvirt cannot swap RBD volumes, and no volume type allows multiattach.
+            # libvirt cannot swap RBD volumes.
             "swap_volume": False,
-            "volume_multiattach": False,
+            "volume_multiattach": bool(features.multiattach_type),
         },
         # The default URLs are on the internet. Without them, the tests of Glance's tasks are skipped.
         "image": {"http_image": "", "http_qcow2_image": ""},
@@ -148,6 +149,8 @@ def sections(cloud: Cloud, ca_file: Path, features: Features, fixtures: Fixtures
             found[section]["max_microversion"] = features.microversions[service]
     if features.volume_backends:
         found["volume"]["backend_names"] = features.volume_backends
+    if features.multiattach_type:
+        found["volume"]["volume_type_multiattach"] = features.multiattach_type
     if "horizon" in services:
         # Django compares the Referer with the Host header, and a redirect drops the default port from the latter.
         found["dashboard"] = {"dashboard_url": cloud.url("horizon").removesuffix(":443") + "/"}

@@ -18,6 +18,8 @@ class Features:
     microversions: dict[str, str] = field(default_factory=dict[str, str])
     """Service -> its highest microversion."""
     volume_backends: tuple[str, ...] = ()
+    multiattach_type: str = ""
+    """The name of a public volume type that allows it."""
     storage_protocol: str = "ceph"
     vendor_name: str = "Open Source"
 
@@ -51,6 +53,9 @@ def discover(api: Api) -> Features:
         found["network_extensions"] = aliases("neutron")
     if has_volumes(api.cloud):
         found["volume_extensions"] = aliases("cinder")
+        types = api.all("cinder", "/types?is_public=true", "volume_types")
+        shared = (each["name"] for each in types if each.get("extra_specs", {}).get("multiattach") == "<is> True")
+        found["multiattach_type"] = min(shared, default="")
         pools = [each["capabilities"] for each in api.all("cinder", "/scheduler-stats/get_pools?detail=True", "pools")]
         found["volume_backends"] = tuple(sorted({each["volume_backend_name"] for each in pools}))
         if pools:
