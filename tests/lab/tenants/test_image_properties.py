@@ -63,7 +63,7 @@ def test_virtual_hardware_follows_the_image(lab, sdk, customer, build):
     server = build(met | dict(EFFECTS.keys()), [{"uuid": customer.sdk.network.find_network(customer.name).id}])
     assert server.status == "ACTIVE", server.fault
     host = sdk.compute.get_server(server.id).compute_host
-    domain = ElementTree.fromstring(lab.on(host, "virsh", "dumpxml", server.id))  # noqa: S314
+    domain = ElementTree.fromstring(lab.on(host, "virsh", "dumpxml", server.id))
     assert [each for each, path in EFFECTS.items() if domain.find(path) is None] == []
     assert "q35" in domain.find("os/type").get("machine")
 

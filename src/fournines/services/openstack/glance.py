@@ -177,7 +177,7 @@ class Glance(OpenStack, Upgradable):
                     "user_storage_quota": f"{options.project_gigabytes}GB",
                     "enabled_import_methods": f"[{','.join(options.import_methods)}]",
                     # Lets other controllers forward requests for an image that is staged here.
-                    "worker_self_reference_url": f"http://{host.management}:{self.endpoints[0].port}",
+                    "worker_self_reference_url": cloud.server_url(host, self.name),
                 },
                 "database": database.oslo_options(cloud, vault, self.name),
                 "keystone_authtoken": oslo.auth_token(cloud, vault, self.name),

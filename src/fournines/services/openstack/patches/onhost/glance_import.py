@@ -46,11 +46,7 @@ def _forward_with_requests(context: Any, requests: Any) -> None:
             options = {"headers": self.headers, "verify": _BUNDLE, "allow_redirects": False}
             with requests.Session() as session:
                 session.trust_env = False
-                response = session.request(method, url, json=json, timeout=(_CONNECT_S, timeout), **options)
-            # From the TLS proxy of a controller whose Glance is down.
-            if response.status_code in (502, 503, 504):
-                raise requests.exceptions.ConnectionError(response.reason)
-            return response
+                return session.request(method, url, json=json, timeout=(_CONNECT_S, timeout), **options)
 
         def delete(self, url: str, json: object, timeout: float) -> Any:
             return self.post(url, json, timeout, "DELETE")
