@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
+from dataclasses import replace
 
 from pydantic import Field, PositiveInt
 
@@ -22,6 +23,7 @@ from fournines.services.openstack.common.daily_jobs import daily, delete_orphans
 from fournines.services.openstack.common.database import NEEDS, Database
 from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
 from fournines.services.openstack.common.uwsgi import audited, server_programs, uwsgi_ini, uwsgi_unit
+from fournines.services.openstack.oidc import federation
 from fournines.services.openstack.patches.startup import startup_hook
 from fournines.services.protocols import External, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, ini
@@ -114,7 +116,9 @@ class Keystone(
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         options = self.settings
         keep = fernet_key_count(options)
-        yield File.private(_CONF, ini(_config(cloud, vault, options, keep)), group="keystone", oslo=_OSLO)
+        config = ini(_config(cloud, vault, options, keep)) + federation.keystone_section(cloud)
+        yield File.private(_CONF, config, group="keystone", oslo=_OSLO)
+        yield from federation.keystone_resources(cloud)
         yield from keystone_keys.resources(vault, keep)
         domains = tuple(identity.resources(options.domains, _threads(cloud, options)))
         yield from domains
@@ -131,6 +135,7 @@ class Keystone(
                 processes=options.processes or sizes(cloud).workers,
                 threads=_threads(cloud, options),
                 warm_up=f"POST /v3/auth/tokens {json.dumps(_FAILING_LOGIN)}",
+                options=federation.uwsgi_options(cloud),
             ),
         )
         yield File(
@@ -147,6 +152,9 @@ class Keystone(
         yield keystone_keys.TIMER_UNIT
         reads = (_CONF, _UWSGI, _UNIT, _APPLICATION, f"{keystone_keys.CREDENTIAL_KEYS}/0")
         yield Unit(name="keystone.service", reads=(*reads, *(each.path for each in domains if isinstance(each, File))))
+
+    def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
+        return replace(endpoint, rules=(*endpoint.rules, *federation.routes(cloud)))
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
         return sum(count * threads for count, threads in self.processes(cloud))
@@ -185,6 +193,8 @@ class Keystone(
             yield from keystone_exemptions.steps(cloud)
         yield keystone_catalog.step(cloud, vault)
         yield from identity.delete_retired(cloud, vault)
+        if cloud.identity is None:
+            yield federation.retire(cloud, vault)
 
 
 def fernet_key_count(options: KeystoneOptions) -> int:

@@ -28,7 +28,7 @@ AUTH_METHODS = (
     *("totp", "kerberos", "openid", "saml2", "x509"),
 )
 """Every method that Keystone ships, because it drops from an MFA rule those that are not loaded. The last four need a
-web server module that is not deployed, so a rule that names one is never met.
+web server module, and only that of `openid` can be deployed: a rule that names another is never met.
 
 Only append: a token stores its methods by position. The first six are upstream's default."""
 

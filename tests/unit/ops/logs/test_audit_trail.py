@@ -67,3 +67,8 @@ def test_an_operators_verb_is_recorded_with_its_result(tmp_path, monkeypatch):
     start, end = map(json.loads, (tmp_path / "lab/audit.jsonl").read_text().splitlines())
     assert (start["initiator"]["name"], start["target"]["id"], start["outcome"]) == ("ann", "maintain c1", "pending")
     assert (end["outcome"], end["reason"]["reasonCode"]) == ("failure", "HOST-UNKNOWN")
+
+
+def test_a_federated_login_is_logged_although_it_is_a_get():
+    path = "/v3/OS-FEDERATION/identity_providers/corp/protocols/openid/auth"
+    assert events("GET", path, response=TOKEN, token=None) == [("ann", "authenticate", path, "success")]

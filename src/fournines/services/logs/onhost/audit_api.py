@@ -18,6 +18,7 @@ from fournines.services.logs.onhost.cadf import PRIORITY, event
 
 _ACTIONS = {"POST": "create", "DELETE": "delete", "GET": "read"}
 _LOGIN = re.compile(r"/v3/(auth/tokens|ec2tokens|s3tokens)/?$")
+_FEDERATED = re.compile(r"/v3/(auth/)?OS-FEDERATION/identity_providers/[^/]+/protocols/[^/]+/(auth|websso)$")
 _NAMED_ACTION = re.compile(r"/actions?/?$")
 _SECRET = re.compile(r"/v1/secrets/.")
 _TOKEN = re.compile(r"gAAAAA[\w=-]+")
@@ -27,7 +28,8 @@ _MAX_BODY = 1 << 20
 def audited(application: Any, service: str, log: "Callable[[str], None]") -> "Callable[..., Iterable[bytes]]":
     def handle(environ: "dict[str, Any]", start: Any) -> "Iterable[bytes]":
         method, path = environ["REQUEST_METHOD"], environ.get("PATH_INFO", "")
-        if "REMOTE_ADDR" not in environ or (method in ("GET", "HEAD", "OPTIONS") and not _SECRET.match(path)):
+        harmless = method in ("GET", "HEAD", "OPTIONS") and not (_SECRET.match(path) or _FEDERATED.match(path))
+        if "REMOTE_ADDR" not in environ or harmless:
             return application(environ, start)
         # HAProxy appends the last address.
         address = environ.get("HTTP_X_FORWARDED_FOR", environ["REMOTE_ADDR"]).rpartition(",")[2].strip()
@@ -59,6 +61,10 @@ def _event(service: str, method: str, path: str, address: str, environ: Any, req
     if method == "POST" and _LOGIN.match(path):
         action, token, claimed = "authenticate", _at(answer, "token"), _at(request, "auth", "identity")
         user = _at(token, "user") or _at(claimed, "password", "user") or _at(claimed, "application_credential")
+    elif _FEDERATED.match(path):
+        # A browser gets a page, which does not name the user.
+        action = "authenticate"
+        user = _at(_parsed(response["body"]), "token", "user") or {"name": environ.get("REMOTE_USER")}
     elif _NAMED_ACTION.search(path):
         action = f"update/{_first_key(request)}"
     else:

@@ -12,6 +12,7 @@ from fournines.services.openstack.common.oslo import MEMCACHED
 from fournines.services.openstack.horizon import plugins
 from fournines.services.openstack.horizon.uploads import public_names
 from fournines.services.openstack.neutron import backend
+from fournines.services.openstack.oidc.options import PROTOCOL, providers
 from fournines.services.tls import REGIONS_FILE, authority_file
 from fournines.state import Vault
 
@@ -108,6 +109,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
         "DEFAULT_SERVICE_REGIONS": {"*": cloud.region},
         "TIME_ZONE": "UTC",
         **_features(cloud),
+        **_single_sign_on(cloud),
         "SECURITY_GROUP_RULES": {
             **{
                 f"all_{protocol}": {
@@ -130,6 +132,20 @@ def _settings(cloud: Cloud, host: Host, vault: Vault, session_seconds: int) -> M
             "handlers": {"console": {"class": "logging.StreamHandler", "formatter": "plain"}},
             "root": {"handlers": ["console"], "level": "INFO"},
         },
+    }
+
+
+def _single_sign_on(cloud: Cloud) -> Mapping[str, object]:
+    if not (declared := providers(cloud)):
+        return {}
+    choices = [(f"oidc-{name}", each.label or name) for name, each in declared.items()]
+    return {
+        "WEBSSO_ENABLED": True,
+        "WEBSSO_CHOICES": [("credentials", "Keystone Credentials"), *choices],
+        "WEBSSO_IDP_MAPPING": {f"oidc-{name}": (name, PROTOCOL) for name in declared},
+        "WEBSSO_KEYSTONE_URL": cloud.public_url("keystone"),
+        # Otherwise Horizon takes the Referer of the browser for Keystone's URL.
+        "WEBSSO_USE_HTTP_REFERER": False,
     }
 
 
