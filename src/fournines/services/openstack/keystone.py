@@ -16,7 +16,13 @@ from fournines.model.steps import Check, Command, Http, PreflightCheck, Step
 from fournines.model.strategies import ACTIVE_ACTIVE, ACTIVE_BACKUP
 from fournines.programs import on_host
 from fournines.services import Options, Upgrade
-from fournines.services.openstack import keystone_admin, keystone_catalog, keystone_exemptions, keystone_keys
+from fournines.services.openstack import (
+    host_roles,
+    keystone_admin,
+    keystone_catalog,
+    keystone_exemptions,
+    keystone_keys,
+)
 from fournines.services.openstack import keystone_identity as identity
 from fournines.services.openstack.common import database, serving
 from fournines.services.openstack.common.daily_jobs import daily, delete_orphans
@@ -120,6 +126,7 @@ class Keystone(
         yield File.private(_CONF, config, group="keystone", oslo=_OSLO)
         yield from federation.keystone_resources(cloud)
         yield from keystone_keys.resources(vault, keep)
+        yield from host_roles.policy(self.name)
         domains = tuple(identity.resources(options.domains, _threads(cloud, options)))
         yield from domains
         yield from startup_hook(cloud)

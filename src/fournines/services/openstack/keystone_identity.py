@@ -251,8 +251,8 @@ def steps(cloud: Cloud, domains: Domains) -> Iterable[Step]:
 def _service_users(cloud: Cloud) -> list[tuple[str, str]]:
     """(domain, user) of the first generation."""
     services = [name for name, each in cloud.services.items() if any(endpoint.kind for endpoint in each.endpoints)]
-    # The only service with a user and no endpoint.
-    services += cloud.services.keys() & {"ceilometer"}
+    # The services with a user and no endpoint.
+    services += cloud.services.keys() & {"ceilometer", "nova-compute"}
     users = [("Default", name) for name in services if name != "keystone"] + [admin_steps.STACK_ADMIN]
     return [(domain, regional(cloud, user)) for domain, user in users]
 
