@@ -98,7 +98,7 @@ def test_a_bad_key_is_named(tmp_path: Path, changes: dict[str, object]) -> None:
         read(tmp_path, {"corp": provider(tmp_path, **changes)})
 
 
-@pytest.mark.parametrize("names", [(), ("default",), ("Corp",), ("staff",), ("one", "same-issuer")], ids=str)
+@pytest.mark.parametrize("names", [("default",), ("Corp",), ("staff",), ("one", "same-issuer")], ids=str)
 def test_providers_that_cannot_work_are_refused(tmp_path: Path, names: tuple[str, ...]) -> None:
     keystone = {"domains": {"Staff": {"ldap": {"url": "ldap://one", "suffix": "dc=net"}}}}
     with pytest.raises(SpecError, match=r"services\.oidc"):

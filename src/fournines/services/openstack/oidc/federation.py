@@ -56,11 +56,11 @@ def keystone_section(cloud: Cloud) -> str:
 
 
 def uwsgi_options(cloud: Cloud) -> Mapping[str, str | int]:
-    return {"uwsgi-socket": SOCKET, "chmod-socket": 666} if providers(cloud) else {}
+    return {"uwsgi-socket": SOCKET, "chmod-socket": 666} if NAME in cloud.services else {}
 
 
 def keystone_resources(cloud: Cloud) -> Iterable[Resource]:
-    if providers(cloud):
+    if NAME in cloud.services:
         yield Directory(path=_SOCKETS, owner="keystone", group=APACHE_USER, mode=0o750)
 
 

@@ -48,14 +48,11 @@ class Oidc(Scheduled, LoadBalanced, Validated, Provisioned):
     log_units = (_UNIT,)
 
     def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
-        loc = ("services", NAME)
-        if self.placement.hosts and not self.settings.providers:
-            yield ConfigError(loc, f"services.{NAME}: has no `providers`; add one, or remove the service")
         domains = KeystoneOptions.model_validate(cloud.services["keystone"].options).domains
         for name in (name.lower() for name, domain in domains.items() if domain.ldap):
             if name in self.settings.providers:
                 text = f"services.{NAME}.providers.{name}: an LDAP domain has this name; choose another"
-                yield ConfigError((*loc, "providers", name), text)
+                yield ConfigError(("services", NAME, "providers", name), text)
 
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         texts = {
