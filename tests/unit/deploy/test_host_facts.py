@@ -127,6 +127,7 @@ tmpfs /var/lib/ceph/osd/ceph-0 tmpfs rw 0 0
 /dev/sda1 /boot/efi vfat ro 0 0
 /dev/sda2 /var/tmp ext4 rw 0 0
 /dev/md0 /var/lib/mysql xfs rw 0 0
+/dev/loop0 /var/lib/glance/staging ext4 rw 0 0
 /dev/sr0 /media/cdrom iso9660 ro 0 0
 """
 

@@ -100,6 +100,10 @@ class Glance(OpenStack, Upgradable):
     log_units = (_UNIT, "glance-purge.service")
     jobs = ("glance-purge.service",)
 
+    def extra_packages(self, cloud: Cloud) -> Iterable[str]:
+        # For the staging area.
+        return () if all(host.container for host in cloud.services[self.name].hosts) else ("e2fsprogs",)
+
     def apis(self, cloud: Cloud) -> Iterable[WsgiApp]:
         api = self.api(
             cloud,
