@@ -10,6 +10,7 @@ from collections.abc import Generator
 from contextlib import contextmanager
 
 import pytest
+from probe_support import failed_requests, probe_during
 from running_lab import RunningLab
 
 from fournines.clients.prober.selection import api_of
@@ -227,11 +228,31 @@ def test_rotate_repairs_a_cloud_whose_certificates_have_all_expired(lab: Running
         expire_all(lab)
         shown = lab.json("certs", exits=(1,))
         # No port serves these.
-        not_served = {"ca", "etcd-client", *(f"qemu-{host.name}" for host in lab.cloud.having("compute"))}
+        qemu = (f"qemu-{host.name}" for host in lab.cloud.having("compute"))
+        not_served = {"ca", "console-proxy", "etcd-client", *qemu}
         assert {name for name, one in shown.items() if one["refused"] != one["hosts"]} == not_served
     finally:
         lab.nines("certs", "rotate", timeout=1200)
     lab.wait_healthy()
+
+
+def test_internal_tls_is_turned_on_and_off_without_a_failed_request(lab: RunningLab, tmp_path):
+    def apply(file):
+        load = {"deadline_s": 75, "focus": "keystone", "speed": 0.1}
+        seen = probe_during(lab, tmp_path, lambda: lab.nines("apply", file=file, timeout=1500), **load)
+        assert failed_requests(seen) == []
+        return lab.servers(lab.vip_holder(), "keystone")
+
+    encrypted = tmp_path / "tls.yaml"
+    encrypted.write_text(lab.file.read_text() + "internal: {tls: true}\n")
+    refused = lab.nines("apply", "--limit", "c1", file=encrypted, exits=(1,))
+    assert "DEPLOY-LIMIT-REFUSED" in refused.stderr
+    try:
+        servers = apply(encrypted).values()
+        assert sum(each["addr"].endswith(":15000") for each in servers) == 2
+    finally:
+        servers = apply(lab.file).values()
+    assert not any(each["addr"].endswith(":15000") for each in servers)
 
 
 def test_a_queue_that_lost_a_member_gets_it_back(lab: RunningLab):

@@ -12,7 +12,9 @@ FEWER_HOSTS = (
     ("[network]\n    rack: r[1-2]", "[network]\n    rack: r1"),
     ("[21-22]", "21"),
 )
-ACCEPTED = """
+MORE = """
+internal: {tls: true}
+
 accept:
   QUORUM-ONE: no test here stops the controller
   SPOF-HOST: no test here stops the controller or the network host
@@ -23,4 +25,4 @@ accept:
 @pytest.fixture(scope="session")
 def cloud_file(tmp_path_factory):
     file = default(tmp_path_factory.mktemp("cloud"), busy=True)
-    return write_edited(file.read_text() + ACCEPTED, file, *FEWER_HOSTS)
+    return write_edited(file.read_text() + MORE, file, *FEWER_HOSTS)

@@ -51,6 +51,25 @@ def trusts(bundle, chain):
     return bool(issuers)
 
 
+@pytest.mark.parametrize("existed", [True, False])
+def test_the_node_ca_rotates_with_the_ca_and_never_joins_it(tmp_path, existed):
+    """`existed`: otherwise an earlier release made the vault."""
+
+    def look():
+        return vault.node_cas(), vault.certificate("libvirt-g1", ["g1"], node=True)[0]
+
+    (vault := Vault(tmp_path)).ca()
+    seen = [look()] if existed else []
+    for rotation in phases(vault.rotation(), ["ca"]):
+        vault.rotate(rotation)
+        vault.rotate(rotation)
+        seen.append(look())
+        assert not trusts(vault.ca(), seen[-1][1])
+    for pair in itertools.pairwise(seen):
+        assert all(trusts(bundle, chain) for bundle, _ in pair for _, chain in pair)
+    assert not trusts(seen[-1][0], seen[0][1])
+
+
 @pytest.mark.parametrize("times", [1, 2])
 def test_the_ca_is_replaced_and_other_operators_still_open_the_state(tmp_path, times):
     """`times`: how often each phase is entered, as after a kill."""

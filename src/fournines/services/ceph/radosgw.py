@@ -23,6 +23,7 @@ from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.services import Options
 from fournines.services.ceph import bucket_domain, pools, presigned_urls, sse_kms
 from fournines.services.ceph import cluster as ceph
+from fournines.services.openstack import host_roles
 from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common.oslo import account, regional
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
@@ -88,6 +89,8 @@ class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Moni
     packages = ("radosgw", *ceph.CLIENT_PACKAGES)
     options = RadosgwOptions
     settings: RadosgwOptions
+    administers = False
+    keystone_roles = (host_roles.GATEWAY,)
     config_format = "ceph"
     config_files = (_CONF,)
     # Generated from a SysV init script on every host that has the package.

@@ -15,10 +15,10 @@ from fournines.model.cloud import Cloud, Endpoint, Host
 from fournines.model.ports import LivenessProbe, Port
 from fournines.model.protocols import Scheduled
 from fournines.model.resources import File, Resource, Unit
-from fournines.model.steps import Check, Http
+from fournines.model.steps import Check, Command, Http, Step
 from fournines.model.strategies import LOCAL
 from fournines.services import Certificate
-from fournines.services.protocols import Drainable, Networked, Supervised
+from fournines.services.protocols import Drainable, Networked, Provisioned, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, restart_after, server_unit, template
 from fournines.services.sizing import sizes
 from fournines.services.tls import NODES_FILE, pem_file
@@ -31,7 +31,7 @@ _SOCKET = f"/run/{NAME}.sock"
 _UNIT = f"{NAME}.service"
 
 
-class HaproxyTls(Scheduled, Networked, Supervised, Drainable):
+class HaproxyTls(Scheduled, Networked, Provisioned, Supervised, Drainable):
     name = NAME
     roles = ("control", "cell", "storage")
     strategies = (LOCAL,)
@@ -63,6 +63,16 @@ class HaproxyTls(Scheduled, Networked, Supervised, Drainable):
     def certificates(self, cloud: Cloud, host: Host) -> tuple[Certificate]:
         names = (host.management, host.name)
         return (Certificate(f"backend-{host.name}", names, "/etc/haproxy/backend.pem", _HEALTH_PORT, node=True),)
+
+    def steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
+        """While one is pending, `--limit` cannot leave its host out, and so point a load balancer at a closed port."""
+        for host in self.placement.hosts:
+            yield Step(
+                name="enable the TLS proxy",
+                host=host.name,
+                done=Command(awaits="the TLS proxy to be enabled", argv=("systemctl", "is-enabled", _UNIT)),
+                run=Command(argv=("systemctl", "enable", _UNIT)),
+            )
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Http(awaits="the TLS proxy to respond", url=f"http://127.0.0.1:{_HEALTH_PORT}/")

@@ -63,9 +63,9 @@ def test_a_server_error_is_not_a_response(status: int, good: bool):
 
 def test_rules_affect_only_one_server():
     refused, reopened = (drain.rules("10.0.0.1", 5000, refuse=refuse) for refuse in (True, False))
-    assert "add element inet fournines_drain closed { 10.0.0.1 . 5000 }" in refused
+    assert "add element inet fournines_drain closed { 10.0.0.1 . 5000, 10.0.0.1 . 15000 }" in refused
     assert "delete" not in refused, "other servers share the rule and must stay closed"
-    assert reopened == refused + "delete element inet fournines_drain closed { 10.0.0.1 . 5000 }\n"
+    assert reopened == refused + "delete element inet fournines_drain closed { 10.0.0.1 . 5000, 10.0.0.1 . 15000 }\n"
 
 
 def test_draining_times_out(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]):
