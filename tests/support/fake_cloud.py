@@ -154,6 +154,7 @@ class FakeCloud:
         self._connections: dict[object, int] = {}
         self.requests: list[tuple[str, str, int]] = []
         """(method, path, the number of its connection)"""
+        self.password = PASSWORD
         self.tokens: set[str] = set()
         self.token_life_s = 3600.0
         self._token_ends: dict[str, float] = {}
@@ -342,7 +343,7 @@ class FakeCloud:
 
     async def _token(self, request: web.Request) -> web.Response:
         user = (await request.json())["auth"]["identity"]["password"]["user"]
-        if user["password"] != PASSWORD:
+        if user["password"] != self.password:
             return web.json_response({"error": {"code": 401}}, status=401)
         token = uuid.uuid4().hex
         self.tokens.add(token)

@@ -34,10 +34,11 @@ def refresh(cloud: Cloud, state: State, note: Callable[[str], None]) -> None:
         theirs, serial, old = Vault(folder), snapshot.local_version(folder).serial, found.get(name)
         if not (folder / "ca.key").exists() or (old and serial < old.serial):
             continue
-        if old is None or old.ca != theirs.ca():
+        password = theirs.password("admin") if cloud.identity and theirs.has("admin") else None
+        if old is None or old.ca != theirs.ca() or (password and password not in vault.admin_passwords()):
             found[name] = peers.Peer(theirs.ca(), serial, old.admin_project if old else "")
-        if cloud.identity and theirs.has("admin"):
-            vault.store(peers.IDENTITY_ADMIN, theirs.password("admin"))
+        if password:
+            vault.store(peers.IDENTITY_ADMIN, password)
     peers.write(state.vault_folder, found)
     if cloud.identity:
         _log_in(cloud, cloud.identity.name, state, note)

@@ -21,7 +21,7 @@ class Peer:
     ca: str
     """Its CA certificates. They are trusted only for API servers, never for clients."""
     serial: int = 0
-    """The version of its vault when `ca` last changed. An operator's older copy of that vault is ignored."""
+    """The version of its vault when `ca` or the admin password last changed. An older copy of that vault is ignored."""
     admin_project: str = ""
     """In the identity region: the ID of the project `admin`."""
 

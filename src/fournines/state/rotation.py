@@ -6,6 +6,9 @@ Keystone, RabbitMQ and Ceph allow one password for an account, so a rotation rep
     add      servers accept the old and the new generation
     switch   clients use the new one
     retire   servers delete the old one
+
+Two kinds differ. `fernet` is no account, but the secret of Keystone's token keys. `admin` keeps its name, so its
+password changes in the phase `switch`.
 """
 
 from __future__ import annotations
@@ -16,8 +19,10 @@ from collections.abc import Collection, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Literal, get_args
 
-Kind = Literal["keystone", "database", "rabbitmq", "ceph", "ca"]
+Kind = Literal["keystone", "database", "rabbitmq", "ceph", "ca", "fernet", "admin"]
 KINDS: tuple[Kind, ...] = get_args(Kind)
+ON_REQUEST: tuple[Kind, ...] = ("fernet", "admin")
+"""Rotated only when named: people and their programs hold these tokens and this password."""
 Phase = Literal["add", "switch", "retire"]
 _LABEL = "%Y%m%d%H%M%S"
 """The format of a label: the rotation's start in UTC."""
@@ -34,6 +39,8 @@ class Generations:
     retired: tuple[str, ...] = ()
     held: tuple[str, ...] = ()
     """Names of retired generations that stay valid, because guests use them."""
+    grace: tuple[tuple[str, int], ...] = ()
+    """(label, Unix time) of retired generations that stay valid until then, because tokens use them."""
 
     def name(self, base: str) -> str:
         """The name that clients use."""
@@ -47,6 +54,10 @@ class Generations:
     def invalid(self, base: str) -> list[str]:
         """The names that servers must no longer accept."""
         return [name for label in self.retired if (name := _named(base, label)) not in self.held]
+
+    def expiring(self, base: str) -> dict[str, int]:
+        """Name -> the Unix time until which servers accept it."""
+        return {_named(base, label): until for label, until in self.grace}
 
     def older(self, base: str) -> list[str]:
         """The names that clients used before, valid or not."""
@@ -88,10 +99,22 @@ class Rotation:
         }
         return Rotation("switch", self.kinds, generations)
 
+    def with_grace(self, now: float, until: int) -> Rotation:
+        """Before `retired`: the Fernet secret that it retires stays valid until then. Forgets those that expired."""
+        if not (fernet := self.of("fernet")).others:
+            return self
+        grace = (*(each for each in fernet.grace if each[1] > now), *((label, until) for label in fernet.others))
+        return replace(self, generations={**self.generations, "fernet": replace(fernet, grace=grace)})
+
+    def without_grace(self) -> Rotation:
+        return replace(self, generations={**self.generations, "fernet": replace(self.of("fernet"), grace=())})
+
     def retired(self, held: Collection[str]) -> Rotation:
         """`held`: the Ceph users that guests use. Between rotations, this releases the others."""
         generations: dict[Kind, Generations] = {
-            kind: Generations(each.current, (), (*each.retired, *each.others), (*sorted(held),) * (kind == "ceph"))
+            kind: replace(
+                each, others=(), retired=(*each.retired, *each.others), held=(*sorted(held),) * (kind == "ceph")
+            )
             for kind, each in self.generations.items()
         }
         return Rotation("retire", self.kinds, generations)
@@ -106,7 +129,13 @@ class Rotation:
     def parse(text: str) -> Rotation:
         found = json.loads(text)
         generations = {
-            kind: Generations(each["current"], (*each["others"],), (*each["retired"],), (*each["held"],))
+            kind: Generations(
+                each["current"],
+                (*each["others"],),
+                (*each["retired"],),
+                (*each["held"],),
+                tuple((label, until) for label, until in each.get("grace", ())),
+            )
             for kind, each in found["generations"].items()
         }
         return Rotation(found["phase"], (*found["kinds"],), generations)

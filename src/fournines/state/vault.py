@@ -32,6 +32,8 @@ from fournines.state.rotation import Generations, Kind, Rotation
 if TYPE_CHECKING:
     from cryptography import x509
 
+_PREVIOUS_ADMIN = "previous admin"
+
 
 class Vault:
     """Secrets and certificates in one folder. Thread-safe.
@@ -44,6 +46,10 @@ class Vault:
         self._secrets: dict[str, str] | None = None
         self._numbers: dict[str, dict[str, int]] = {}
         self._lock = threading.RLock()
+
+    @property
+    def folder(self) -> Path:
+        return self._folder
 
     def password(self, name: str) -> str:
         """A random password of 43 URL-safe characters, the same at every call with this name."""
@@ -103,9 +109,20 @@ class Vault:
 
         with self._lock:
             write_private(self._rotation_file, rotation.as_text())
+            if "admin" in rotation.kinds and rotation.phase == "add":
+                self.store(_PREVIOUS_ADMIN, self.password("admin"))
+            if "admin" in rotation.kinds and rotation.phase == "switch":
+                self.store("admin", self.password(rotation.of("admin").name("admin")))
             if "ca" in rotation.kinds and rotation.phase:
                 snapshot.pin_identity(self._folder)
                 authority.rotate(self._folder, rotation.phase)
+
+    def admin_passwords(self) -> list[str]:
+        """Those that Keystone may have for `admin`: two while it changes. Reads the files again; creates nothing."""
+        found = json.loads(self._secrets_file.read_text()) if self._secrets_file.exists() else {}
+        rotation = self.rotation()
+        changing = rotation.phase == "switch" and "admin" in rotation.kinds
+        return [found[it] for it in ("admin", peers.IDENTITY_ADMIN, *[_PREVIOUS_ADMIN] * changing) if it in found]
 
     def ca(self) -> str:
         """The trusted CA certificates as PEM: one, or two during a rotation."""

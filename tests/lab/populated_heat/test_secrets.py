@@ -128,3 +128,22 @@ def test_live_migration_releases_the_old_ceph_keys(site, populated):
     assert site.json("plan")["empty"]
     activate(populated, "stopped", "suspended")
     site.assert_audit_ok()
+
+
+def test_every_controller_follows_a_new_fernet_secret_and_admin_password(site, tmp_path):
+    def keys():
+        script = "cd /etc/keystone/fernet-keys && cat ./* | sha256sum"
+        (common,) = {
+            site.on(host, "sh", "-c", f"systemctl start keystone-fernet; {script}") for host in ("c1", "c2", "c3")
+        }
+        return common
+
+    def rotate():
+        kill_at_random(site, 20, "secrets", "rotate", "fernet", "admin", after=["1/3", "2/3"])
+        assert site.json("secrets", "rotate", "fernet", "admin", timeout=1500)["phase"] is None
+
+    before, rotated = keys(), site.json("secrets")["rotated"]
+    assert (rotated["fernet"], rotated["admin"]) == (None, None), "only when named"
+    assert failed_requests(probe_during(site, tmp_path, rotate, **BESIDE_GUARD)) == []
+    assert keys() != before
+    site.assert_audit_ok()

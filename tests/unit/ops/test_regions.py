@@ -1,5 +1,6 @@
 """Regions that share a Keystone: their files, the copies between their vaults, their hosts' state, and predictions."""
 
+import datetime as dt
 import json
 import re
 import shutil
@@ -22,8 +23,9 @@ from fournines.errors import HostError, NinesError, SpecError
 from fournines.model.cloud import Public
 from fournines.model.resources import File
 from fournines.ops import regions
+from fournines.ops.secrets import run as secrets
 from fournines.services.tls import REGIONS_FILE, authority_file
-from fournines.state import State, snapshot
+from fournines.state import State, admin_password, snapshot
 from fournines.state.rotation import Rotation
 
 ONE, TWO = State("regions"), State("regions-two")
@@ -167,6 +169,34 @@ def test_an_outdated_vault_does_not_take_trust_back(joined, tmp_path):
     shutil.copytree(tmp_path / "old", ONE.vault_folder)
     refresh(two())
     assert TWO.vault().api_cas().count("BEGIN CERTIFICATE") == 3
+
+
+def test_a_region_follows_the_admin_password_and_never_back(joined, tmp_path):
+    shutil.copytree(ONE.vault_folder, tmp_path / "old")
+    ONE.vault().rotate(Rotation().added(["admin"], dt.datetime.now(dt.UTC)).switched())
+    snapshot.take(ONE.vault_folder, b"", (), "")
+    api, new = api_of(two(), TWO.vault()), ONE.vault().password("admin")
+    assert admin_password.alternatives(api.vaults, api.password) == [new]
+    refresh(two())
+    shutil.rmtree(ONE.vault_folder)
+    shutil.copytree(tmp_path / "old", ONE.vault_folder)
+    refresh(two())
+    assert api_of(two(), TWO.vault()).password == new
+
+
+def test_tokens_and_the_admin_password_rotate_only_by_name_and_where_keystone_runs(joined, monkeypatch):
+    def begun(cloud, *kinds):
+        site = SimpleNamespace(cloud=cloud, vault=State(cloud.name).vault(), stages=tuple)
+        return secrets.Rotator(site, None, None, None)._begun(kinds).kinds
+
+    monkeypatch.setattr(secrets, "require_applied", lambda *_: None)
+    monkeypatch.setattr(secrets, "runner_for", lambda *_: SimpleNamespace(finish=tuple))
+    assert begun(load("lab")) == ("keystone", "database", "rabbitmq", "ceph", "ca")
+    assert begun(load("regions"), "admin", "fernet") == ("fernet", "admin")
+    for kind in ("admin", "fernet"):
+        with pytest.raises(NinesError, match=f"no secrets of the kind {kind}") as raised:
+            begun(two(), kind)
+        assert raised.value.remedy.endswith("--cloud regions")
 
 
 def test_a_new_ca_waits_for_every_host_of_the_other_region(joined, monkeypatch):

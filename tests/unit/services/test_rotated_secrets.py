@@ -52,7 +52,7 @@ def restarted(before, after):
 
 def test_no_old_secret_is_left(rotated):
     vault, first, found = rotated
-    accounts = ("database ", "rabbitmq ", "service ", "heat domain admin")
+    accounts = ("database ", "rabbitmq ", "service ", "heat domain admin", "admin", "keystone fernet master")
     old = {name: secret for name, secret in first.items() if name.startswith(accounts)}
     clients = {name for name in first if name.startswith("ceph client.") and name != "ceph client.admin"}
     old |= {name: cephx(vault, name.removeprefix("ceph ")) for name in clients}

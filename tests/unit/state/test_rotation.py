@@ -87,3 +87,19 @@ def test_the_ca_is_replaced_and_other_operators_still_open_the_state(tmp_path, t
     assert not trusts(seen[4][0], seen[0][1])
     assert snapshot.own_identity(tmp_path).recipient == identity
     assert all(old_key not in path.read_bytes() for path in tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("times", [1, 2])
+def test_the_admin_password_changes_at_the_switch(tmp_path, times):
+    vault = Vault(tmp_path)
+    for _ in range(2):
+        old, seen = vault.password("admin"), []
+        for rotation in phases(vault.rotation(), ["admin"]):
+            for _ in range(times):
+                vault.rotate(rotation)
+            seen.append(vault.admin_passwords())
+        assert (new := Vault(tmp_path).password("admin")) != old
+        assert seen == [[old], [new, old], [new], [new]]
+    for rotation in phases(vault.rotation(), ["keystone", "fernet"]):
+        vault.rotate(rotation)
+        assert vault.admin_passwords() == [new]

@@ -26,7 +26,11 @@ def secrets(
     ] = None,
     kinds: Annotated[
         list[str] | None,
-        typer.Argument(metavar="[KIND]...", help="Rotate only these: keystone, database, rabbitmq, ceph, ca."),
+        typer.Argument(
+            metavar="[KIND]...",
+            help="Rotate only these: keystone, database, rabbitmq, ceph, ca; and, only if named, fernet and admin. "
+            "retire fernet rejects the tokens of old Fernet secrets at once.",
+        ),
     ] = None,
     yes: Annotated[bool, typer.Option("--yes", help="Do not pause until clients trust the new CA.")] = False,
     tolerate: TolerateOption = 0,
@@ -45,7 +49,7 @@ def secrets(
     from fournines.cli.progress import watch
     from fournines.deploy.lock import cloud_lock
     from fournines.errors import NinesError
-    from fournines.events import silent
+    from fournines.events import Event, silent
     from fournines.ops import guard
     from fournines.ops.maintain.site import Site
     from fournines.ops.rolling import Tolerance
@@ -53,8 +57,9 @@ def secrets(
     from fournines.ops.secrets.run import Rotator
     from fournines.state.rotation import KINDS, Kind
 
-    if unknown := {*(kinds or ())} - {*(KINDS if action is Action.ROTATE else ())}:
-        raise typer.BadParameter(f"{min(unknown)}: only rotate takes kinds: {', '.join(KINDS)}", param_hint="KIND")
+    if unknown := {*(kinds or ())} - {*(KINDS if action is Action.ROTATE else ("fernet",))}:
+        message = f"{min(unknown)}: rotate takes {', '.join(KINDS)}; retire takes only fernet"
+        raise typer.BadParameter(message, param_hint="KIND")
     chosen: list[Kind] = [kind for kind in KINDS if kind in (kinds or ())]
     resolved, state, fleet = connect(cloud, gather=action is not None)
     vault, done = state.vault(), None
@@ -68,7 +73,14 @@ def secrets(
                 Tolerance(tolerate, accept or ()),
                 lambda: [load(str(file)) for file in regions.files(resolved, cloud)],
             )
-            done = rotator.rotate(chosen, ca_trusted=yes) if action is Action.ROTATE else rotator.retire()
+            if action is Action.ROTATE:
+                done = rotator.rotate(chosen, ca_trusted=yes)
+            else:
+                done = rotator.retire(tokens="fernet" in chosen)
+            if "admin" in done.kinds and done.finished:
+                observer(Event("note", "secrets", f"the admin user's new password is in {state.clouds_yaml}"))
+                for region in resolved.regions.values():
+                    observer(Event("note", "secrets", f"to update that of {region}: nines apply {region}"))
         if not done.finished:
             remedy = f"give clients {vault.ca_file}, which has both CAs; then: nines secrets rotate --yes"
             raise NinesError("paused: the APIs present the new CA next", remedy, code="SECRETS-CA-UNCONFIRMED")
@@ -78,6 +90,7 @@ def secrets(
         "rotated": summary.rotated(resolved, vault),
         "phase": vault.rotation().phase,
         "held": {user: guests.get(user, []) for user in vault.generations("ceph").held},
+        "old_tokens_until": summary.old_tokens_until(vault),
         "requests": done and done.requests,
     }
     typer.echo(
@@ -92,12 +105,19 @@ def lines(data: Mapping[str, Any]) -> list[str]:
         remedy = "Live-migrate them, or shelve stopped ones; then: nines secrets retire"
         return "\n  ".join([f"The old Ceph key client.{user} stays valid for:", *guests, *textwrap.wrap(remedy, 78)])
 
-    times = {
-        kind: f"rotated {at[:16].replace('T', ' ')} UTC" if at else "never rotated"
-        for kind, at in data["rotated"].items()
-    }
+    def minute(at: str) -> str:
+        return f"{at[:16].replace('T', ' ')} UTC"
+
+    times = {kind: f"rotated {minute(at)}" if at else "never rotated" for kind, at in data["rotated"].items()}
+    tokens: list[str] = []
+    if until := data.get("old_tokens_until"):
+        tokens = [
+            f"The old Fernet secret is accepted until {minute(until)}.",
+            "  If it has leaked: nines secrets retire fernet",
+        ]
     return [
         *(f"{kind:<9} {text}" for kind, text in times.items()),
         *([f"A rotation is in the phase {data['phase']}: nines secrets rotate"] if data["phase"] else []),
         *(holding(user, guests) for user, guests in data["held"].items()),
+        *tokens,
     ]

@@ -109,7 +109,9 @@ class Plan:
     @classmethod
     def from_data(cls, data: Mapping[str, Any]) -> Plan:
         return cls(
-            api=replace(Api(**data["api"]), name_servers=tuple(data["api"].get("name_servers", ()))),
+            api=replace(
+                Api(**data["api"]), **{key: tuple(data["api"].get(key, ())) for key in ("name_servers", "vaults")}
+            ),
             beats=tuple(Beat(**beat) for beat in data["beats"]),
             samples=Path(data["samples"]),
             connections=data["connections"],

@@ -20,6 +20,7 @@ from fournines.services.bind import service as bind
 from fournines.services.openstack.common.oslo import admin_password
 from fournines.services.openstack.neutron.backend import counterpart
 from fournines.state import Vault
+from fournines.state.admin_password import vaults
 
 _BOUND_S = 60
 _GUEST_S = 10
@@ -75,6 +76,7 @@ def admin_of(cloud: Cloud, vault: Vault) -> Api:
         ca_file=str(vault.api_ca_file),
         username="admin",
         password=admin_password(cloud, vault),
+        vaults=vaults(vault),
         project="admin",
         region=cloud.region,
         name_servers=tuple(bind.addresses(cloud).values()),

@@ -19,6 +19,7 @@ import aiohttp
 
 from fournines.clients.probes._connections import Connections, connector
 from fournines.model.names import PROBE_PREFIX
+from fournines.state import admin_password
 
 GUEST = "guest"
 """The key of the demo guest in `Api.endpoints`."""
@@ -30,6 +31,8 @@ DECLINED = {403: "forbidden", 429: "rate limited"}
 _JSON: Mapping[str, str] = {"Accept": "application/json"}
 _LIFE_S = 600.0
 """The assumed lifetime of a token without valid timestamps."""
+_REVOKED_S = 1.5
+"""A change of the password also revokes the tokens that are issued in the rest of that second."""
 
 
 class ProbeError(Exception):
@@ -68,6 +71,8 @@ class Api:
     """For another operator's cloud: the login request. It is never repeated once Keystone has rejected it."""
     verify: bool = True
     """Verify certificates, by `ca_file` or else by the system's CAs."""
+    vaults: Sequence[str] = ()
+    """The folders in which a rotation leaves a new `password`."""
     canary: str = ""
     """The name of the resources of `clients/canaries/`."""
     canary_guest: str = ""
@@ -185,6 +190,7 @@ class Session:
         self._ca = self._ca_fingerprint()
         self._tls = self._context()
         self._rejected = False
+        self._password = self._token_password = api.password
         self._fresh = _client("fresh")
         self._apis = self._fresh if connections == "fresh" else _client(connections)
         connected = aiohttp.TraceConfig()
@@ -237,16 +243,25 @@ class Session:
         """
         if self._rejected:
             raise ProbeError(REJECTED)
+        password = self._token_password
         headers = {**headers, "X-Auth-Token": self.token.id} if token else headers
         client = self._guests if service in (GUEST, BALANCER) else self._apis
         url = self.api.endpoints[service] + path
         answer = await self._send(client, method, url, json=body, data=data, headers=headers)
+        if token and answer.status == 401 and await self._replaced_token(password):
+            return await self.request(method, service, path, body=body, token=True, data=data, headers=headers)
         if token and answer.status == 401:
             # This request has failed, but later ones get a new token.
             self._renew()
         if self.api.auth and answer.status in DECLINED:
             raise ProbeError(DECLINED[answer.status])
         return answer
+
+    async def _replaced_token(self, password: str) -> bool:
+        """Whether a rotation has changed this password, which revoked its token, and the session has a new one."""
+        if self._token_password == password and admin_password.alternatives(self.api.vaults, password):
+            await asyncio.shield(self._renew())
+        return self._token_password != password
 
     async def visit(self, address: str) -> Answer:
         """GET / from the guest at this address, on a fresh connection."""
@@ -260,16 +275,11 @@ class Session:
     async def authenticate(self) -> Token:
         """POST /v3/auth/tokens once, and check that the token is for the right user and project."""
         api = self.api
-        domain = {"name": api.domain}
-        user = {"name": api.username, "domain": domain, "password": api.password}
-        body = {
-            "auth": api.auth
-            or {
-                "identity": {"methods": ["password"], "password": {"user": user}},
-                "scope": {"project": {"name": api.project, "domain": domain}},
-            }
-        }
-        answer = await self.request("POST", "keystone", "/v3/auth/tokens", body=body)
+        answer = await self._log_in(tried := self._password)
+        for password in admin_password.alternatives(api.vaults, tried) if answer.status == 401 else ():
+            if (answer := await self._log_in(password)).status == 201:
+                self._password = password
+                break
         # A deleted application credential is a 404.
         if api.auth and (answer.status == 401 or (answer.status == 404 and b"Application Credential" in answer.body)):
             self._rejected = True
@@ -284,6 +294,15 @@ class Session:
             raise ProbeError("body", f"a token for {seen.get('name')} in {project.get('name')}")
         return Token(token_id, str(seen["id"]), str(project["id"]), _life_s(token))
 
+    async def _log_in(self, password: str) -> Answer:
+        domain = {"name": self.api.domain}
+        user = {"name": self.api.username, "domain": domain, "password": password}
+        auth = self.api.auth or {
+            "identity": {"methods": ["password"], "password": {"user": user}},
+            "scope": {"project": {"name": self.api.project, "domain": domain}},
+        }
+        return await self.request("POST", "keystone", "/v3/auth/tokens", body={"auth": auth})
+
     async def prepare(self, deadline_s: float) -> None:
         """Obtain the token for the timed requests, before the first of them.
 
@@ -291,7 +310,11 @@ class Session:
         """
         started = asyncio.get_running_loop().time()
         async with asyncio.timeout(deadline_s):
-            self._token = await self.authenticate()
+            token = await self.authenticate()
+            if self._token and self._password != self._token_password:
+                await asyncio.sleep(_REVOKED_S)
+                token = await self.authenticate()
+        self._token, self._token_password = token, self._password
         self._renew_at = started + self._token.life_s / 2
 
     @property
@@ -323,10 +346,11 @@ class Session:
             return None
         return seen.st_ino, seen.st_mtime_ns, seen.st_size
 
-    def _renew(self) -> None:
+    def _renew(self) -> asyncio.Task[None]:
         """Obtain a new token in the background, one attempt at a time, outside every timed request."""
         if self._renewal is None or self._renewal.done():
             self._renewal = asyncio.create_task(self._try_renew())
+        return self._renewal
 
     async def _try_renew(self) -> None:
         try:

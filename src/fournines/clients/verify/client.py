@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import logging
 import time
@@ -15,6 +16,7 @@ from fournines.model.regions import by_address
 from fournines.polling import Pacer
 from fournines.services.openstack.common.oslo import admin_password
 from fournines.state import Vault
+from fournines.state.admin_password import alternatives, vaults
 
 NAME = "fournines-verify"
 """The name of the resources that round trips create."""
@@ -92,6 +94,7 @@ def clients(
     with warnings.catch_warnings():
         # The SDK's import-time warnings are about features that are not used here.
         warnings.simplefilter("ignore")
+        from keystoneauth1.exceptions import Unauthorized
         from keystoneauth1.identity import V3Password
         from keystoneauth1.session import Session
         from openstack.connection import Connection
@@ -105,12 +108,24 @@ def clients(
             more["timeout"] = max(0.001, min(one_request, until - time.monotonic()))
             return super().request(method, by_address(cloud, url), *args, **more)
 
+    class Login(V3Password):
+        def get_auth_ref(self, session: Any, **more: Any) -> Any:
+            try:
+                return super().get_auth_ref(session, **more)
+            except Unauthorized:
+                method: Any = self.auth_methods[0]
+                for other in () if account else alternatives(vaults(vault), method.password):
+                    method.password = other
+                    with contextlib.suppress(Unauthorized):
+                        return super().get_auth_ref(session, **more)
+                raise
+
     http = Http()
     # Ignore proxy settings in the environment.
     http.trust_env = False
     http.verify = str(vault.api_ca_file)
     name, password = account or ("admin", admin_password(cloud, vault))
-    login = V3Password(
+    login = Login(
         cloud.url("keystone"),
         username=name,
         password=password,

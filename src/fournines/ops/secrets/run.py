@@ -9,7 +9,7 @@ from __future__ import annotations
 import datetime as dt
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.deploy import shared_state
 from fournines.deploy.gather import gather
@@ -24,8 +24,10 @@ from fournines.ops.regions import require_trusted
 from fournines.ops.rolling import Converge, Tolerance, guarded, runner_for
 from fournines.ops.secrets.held import holders
 from fournines.ops.secrets.summary import rotatable
+from fournines.services.openstack.keystone import KeystoneOptions
+from fournines.services.openstack.keystone_keys import grace_end
 from fournines.state import State
-from fournines.state.rotation import Kind, Rotation
+from fournines.state.rotation import ON_REQUEST, Kind, Rotation
 
 _STAGE = "secrets"
 _PHASES = {
@@ -58,7 +60,7 @@ class Rotator:
     """Loads the other regions that call this one's APIs."""
 
     def rotate(self, kinds: Collection[Kind], *, ca_trusted: bool) -> Rotated:
-        """Continue the rotation in progress, or begin one of these kinds (empty: all).
+        """Continue the rotation in progress, or begin one of these kinds (empty: all but `ON_REQUEST`).
 
         `ca_trusted`: clients outside the cloud trust the new CA, or need not.
         """
@@ -78,34 +80,46 @@ class Rotator:
                 self._enter(rotation, runner)
             return self._retire(rotation, runner, probes)
 
-    def retire(self) -> Rotated:
-        """Delete the old Ceph keys that guests no longer use."""
+    def retire(self, *, tokens: bool = False) -> Rotated:
+        """Delete the old Ceph keys that guests no longer use. `tokens`: also the old Fernet secrets, used or not."""
+        self._require_own(["fernet"] if tokens else [])
         rotation = self.site.vault.rotation()
         if rotation.phase in ("add", "switch"):
             raise _unfinished(rotation)
         if rotation.phase is None:
             require_applied(self.site, self.site.stages())
+        if tokens and rotation.of("fernet").grace:
+            rotation = replace(rotation.without_grace(), kinds=rotation.kinds or ("fernet",))
         with guarded(runner_for(self.site, _STAGE), self.site, self.state, self.tolerance) as (runner, probes):
             return self._retire(rotation, runner, probes)
 
     def _begun(self, kinds: Collection[Kind]) -> Rotation:
-        cloud, vault = self.site.cloud, self.site.vault
-        rotation, possible = vault.rotation(), rotatable(cloud)
+        rotation = self.site.vault.rotation()
         if rotation.phase:
             if kinds and {*kinds} != {*rotation.kinds}:
                 raise _unfinished(rotation)
             return rotation
-        if foreign := [kind for kind in kinds if kind not in possible]:
-            message, remedy = f"{cloud.name} has no secrets of the kind {foreign[0]}", f"choose from {some(possible)}"
-            raise NinesError(message, remedy, code="SECRETS-NOT-OURS")
+        self._require_own(kinds)
         require_applied(self.site, self.site.stages())
         # The last rotation may have been killed between its end in the vault and that in the checkpoint.
         runner_for(self.site, _STAGE).finish()
-        return rotation.added(kinds or possible, dt.datetime.now(dt.UTC))
+        usual: list[Kind] = [kind for kind in rotatable(self.site.cloud) if kind not in ON_REQUEST]
+        return rotation.added(kinds or usual, dt.datetime.now(dt.UTC))
+
+    def _require_own(self, kinds: Collection[Kind]) -> None:
+        cloud, possible = self.site.cloud, rotatable(self.site.cloud)
+        if foreign := [kind for kind in kinds if kind not in possible]:
+            remedy = f"choose from {', '.join(possible)}"
+            if cloud.identity and foreign[0] in ON_REQUEST:
+                remedy = f"use the region with its Keystone: --cloud {cloud.identity.name}"
+            raise NinesError(f"{cloud.name} has no secrets of the kind {foreign[0]}", remedy, code="SECRETS-NOT-OURS")
 
     def _retire(self, rotation: Rotation, runner: Runner, probes: Probes) -> Rotated:
         # This also recreates a deleted key that a restored database names.
         held = holders(self.site)
+        if "fernet" in rotation.kinds:
+            options, now = KeystoneOptions.model_validate(self.site.cloud.services["keystone"].options), time.time()
+            rotation = rotation.with_grace(now, grace_end(now, options.token_expiration_seconds))
         self._enter(rotation := rotation.retired(held), runner)
         self.site.vault.rotate(rotation.finished())
         shared_state.publish(self.site.cloud, self.state, self.site.fleet, self.site.cloud.away)

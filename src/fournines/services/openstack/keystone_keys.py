@@ -7,7 +7,9 @@ import base64
 import math
 from collections.abc import Iterable
 
+from fournines.model.cloud import Cloud
 from fournines.model.resources import Directory, File, Resource, Unit
+from fournines.model.steps import Command, Step
 from fournines.programs import on_host
 from fournines.services.render import timer, unit
 from fournines.state import Vault
@@ -15,6 +17,7 @@ from fournines.state import Vault
 CREDENTIAL_KEYS = "/etc/keystone/credential-keys"
 FERNET_KEYS = "/etc/keystone/fernet-keys"
 _MASTER = "/etc/keystone/fernet-master"
+_SECRET = "keystone fernet master"  # noqa: S105 - its name in the vault
 _PROGRAM = "/usr/local/lib/fournines/fernet_keys.py"
 _TIMER_SERVICE = "/etc/systemd/system/keystone-fernet.service"
 _TIMER = "/etc/systemd/system/keystone-fernet.timer"
@@ -32,6 +35,11 @@ def key_count(token_seconds: int) -> int:
     return math.ceil((token_seconds + _EXPIRED_WINDOW) / _ROTATION_S) + 1
 
 
+def grace_end(now: float, token_seconds: int) -> int:
+    """The start of the first period in which no token that was issued until `now` is acceptable."""
+    return math.ceil((now + token_seconds + _EXPIRED_WINDOW) / _ROTATION_S) * _ROTATION_S
+
+
 def resources(vault: Vault, keep: int) -> Iterable[Resource]:
     yield Directory(path=CREDENTIAL_KEYS, owner="keystone", group="keystone", mode=0o700)
     for number in range(2):
@@ -41,7 +49,7 @@ def resources(vault: Vault, keep: int) -> Iterable[Resource]:
             "keystone",
         )
     yield Directory(path=FERNET_KEYS, owner="keystone", group="keystone", mode=0o700)
-    yield File.private(_MASTER, base64.b64encode(vault.key("keystone fernet master")).decode(), "keystone", mode=0o400)
+    yield File.private(_MASTER, _master(vault), "keystone", mode=0o400)
     yield File(path=_PROGRAM, content=on_host("fernet_keys.py"))
     keys = f"/usr/bin/python3 {_PROGRAM} {_MASTER} {FERNET_KEYS} {_ROTATION_S} {keep}"
     yield File(
@@ -53,6 +61,47 @@ def resources(vault: Vault, keep: int) -> Iterable[Resource]:
         ),
     )
     yield File(path=_TIMER, content=_timer())
+
+
+def steps(cloud: Cloud, vault: Vault) -> Iterable[Step]:
+    """Each phase of a rotation must be in force on all controllers before the next. Keystone needs no restart: it reads
+    the keys for every token."""
+    if vault.generations("fernet").valid(_SECRET) == [_SECRET]:
+        return
+    check = ("python3", _PROGRAM, _MASTER, FERNET_KEYS, str(_ROTATION_S), "check")
+    for host in cloud.services["keystone"].hosts:
+        yield Step(
+            name=f"derive the Fernet keys on {host.name}",
+            host=host.name,
+            when="before",
+            done=Command(awaits="the Fernet keys of the current secrets", argv=check),
+            # A start would join a run that has read the previous secrets.
+            run=Command(argv=("systemctl", "restart", "keystone-fernet.service"), timeout=60),
+        )
+
+
+def restart_markers(vault: Vault) -> list[File]:
+    """For the `reads` of a daemon that does not replace a rejected token, such as RADOS Gateway 18.
+
+    The file changes in a rotation's last phase, when all controllers sign with the new secret. It changes again when
+    the old secret is retired early, so that the daemon forgets the tokens that it has cached.
+    """
+    generations = vault.generations("fernet")
+    names = (*generations.expiring(_SECRET), generations.valid(_SECRET)[0])
+    marker = File(path="/etc/fournines/fernet-generations", content="".join(f"{name}\n" for name in names))
+    return [marker] if generations.retired else []
+
+
+def _master(vault: Vault) -> str:
+    """See `onhost/fernet_keys.py`. During a rotation, the secret that signs is listed as accepted too."""
+
+    def secret(name: str) -> str:
+        return base64.b64encode(vault.key(name)).decode()
+
+    generations = vault.generations("fernet")
+    accepted = generations.valid(_SECRET) if generations.others else []
+    expiring = (f"{secret(name)} {until}" for name, until in generations.expiring(_SECRET).items())
+    return "\n".join((secret(generations.name(_SECRET)), *map(secret, accepted), *expiring))
 
 
 def _timer() -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import datetime as dt
 from pathlib import Path
 
 import aiohttp
@@ -15,6 +16,7 @@ from fournines.clients.probes._objects import content
 from fournines.drills import objects, rows
 from fournines.services import catalogue as services
 from fournines.state import Vault
+from fournines.state.rotation import Rotation
 
 API_PROBES = [probe for probe in catalogue().values() if isinstance(probe, ApiProbe) and probe.column != "dns"]
 """Those that speak HTTP; see test_dns_answer.py for the other."""
@@ -203,3 +205,32 @@ def test_secrets_are_in_no_repr() -> None:
     api = Api(endpoints={}, ca_file="", username="admin", password=PASSWORD, project="admin", secret=SECRET)
     assert PASSWORD not in repr(api)
     assert SECRET not in repr(api)
+
+
+@pytest.mark.parametrize("first", ["token", "read"])
+@pytest.mark.parametrize("started_during", [False, True])
+def test_no_probe_fails_when_the_password_is_rotated(
+    first: str, started_during: bool, keystone: FakeCloud, tmp_path: Path
+) -> None:
+    vault, added = Vault(tmp_path / "rotated"), Rotation().added(["admin"], dt.datetime.now(dt.UTC))
+    vault.store("admin", PASSWORD)
+    vault.rotate(added)
+    vault.rotate(added.switched())
+    api = keystone.api(password=vault.password("admin") if started_during else PASSWORD, vaults=[str(vault.folder)])
+
+    async def run() -> None:
+        async with Session(api) as session:
+            await session.prepare(10)
+            keystone.password = vault.password("admin")
+            keystone.tokens.clear()
+            # Keystone's revocations have whole seconds.
+            asyncio.get_running_loop().call_later(1, keystone.tokens.clear)
+            await api_probe(first).once(session, 0)
+            await asyncio.gather(*(api_probe(name).once(session, 1) for name in ("read", "read", "token")))
+            await asyncio.sleep(1)
+            await api_probe("read").once(session, 2)
+            keystone.tokens.clear()
+            with pytest.raises(ProbeError, match="status 401"):
+                await api_probe("read").once(session, 3)
+
+    asyncio.run(run())

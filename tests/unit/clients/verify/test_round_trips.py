@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime as dt
 import http.server
 import json
 import logging
@@ -27,6 +28,7 @@ from fournines.events import Event, silent
 from fournines.model.cloud import Cloud, Endpoint
 from fournines.services import catalogue as services
 from fournines.state import State, Vault
+from fournines.state.rotation import Rotation
 
 # The SDK's warnings about its own deprecated calls.
 pytestmark = pytest.mark.filterwarnings("ignore::Warning:openstack.*")
@@ -277,3 +279,17 @@ def test_hung_apis_delay_a_healthy_one_but_do_not_fail_it(state: State, monkeypa
     trips = {name: trip(name) for name in ("keystone", "a", "b", "c")}
     monkeypatch.setattr("fournines.clients.verify.run.catalogue", lambda: trips)
     assert [each.ok for each in verify(cloud_at(1, "a", "b", "c"), state.vault(), silent, 2)] == [True] * 4
+
+
+def test_the_previous_admin_password_is_tried_only_while_it_is_rotated(keystone: Keystone, state: State) -> None:
+    def token() -> str:
+        with closing(clients(cloud_at(keystone.server_port), state.vault(), time.monotonic() + 60)()) as at:
+            return at.sdk.auth_token
+
+    added = Rotation().added(["admin"], dt.datetime.now(dt.UTC))
+    for rotation in (added, added.switched()):
+        state.vault().rotate(rotation)
+        assert token() == "t1"
+    state.vault().rotate(added.switched().retired([]))
+    with pytest.raises(failures(), match="401"):
+        token()
