@@ -32,7 +32,7 @@ from fournines.services.openstack.common import database, oslo
 from fournines.services.pacemaker import service as pacemaker
 from fournines.services.protocols import Monitored, PacemakerManaged, Provisioned
 from fournines.services.render import restart_after, unit
-from fournines.services.tls import api_authority_file
+from fournines.services.tls import api_authority_file, authority_file
 from fournines.state import Vault
 
 _UNIT = "instance-ha.service"
@@ -204,7 +204,12 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
         }
         if cloud.cells:
             user, password = database.login(vault, _NOVA)
-            config["database"] = {"user": user, "password": password, "database": _NOVA}
+            config["database"] = {
+                "user": user,
+                "password": password,
+                "database": _NOVA,
+                **({"ssl_ca": authority_file(cloud)} if cloud.internal_tls else {}),
+            }
             config["database_ports"] = {
                 host.name: cells.database_port(cloud, host.cell) if host.cell else galera.PORT for host in hosts
             }
