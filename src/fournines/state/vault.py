@@ -119,7 +119,7 @@ class Vault:
 
     def admin_passwords(self) -> list[str]:
         """Those that Keystone may have for `admin`: two while it changes. Reads the files again; creates nothing."""
-        found = json.loads(self._secrets_file.read_text()) if self._secrets_file.exists() else {}
+        found: dict[str, str] = json.loads(self._secrets_file.read_text()) if self._secrets_file.exists() else {}
         rotation = self.rotation()
         changing = rotation.phase == "switch" and "admin" in rotation.kinds
         return [found[it] for it in ("admin", peers.IDENTITY_ADMIN, *[_PREVIOUS_ADMIN] * changing) if it in found]
