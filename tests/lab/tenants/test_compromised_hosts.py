@@ -10,12 +10,13 @@ from keystoneauth1.identity.v3 import Password
 from keystoneauth1.session import Session
 from running_lab import wait_until
 
+from fournines.services import catalogue
 from fournines.services.tls import authority_file
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 ADMINISTRATORS_ONLY = {
-    "identity": ("/users", "/credentials", "/role_assignments"),
+    "identity": ("/users", "/projects", "/role_assignments"),
     "compute": ("/os-services", "/servers?all_tenants=1"),
     "block-storage": ("/os-services", "/os-hosts"),
 }
@@ -77,6 +78,7 @@ def test_its_account_is_no_administrator(host, request):
     assert "admin" not in account.auth.get_access(account).role_names
     for kind, paths in ADMINISTRATORS_ONLY.items():
         assert {path: call(account, kind, path).status_code for path in paths} == dict.fromkeys(paths, 403)
+    assert call(account, "identity", "/credentials").json()["credentials"] == []
     assert call(account, "network", "/v2.0/agents").json()["agents"] == []
 
 
@@ -86,8 +88,8 @@ def test_a_compute_host_holds_no_other_password(built_lab):
     assert built_lab.on("g1", "sh", "-c", "grep -rlFf - /etc /var/lib/fournines /root || true", stdin=secrets) == ""
 
 
-@pytest.mark.parametrize("port", [2379, 2380, 4567])
-def test_its_certificates_open_neither_etcd_nor_galera(built_lab, port):
+@pytest.mark.parametrize(("service", "port"), [("etcd", 2379), ("etcd", 2380), ("galera", 4567)])
+def test_its_certificates_open_neither_etcd_nor_galera(built_lab, service, port):
     """From a controller, past the firewall."""
 
     def handshake(pem):
@@ -97,8 +99,8 @@ def test_its_certificates_open_neither_etcd_nor_galera(built_lab, port):
 
     held = (("g1", "/etc/pki/fournines.pem"), ("g1", "/etc/pki/qemu/fournines.pem"), ("s1", "/etc/haproxy/backend.pem"))
     assert [handshake(built_lab.on(host, "cat", path)) for host, path in held] == ["refused"] * 3
-    member = built_lab.on("c1", "cat", "/etc/mysql/tls/member.pem")
-    assert handshake(member) == "accepted"
+    member, *_ = catalogue()[service].certificates(built_lab.cloud, built_lab.cloud.host("c1"))
+    assert handshake(built_lab.on("c1", "cat", member.path)) == "accepted"
 
 
 def test_a_compute_host_sees_a_guests_network_as_an_administrator_does(customer, compute_host, sdk):

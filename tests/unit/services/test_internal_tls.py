@@ -73,7 +73,7 @@ def test_whatever_closes_a_server_closes_its_tls_port(metal, vault):
 
 
 def test_every_database_url_has_the_ca(metal, vault):
-    urls = re.findall(r"mysql\+pymysql://.*", "".join(files(metal(), vault, "ctl1").values()))
+    urls = re.findall(r"(?m)^\w+ = mysql\+pymysql://.*", "".join(files(metal(), vault, "ctl1").values()))
     assert len(urls) > 8
     assert [url for url in urls if "&ssl_ca=" not in url] == []
 

@@ -23,7 +23,7 @@ from fournines.model.strategies import ACTIVE_ACTIVE, EXTERNAL
 from fournines.services import Options
 from fournines.services.ceph import bucket_domain, pools, presigned_urls, sse_kms
 from fournines.services.ceph import cluster as ceph
-from fournines.services.openstack import host_roles
+from fournines.services.openstack import host_roles, keystone_keys
 from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.common.oslo import account, regional
 from fournines.services.openstack.common.uwsgi import DRAIN, drain_program
@@ -111,6 +111,9 @@ class Radosgw(FailsOver, LoadBalanced, Validated, Overridable, Provisioned, Moni
         if sse_kms.used(cloud):
             yield sse_kms.environment(cloud, vault)
             secrets = (*secrets, sse_kms.ENVIRONMENT)
+        for marker in keystone_keys.restart_markers(vault):
+            yield marker
+            secrets = (*secrets, marker.path)
         yield Unit(name=UNIT, reads=(_CONF, *secrets, api_authority_file(cloud), _UNIT))
 
     def validate(self, cloud: Cloud) -> Iterable[ConfigError]:

@@ -25,7 +25,11 @@ _NEUTRON_READS = {
 """Rule -> whom upstream allows besides administrators. Without them Neutron returns no error, but omits the data."""
 _OTHER_ADMIN = f"is_admin:True and not role:{COMPUTE} or role:admin and is_admin_project:True"
 POLICIES: Mapping[str, Mapping[str, str]] = {
-    "neutron": {name: f"rule:admin_only or role:{COMPUTE} or {others}" for name, others in _NEUTRON_READS.items()},
+    "neutron": {
+        **{name: f"rule:admin_only or role:{COMPUTE} or {others}" for name, others in _NEUTRON_READS.items()},
+        # Neutron 26 enforces it without registering it, so that `default` applies.
+        "update_port:device_id": "rule:default or rule:service_api",
+    },
     # Nova's periodic tasks detach and delete volumes without a user's token. Cinder finds another project's volume
     # only for `is_admin`, so the role has that, but not the administrators' APIs.
     "cinder": {

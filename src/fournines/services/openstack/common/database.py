@@ -88,7 +88,7 @@ def django_options(cloud: Cloud) -> dict[str, object]:
     """Part of that entry's `OPTIONS`."""
     if external_server(cloud):
         return {"read_default_file": EXTERNAL_CNF, "init_command": _session(cloud)}
-    return {"ssl": {"ca": authority_file(cloud)}, "ssl_mode": "VERIFY_IDENTITY"} if cloud.internal_tls else {}
+    return {"ssl": {"ca": authority_file(cloud)}} if cloud.internal_tls else {}
 
 
 def login(vault: Vault, service: str) -> tuple[str, str]:
