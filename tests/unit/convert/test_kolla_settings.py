@@ -247,3 +247,11 @@ def test_a_rule_goes_with_the_rule_that_it_needs(site):
     result = site("", {"keystone/policy.yaml": rules, "keystone/policy.json": '{"identity:get_user": "!"}'})
     assert result.services["keystone"] == {"policy": {"identity:get_user": "role:b"}}
     assert all(words in result.dropped for words in ("mine", "identity:list_users", "policy.json"))
+
+
+def test_identity_providers_are_listed_with_their_counterpart(site):
+    """Their mappings cannot be converted, and a provider without `groups` would admit all its users."""
+    result = site("keystone_identity_providers: [{name: corp, protocol: openid}]\nkeystone_federation_oidc_scopes: a")
+    assert "oidc" not in result.services
+    wanted = "`services.oidc` yourself for: keystone_federation_oidc_scopes, keystone_identity_providers"
+    assert wanted in " ".join(result.dropped.split())

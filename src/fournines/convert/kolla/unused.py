@@ -30,6 +30,7 @@ _BY_HAND = {
     r"enable_cinder_backend_.*|cinder_ceph_backends": "services.cinder.backends",
     r"enable_cells|nova_cell_name": "cells",
     r"multiple_regions_names|keystone_(internal|public|admin)_url": "identity",
+    r"keystone_identity_(providers|mappings)|(enable_)?keystone_(enable_)?federation.*": "services.oidc",
     r"(external_)?ntp_.*": "site.ntp",
 }
 """Variables -> their counterpart, which needs more than they say."""
