@@ -25,11 +25,12 @@ FLAGS = (
 
 
 @contextmanager
-def browser(home: Path, ca: Path) -> Generator[Page]:
+def browser(home: Path, *cas: Path) -> Generator[Page]:
     """A page in a fresh browser profile."""
     trust = home / ".pki/nssdb"
     trust.mkdir(parents=True)
-    for args in (("-N", "--empty-password"), ("-A", "-n", "cloud", "-t", "C,,", "-i", str(ca))):
+    added = (("-A", "-n", f"ca-{number}", "-t", "C,,", "-i", str(ca)) for number, ca in enumerate(cas))
+    for args in (("-N", "--empty-password"), *added):
         subprocess.run(["certutil", "-d", f"sql:{trust}", *args], check=True, timeout=60)
     with sync_playwright() as playwright:
         context = playwright.chromium.launch_persistent_context(
