@@ -58,6 +58,7 @@ _OSLO = (
     Rule(WIRING, r"coordination\.backend_url", "the locks that keep active/active daemons apart"),
     Rule(WIRING, r"(fernet_\w+|credential)\.key_repository|simple_crypto_plugin\.kek", "keys that hosts share"),
     Rule(WIRING, r"DEFAULT\.auth_encryption_key|.*\.metadata_proxy_shared_secret", "a key that hosts share"),
+    Rule(WIRING, r"federation\.assertion_prefix", "what keeps request headers from being claims", "services.oidc"),
     Rule(WIRING, r"keystone_authtoken\.(auth_url|username|password)", "how it validates tokens through the VIP"),
     Rule(
         AVAILABILITY,

@@ -47,10 +47,10 @@ def routes(cloud: Cloud) -> Iterable[str]:
 
 
 def keystone_section(cloud: Cloud) -> str:
-    """The end of keystone.conf. As text, because an option repeats."""
-    if not providers(cloud):
-        return ""
-    names = (*cloud.vip_names, *public_names(cloud)) if "horizon" in cloud.services else ()
+    """The end of keystone.conf. As text, because an option repeats.
+
+    Without the prefix, a mapping that was made by hand could take any client's headers for claims."""
+    names = (*cloud.vip_names, *public_names(cloud)) if providers(cloud) and "horizon" in cloud.services else ()
     dashboards = "".join(f"trusted_dashboard = https://{name}/auth/websso/\n" for name in dict.fromkeys(names))
     return f"\n[federation]\nassertion_prefix = {CLAIM_PREFIX}\n{dashboards}"
 

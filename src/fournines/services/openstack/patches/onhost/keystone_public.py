@@ -1,11 +1,33 @@
-"""Keystone's WSGI script, with what it needs to run in several threads."""
+"""Keystone's WSGI script, with what it needs to run in several threads, and a check of MFA rules."""
 
 from importlib import import_module
+from typing import Any
 
 from fournines.services.openstack.patches.onhost.keystone_token import isolate_token
+
+
+def _check_rules(user: Any) -> None:
+    """Keystone would store an MFA rule with a misspelt method, and then not require that method."""
+    known = import_module("keystone.conf").CONF.auth.methods
+    options: Any = user.get("options") or {}
+    rules: Any = options.get("multi_factor_auth_rules") or ()
+    if unknown := sorted({method for rule in rules for method in rule} - {*known}):
+        message = f"Unknown method in an MFA rule: {', '.join(unknown)}. Choose from {', '.join(known)}."
+        raise import_module("keystone.exception").ValidationError(message=message)
+
+
+def _checked(method: Any, position: int) -> Any:
+    def call(*arguments: Any, **named: Any) -> Any:
+        _check_rules(arguments[position] if len(arguments) > position else named["user_ref"])
+        return method(*arguments, **named)
+
+    return call
+
 
 _enforcer = import_module("keystone.common.rbac_enforcer.enforcer")
 application = import_module("keystone.server.wsgi").initialize_public_application()
 isolate_token(import_module("keystone.server.flask.request_processing.middleware.auth_context").AuthContextMiddleware)
 # Keystone loads its policy during the first request that needs it. A concurrent request finds no rules and gets 403.
 _enforcer.RBACEnforcer()._enforcer.load_rules()
+_users: Any = import_module("keystone.identity.core").Manager
+_users.create_user, _users.update_user = _checked(_users.create_user, 1), _checked(_users.update_user, 2)
