@@ -1,14 +1,12 @@
 """What a member's image asks of Nova takes effect, or fails the build."""
 
 from contextlib import closing
+from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
-from everyday_support import new_customer
+from everyday_support import Customer, connect
 from running_lab import wait_until
-
-from fournines.clients.demo.guest import image as guest_image
-from fournines.events import silent
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
@@ -32,16 +30,17 @@ EFFECTS = {
 
 
 @pytest.fixture(scope="module")
-def customer(built_lab, tmp_path_factory):
-    with closing(new_customer(built_lab, "importer", tmp_path_factory.mktemp("importer"))) as found:
+def customer(built_lab):
+    file = Path(built_lab.json("project", "add", "importer")["clouds_yaml"])
+    with closing(Customer(built_lab, "importer", connect(file, "importer"), key=Path())) as found:
         yield found
 
 
 @pytest.fixture
 def build(sdk, customer):
-    """Returns the guest as the member sees it, once its build has ended."""
+    """Returns the guest as the member sees it, once its build has ended. Its disk is blank."""
     flavor = sdk.compute.create_flavor(name="properties", vcpus=2, ram=256, disk=1)
-    own, data = customer.sdk, guest_image.ensure(silent).read_bytes()
+    own, data = customer.sdk, bytes(1 << 20)
     image = own.image.create_image("properties", data=data, disk_format="raw", container_format="bare")
 
     def built(properties, networks="none"):

@@ -4,6 +4,7 @@
 - Glance forwards an import or a deletion to the controller that staged the data. It does so with keystoneauth, but
   catches the errors of requests. So any failure is a 500, and no image staged on a dead controller can be deleted.
 - If a controller's own URL changes, it forwards requests for its staged images to itself, without end.
+- When staging is full, Glance answers and closes the connection. A client that is still sending sees only a TLS error.
 - Nothing records where an import runs, so recovery could not tell a slow one from a lost one.
 """
 
@@ -23,6 +24,8 @@ def patch_imports() -> None:
     _refuse_uri(images.RequestDeserializer, images.webob.exc.HTTPBadRequest)
     _forward_with_requests(images.glance_context, images.requests)
     images.ImagesController.is_proxyable = _is_staged_elsewhere
+    uploads: Any = import_module("glance.api.v2.image_data")
+    _read_refused_data(uploads.ImageDataController, images.webob.exc.HTTPRequestEntityTooLarge)
     _mark_tasks(import_module("glance.domain").Task)
 
 
@@ -57,6 +60,20 @@ def _forward_with_requests(context: Any, requests: Any) -> None:
 def _is_staged_elsewhere(controller: Any, image: Any) -> bool:
     staged = image.extra_properties.get("os_glance_stage_host")
     return bool(staged) and urlsplit(staged).hostname != urlsplit(controller.self_url).hostname
+
+
+def _read_refused_data(controller: Any, too_large: Any) -> None:
+    original = controller.stage
+
+    def stage(self: Any, req: Any, image_id: str, data: Any, size: "int | None") -> None:
+        try:
+            original(self, req, image_id, data, size)
+        except too_large:
+            while data.read(1 << 16):
+                pass
+            raise
+
+    controller.stage = stage
 
 
 def _mark_tasks(task: Any) -> None:
