@@ -75,8 +75,22 @@ def images(lab, member):
         member.image.delete_image(image)
 
 
-def zeros(megabytes):
-    return (bytes(MIB) for _ in range(megabytes))
+@pytest.fixture
+def nearly_full(lab):
+    """As if other projects had staged all but 8 MiB. Uploading that much would take minutes here."""
+    size, free = map(int, lab.on("c1", "df", "-B1", "--output=size,avail", FOLDER).split()[-2:])
+    assert size == 1024 * MIB
+    lab.on("c1", "fallocate", "--length", str(free - 8 * MIB), f"{FOLDER}/others")
+    yield
+    lab.on("c1", "rm", f"{FOLDER}/others")
+
+
+def qcow2(folder, size, *commands):
+    file = folder / "image.qcow2"
+    subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", file, size], check=True)
+    for command in commands:
+        subprocess.run(["qemu-io", "-c", command, file], check=True)
+    return file.read_bytes()
 
 
 def test_a_qcow2_image_is_imported_as_raw(images, member, tmp_path):
@@ -90,22 +104,20 @@ def test_a_qcow2_image_is_imported_as_raw(images, member, tmp_path):
     wait_until(lambda: not images.has_file(image), "the staged data to be deleted")
 
 
-def test_a_full_staging_area_refuses_the_upload_and_loses_nothing(images):
+def test_a_full_staging_area_refuses_the_upload_and_loses_nothing(images, nearly_full):
     earlier, large = images.staged(), images.create()
-    response = images.stage(large, zeros(1100))
-    assert (response.status_code, "storage media is full" in response.text) == (413, True), response.text
-    assert (images.show(large)["status"], images.has_file(large)) == ("queued", False)
+    # With a Content-Length, and chunked.
+    for data in (bytes(48 * MIB), iter([bytes(MIB)] * 48)):
+        response = images.stage(large, data)
+        assert (response.status_code, "storage media is full" in response.text) == (413, True), response.text
+        assert (images.show(large)["status"], images.has_file(large)) == ("queued", False)
     images.assert_imports(earlier)
     assert images.stage(large, DATA).status_code == 204
     images.assert_imports(large)
 
 
-def test_a_conversion_cannot_outgrow_the_staging_area(images, tmp_path):
-    file = tmp_path / "compressed.qcow2"
-    subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", file, "1100M"], check=True)
-    writes = [word for start in range(0, 1100, 100) for word in ("-c", f"write -q -c -P 1 {start}M 100M")]
-    subprocess.run(["qemu-io", *writes, file], check=True)
-    image = images.staged(file.read_bytes(), "qcow2")
+def test_a_conversion_cannot_outgrow_the_staging_area(images, nearly_full, tmp_path):
+    image = images.staged(qcow2(tmp_path, "32M", "write -q -c -P 1 0 32M"), "qcow2")
     assert images.start_import(image).status_code == 202
     images.wait(image, "queued")
     assert images.show(image)["os_glance_failed_import"] == "ceph"
@@ -161,17 +173,18 @@ def test_an_import_goes_to_the_controller_that_staged_and_a_dead_one_blocks_no_d
     assert images.api.delete(f"/images/{image}").status_code == 204
 
 
-def test_an_import_that_dies_can_be_repeated(lab, images):
-    waiting, image = images.staged(), images.staged(zeros(400))
+def test_an_import_that_dies_can_be_repeated(lab, images, tmp_path):
+    waiting, image = images.staged(), images.staged(qcow2(tmp_path, "20G"), "qcow2")
     assert images.start_import(image).status_code == 202
     is_marked = f'for fd in $(find /proc/[0-9]*/fd -lname "*fournines-work*"); do cat $fd; done | grep -q {image}'
-    is_open = f"find /proc/[0-9]*/fd -lname {FOLDER}/{image} | grep -q ."
-    script = f"until {is_open}; do sleep 0.1; done; {is_marked} && systemctl kill -s KILL glance-api"
-    lab.on("c1", "timeout", "60", "sh", "-c", script)
+    is_copying = f"rbd --id glance info images/{image}"
+    script = f"until {is_copying}; do sleep 1; done; {is_marked} && systemctl kill -s KILL glance-api"
+    lab.on("c1", "timeout", "120", "sh", "-c", script, timeout=150)
     images.sql(f"UPDATE tasks SET updated_at = updated_at - INTERVAL 5 MINUTE WHERE image_id = '{image}'")
     wait_until(lambda: images.api.get(f"/images/{image}").ok, "Glance to return", 180, 2)
     images.wait(image, "queued", 300)
     images.assert_imports(waiting)
-    lab.on("c1", "sh", "-c", f"touch -c -d '-1 minute' {FOLDER}/{image} && systemctl start glance-staging.service")
+    lab.on("c1", "sh", "-c", f"touch -c -d '-1 minute' {FOLDER}/{image}* && systemctl start glance-staging.service")
+    assert not images.has_file(image)
     assert images.stage(image, DATA).status_code == 204
     images.assert_imports(image)
