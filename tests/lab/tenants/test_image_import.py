@@ -179,7 +179,7 @@ def test_an_import_that_dies_can_be_repeated(lab, images, tmp_path):
     is_marked = f'for fd in $(find /proc/[0-9]*/fd -lname "*fournines-work*"); do cat $fd; done | grep -q {image}'
     is_copying = f"rbd --id glance info images/{image}"
     script = f"until {is_copying}; do sleep 1; done; {is_marked} && systemctl kill -s KILL glance-api"
-    lab.on("c1", "timeout", "120", "sh", "-c", script, timeout=150)
+    lab.on("c1", "timeout", "60", "sh", "-c", script)
     images.sql(f"UPDATE tasks SET updated_at = updated_at - INTERVAL 5 MINUTE WHERE image_id = '{image}'")
     wait_until(lambda: images.api.get(f"/images/{image}").ok, "Glance to return", 180, 2)
     images.wait(image, "queued", 300)

@@ -131,8 +131,10 @@ class Glance(OpenStack, Upgradable):
             glance_staging.resources(host, self.settings.staging_gigabytes) if imports else glance_staging.removal()
         )
         for each in super().resources(cloud, host, vault):
-            mounts = imports and isinstance(each, Unit) and each.name == _UNIT
-            yield replace(each, reads=(*each.reads, glance_staging.DROP_IN)) if mounts else each
+            if imports and isinstance(each, Unit) and each.name == _UNIT:
+                yield replace(each, reads=(*each.reads, glance_staging.DROP_IN))
+            else:
+                yield each
         if ceph.used(cloud):
             purge = _PURGE_TRASH.format_map(_rbd(cloud, vault))
             yield from daily("glance-trash", "Purge of deleted images in Ceph", user=self.user, command=purge)

@@ -58,8 +58,9 @@ def _forward_with_requests(context: Any, requests: Any) -> None:
 
 
 def _is_staged_elsewhere(controller: Any, image: Any) -> bool:
-    staged = image.extra_properties.get("os_glance_stage_host")
-    return bool(staged) and urlsplit(staged).hostname != urlsplit(controller.self_url).hostname
+    own: str = controller.self_url
+    staged: str = image.extra_properties.get("os_glance_stage_host", own)
+    return urlsplit(staged).hostname != urlsplit(own).hostname
 
 
 def _read_refused_data(controller: Any, too_large: Any) -> None:
