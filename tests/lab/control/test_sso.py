@@ -64,6 +64,11 @@ class Site:
     def horizon(self) -> str:
         return self.lab.cloud.public_url("horizon").removesuffix(":443")
 
+    def identity(self) -> Any:
+        """Keystone as the administrator. The fixture `sdk` would repair the lab from its original file."""
+        files = OpenStackConfig(config_files=[str(self.lab.state.clouds_yaml)], load_envvars=False)
+        return Connection(config=files.get_one(cloud=self.lab.cloud.name)).identity
+
     def request(self, method: str, path: str, **more: Any) -> requests.Response:
         ca = str(self.lab.state.vault().ca_file)
         return requests.request(method, self.keystone + path, verify=ca, timeout=90, allow_redirects=False, **more)
@@ -176,6 +181,18 @@ def test_groups_decide_who_logs_in_and_with_which_roles(site: Site) -> None:
     assert site.unscoped("eve").status_code == 401
     user = site.unscoped("eve", "partner").json()["token"]["user"]
     assert (user["domain"]["name"], user["OS-FEDERATION"]["groups"]) == ("partner", [])
+
+
+def test_a_disabled_user_is_locked_out(site: Site) -> None:
+    identity, login = site.identity(), site.unscoped("eve", "partner")
+    user, headers = login.json()["token"]["user"]["id"], {"X-Auth-Token": login.headers["X-Subject-Token"]}
+    identity.update_user(user, is_enabled=False)
+    try:
+        assert site.unscoped("eve", "partner").status_code == 401
+        assert site.request("GET", "/v3/auth/projects", headers=headers).status_code == 401
+    finally:
+        identity.update_user(user, is_enabled=True)
+    assert site.unscoped("eve", "partner").status_code == 201
 
 
 def test_a_federated_user_creates_an_application_credential(site: Site) -> None:
@@ -299,9 +316,7 @@ def _horizon_answers(site: Site) -> bool:
 
 def test_what_leaves_the_file_stops_working_and_grants_by_hand_stay(site: Site) -> None:
     before = site.scoped("zoë", "sso-research", "Default").headers["X-Subject-Token"]
-    # Not the fixture `sdk`, which would repair the lab from its original file.
-    files = OpenStackConfig(config_files=[str(site.lab.state.clouds_yaml)], load_envvars=False)
-    identity: Any = Connection(config=files.get_one(cloud=site.lab.cloud.name)).identity
+    identity = site.identity()
     domain, project = identity.find_domain("corp"), identity.find_project("sso-research")
     identity.assign_project_role_to_group(
         project, identity.find_group("engineers", domain_id=domain.id), identity.find_role("reader")

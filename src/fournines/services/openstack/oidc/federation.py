@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from fournines.model.cloud import Cloud
 from fournines.model.resources import Directory, Resource
-from fournines.model.steps import Step
+from fournines.model.steps import Check, Step
 from fournines.services.openstack.common import admin_steps
 from fournines.services.openstack.horizon.uploads import public_names
 from fournines.services.openstack.oidc.options import NAME, PROTOCOL, Provider, providers
@@ -70,7 +70,7 @@ def register(cloud: Cloud, vault: Vault) -> Step:
         cloud,
         vault,
         name="register the identity providers",
-        done=admin_steps.no_differences("the identity providers to be registered", []),
+        done=Check(awaits="the identity providers to be registered"),
         program="keystone_federation.py",
         timeout=900,
         protocol=PROTOCOL,

@@ -1,4 +1,4 @@
-"""Keystone's WSGI script, with what it needs to run in several threads, and a check of MFA rules."""
+"""Keystone's WSGI script, with what it needs to run in several threads, and two checks that it omits."""
 
 from importlib import import_module
 from typing import Any
@@ -24,6 +24,18 @@ def _checked(method: Any, position: int) -> Any:
     return call
 
 
+def _only_enabled(shadow_user: Any) -> Any:
+    """Keystone would issue a token to a disabled user of an identity provider."""
+
+    def call(users: Any, *arguments: Any, **named: Any) -> Any:
+        user = shadow_user(users, *arguments, **named)
+        if not users.get_user(user["id"]).get("enabled", True):
+            raise import_module("keystone.exception").UserDisabled(user_id=user["id"])
+        return user
+
+    return call
+
+
 _enforcer = import_module("keystone.common.rbac_enforcer.enforcer")
 application = import_module("keystone.server.wsgi").initialize_public_application()
 isolate_token(import_module("keystone.server.flask.request_processing.middleware.auth_context").AuthContextMiddleware)
@@ -31,3 +43,4 @@ isolate_token(import_module("keystone.server.flask.request_processing.middleware
 _enforcer.RBACEnforcer()._enforcer.load_rules()
 _users: Any = import_module("keystone.identity.core").Manager
 _users.create_user, _users.update_user = _checked(_users.create_user, 1), _checked(_users.update_user, 2)
+_users.shadow_federated_user = _only_enabled(_users.shadow_federated_user)
