@@ -69,8 +69,8 @@ class GlanceOptions(ApiOptions):
     """Allowed in addition to plain uploads. web-download lets any project make controllers fetch any URL, including
     addresses on the management network (SSRF). With Ceph, imported images are converted to raw."""
     staging_gigabytes: Annotated[float, Field(ge=0.1, le=100_000)] | None = None
-    """Room for imports in progress, reserved on each controller's system disk. Default: a quarter of its free space, at
-    most 50; in a container 1, in memory. A change discards what is staged."""
+    """Room for imports in progress, reserved on each controller's system disk. Default: a quarter of its free space
+    beyond 10 GiB, from 0.25 to 50; in a container 1, in memory. A change discards what is staged."""
 
 
 class Glance(OpenStack, Upgradable):

@@ -13,7 +13,9 @@ from fournines.services.openstack.onhost.glance_staging_sweep import sweep
 GIB, HOUR = 1 << 30, 3600
 
 
-@pytest.mark.parametrize(("wanted", "free", "taken"), [(0, 8, 2), (0, 900, 50), (0.5, 1, 0.5), (300, 900, 300)])
+@pytest.mark.parametrize(
+    ("wanted", "free", "taken"), [(0, 9, 0.25), (0, 50, 10), (0, 900, 50), (0.5, 1, 0.5), (300, 900, 300)]
+)
 def test_most_of_the_disk_stays_free(wanted, free, taken):
     assert size(wanted, free * GIB) == taken * GIB
 

@@ -15,6 +15,8 @@ from pathlib import Path
 
 _GIB = 1 << 30
 _MAX_DEFAULT = 50 * _GIB
+_RESERVE = 10 * _GIB
+"""RabbitMQ blocks publishers when less is free than its `disk_free_limit`, which is up to 8 GiB."""
 _OPTIONS = "nosuid,nodev,noexec"
 _STAMP = ".fournines-gigabytes"
 
@@ -22,7 +24,7 @@ _STAMP = ".fournines-gigabytes"
 def size(gigabytes: float, free: int) -> int:
     """Bytes to take from a disk with that many free. Exits if too little would remain."""
     if not gigabytes:
-        return min(_MAX_DEFAULT, free // 4)
+        return min(_MAX_DEFAULT, max(free - _RESERVE, min(free, _GIB)) // 4)
     if gigabytes * _GIB > free / 2:
         sys.exit(f"services.glance.staging_gigabytes: {gigabytes:g} is over half of the {free / _GIB:.1f} GiB free")
     return int(gigabytes * _GIB)
