@@ -80,7 +80,7 @@ def test_every_database_client_uses_tls(built_lab, sdk, tmp_path):
         built_lab.on("c1", "sh", "-c", 'mariadb -Ne "$0" | mariadb --force', users)
         for kind in ALLOWED_AND_NOT.keys() - {"orchestration"}:
             assert sdk.session.get(ALLOWED_AND_NOT[kind][0], endpoint_filter={"service_type": kind}).ok
-        with as_admin(built_lab, tmp_path, "project/instances/"):
+        with as_admin(built_lab, tmp_path, "/project/instances/"):
             pass
     finally:
         built_lab.on("c1", "mariadb", "-e", sql.format("OFF"))
