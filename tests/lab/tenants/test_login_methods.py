@@ -67,11 +67,14 @@ def oauth1(url, consumer, token_secret="", **more):
     return {"Authorization": "OAuth " + ", ".join(f'{key}="{value}"' for key, value in fields.items())}
 
 
-def delegate_by_oauth1(member, consumer, role_id):
+def delegate_by_oauth1(sdk, member, consumer):
+    """Only an administrator may authorize a consumer."""
     url = f"{member.url}/OS-OAUTH1/request_token"
-    headers = {**oauth1(url, consumer, callback="oob"), "Requested-Project-Id": member.project.id}
+    headers = {**oauth1(url, consumer, callback="oob"), "Requested-Project-Id": sdk.current_project_id}
     first = dict(parse_qsl(member.send("POST", url, headers).text))
-    granted = member.call("PUT", f"/OS-OAUTH1/authorize/{first['oauth_token']}", {"roles": [{"id": role_id}]})
+    path, body = f"/OS-OAUTH1/authorize/{first['oauth_token']}", {"roles": [{"name": "reader"}]}
+    assert member.send("PUT", member.url + path, {"X-Auth-Token": member.token}, json=body).status_code == 403
+    granted = sdk.identity.put(path, json=body).json()
     url, verifier = f"{member.url}/OS-OAUTH1/access_token", granted["token"]["oauth_verifier"]
     headers = oauth1(url, consumer, first["oauth_token_secret"], token=first["oauth_token"], verifier=verifier)
     second = dict(parse_qsl(member.send("POST", url, headers).text))
@@ -79,7 +82,7 @@ def delegate_by_oauth1(member, consumer, role_id):
     return member.log_in("oauth1", {}, headers=headers)
 
 
-def test_a_member_delegates_fewer_rights_in_each_way(lab, sdk, member):
+def test_each_way_to_delegate_gives_fewer_rights(lab, sdk, member):
     assert "member" in roles(member.log_in("token", {"id": member.token}, {"project": {"id": member.project.id}}))
 
     rule = {"service": "compute", "method": "GET", "path": "/v2.1/flavors"}
@@ -101,7 +104,7 @@ def test_a_member_delegates_fewer_rights_in_each_way(lab, sdk, member):
 
     consumer = sdk.identity.post("/OS-OAUTH1/consumers", json={"consumer": {}}).json()["consumer"]
     try:
-        assert roles(delegate_by_oauth1(member, consumer, sdk.identity.find_role("reader").id)) == {"reader"}
+        assert roles(delegate_by_oauth1(sdk, member, consumer)) == {"reader"}
     finally:
         sdk.identity.delete(f"/OS-OAUTH1/consumers/{consumer['id']}")
 
