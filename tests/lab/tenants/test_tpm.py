@@ -8,6 +8,8 @@ from running_lab import status_lines, wait_until
 
 from fournines.clients.demo.guest import image as guest_image
 from fournines.events import silent
+from fournines.ops.maintain.compute import immovable
+from fournines.ops.maintain.site import Site
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
@@ -32,6 +34,12 @@ def assert_it_has_a_tpm(lab, host, server):
 
 def state(lab, host, server):
     return lab.on(host, "sh", "-c", f"cd /var/lib/libvirt/swtpm/{server.id} && sha256sum tpm2/*.permall")
+
+
+def test_an_update_foresees_that_it_stays(built_lab, server):
+    site = Site(built_lab.cloud, built_lab.fleet, built_lab.state.vault(), silent)
+    (line,) = (line for host in ("g1", "g2") for line in immovable(site, host) if server.id in line)
+    assert "vTPM" in line
 
 
 def test_a_drain_lists_it_while_it_runs_and_moves_it_once_stopped(lab, sdk, customer, server):
