@@ -54,7 +54,7 @@ def step(host: Host) -> Step:
         name="check Glance's staging area",
         host=host.name,
         done=Command.shell(is_mounted, awaits=f"a file system at {FOLDER}"),
-        run=Command.shell(f"journalctl -b -o cat -n 5 -t {_TAG}; false"),
+        run=Command.shell(f"journalctl -b -o cat -n 5 -t {_TAG}; false", timeout=60),
         retry_delays=(),
         advisory=True,
         remedy="imports fail on this host. Lower services.glance.staging_gigabytes, or free disk space and restart"
