@@ -6,7 +6,7 @@ import socket
 import struct
 import subprocess
 import threading
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -41,14 +41,14 @@ def connect(clouds_yaml: Path, name: str) -> Any:
     return Connection(config=OpenStackConfig(config_files=[str(clouds_yaml)], load_envvars=False).get_one(cloud=name))
 
 
-def ssh(address: str, key: Path, command: str, port: int = 22) -> str:
+def ssh(address: str, key: Path, command: str, port: int = 22, user: str = guest_image.SSH_USER) -> str:
     """The output of a command in a guest, waiting until the guest accepts the key."""
     options = ("BatchMode=yes", "StrictHostKeyChecking=no", "UserKnownHostsFile=/dev/null", "ConnectTimeout=30")
     argv = ["ssh", "-q", "-F", "/dev/null", *(f"-o{each}" for each in options), "-i", str(key), "-p", str(port)]
     done = []
 
     def logged_in() -> bool:
-        target = f"{guest_image.SSH_USER}@{address}"
+        target = f"{user}@{address}"
         done.append(subprocess.run([*argv, target, command], capture_output=True, text=True, timeout=180, check=False))
         return done[-1].returncode != 255
 
@@ -192,3 +192,42 @@ def new_customer(lab: RunningLab, name: str, folder: Path) -> Customer:
     customer = Customer(lab, name, sdk, key)
     customer.delete_guests()
     return customer
+
+
+def empty_project(sdk: Any) -> None:
+    """Delete its guests, volumes, images and networks, with the user's key pairs."""
+    network, own = sdk.network, {"project_id": sdk.current_project_id}
+    for address in network.ips(**own):
+        network.delete_ip(address)
+    for server in sdk.compute.servers():
+        sdk.delete_server(server.id, wait=True, timeout=300)
+    for volume in sdk.block_storage.volumes():
+        wait_until(lambda id_=volume.id: not sdk.block_storage.get_volume(id_).attachments, "a detachment", interval=2)
+        sdk.delete_volume(volume.id, timeout=300)
+    for image in sdk.image.images(owner=sdk.current_project_id):
+        sdk.image.delete_image(image.id)
+    for key in sdk.compute.keypairs():
+        sdk.compute.delete_keypair(key)
+    for router in network.routers(**own):
+        for port in sdk.list_router_interfaces(router, "internal"):
+            network.remove_interface_from_router(router, port_id=port.id)
+        network.delete_router(router)
+    for port in network.ports(**own):
+        if not port.device_owner:
+            network.delete_port(port)
+    for each in network.networks(**own):
+        network.delete_network(each)
+    for group in network.security_groups(**own):
+        if group.name != "default":
+            network.delete_security_group(group)
+
+
+@contextmanager
+def temporary_project(lab: RunningLab, name: str):
+    """A member's client and `clouds.yaml`. The project is emptied afterwards."""
+    clouds_yaml = Path(lab.json("project", "add", name)["clouds_yaml"])
+    with closing(connect(clouds_yaml, name)) as sdk:
+        try:
+            yield sdk, clouds_yaml
+        finally:
+            empty_project(sdk)
