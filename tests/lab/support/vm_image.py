@@ -41,24 +41,28 @@ printf 'linux /vmlinuz root=/dev/vda1 ro {_CMDLINE}\\ninitrd /initrd.img\\nboot\
 
 def ensure(packages):
     """A folder with the file tree `root`, and the same as `disk.img`."""
-    packages = sorted({*packages, *MINIMAL.packages, *_SYSTEM})
-    folder = images_folder() / "vm" / hashlib.sha256(repr((packages, _SETUP)).encode()).hexdigest()[:16]
+    return build(sorted({*packages, *MINIMAL.packages, *_SYSTEM}), _SETUP, _SIZE)
+
+
+def build(packages, setup, size, options=()):
+    """Like `ensure`, with just these packages and a partition of `size` bytes. The script `setup` installs GRUB."""
+    folder = images_folder() / "vm" / hashlib.sha256(repr((packages, setup, *options)).encode()).hexdigest()[:16]
     root, debs, new = folder / "root", images_folder() / "debs", folder / "new.img"
     if (folder / "disk.img").exists():
         return folder
     shutil.rmtree(folder, ignore_errors=True)
     for each in (folder, debs):
         each.mkdir(parents=True, exist_ok=True)
-    options = ("--dpkgopt=force-unsafe-io", f"--customize-hook={mmdebstrap.keep(debs)}")
+    options = (*options, "--dpkgopt=force-unsafe-io", f"--customize-hook={mmdebstrap.keep(debs)}")
     argv = mmdebstrap.command(image.SUITE, "minbase", packages, root, debs, options)
     assert mmdebstrap.run(argv, folder / "build.log", "image", silent) == 0, (folder / "build.log").read_text()[-2000:]
-    subprocess.run(["chroot", root, "sh", "-ec", _SETUP], check=True)
-    subprocess.run(["mkfs.ext4", "-q", "-E", f"offset={_OFFSET}", "-d", root, new, f"{_SIZE >> 10}k"], check=True)
+    subprocess.run(["chroot", root, "sh", "-ec", setup], check=True)
+    subprocess.run(["mkfs.ext4", "-q", "-E", f"offset={_OFFSET}", "-d", root, new, f"{size >> 10}k"], check=True)
     boot, core = ((root / f"boot/grub/i386-pc/{name}.img").read_bytes() for name in ("boot", "core"))
-    table = struct.pack("<B3xB3xII48xH", 0x80, 0x83, _OFFSET // 512, _SIZE // 512, 0xAA55)
+    table = struct.pack("<B3xB3xII48xH", 0x80, 0x83, _OFFSET // 512, size // 512, 0xAA55)
     with open(new, "r+b") as disk:
         disk.write(boot[:446] + table + core)
-        disk.truncate(_OFFSET + _SIZE)
+        disk.truncate(_OFFSET + size)
     new.rename(folder / "disk.img")
     return folder
 
