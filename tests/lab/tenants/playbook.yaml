@@ -30,7 +30,7 @@
         disk_format: raw
         container_format: bare
         # On any cloud, the module reports a change for a property that the SDK does not know, such as hw_input_bus.
-        properties: {hw_rng_model: virtio, os_distro: debian}
+        properties: {hw_rng_model: virtio, hw_disk_bus: scsi, hw_scsi_model: virtio-scsi}
     - name: volume
       openstack.cloud.volume: {name: site, size: 1, metadata: {role: data}}
     - name: server
@@ -43,10 +43,13 @@
         security_groups: [site]
         metadata: {role: web}
         auto_ip: false
-    - name: attachment
-      openstack.cloud.server_volume: {server: site, volume: site}
     - name: floating IP
       openstack.cloud.floating_ip: {server: site, network: external, reuse: true, wait: true}
+      register: address
+    - name: boot  # A guest may miss a disk that is hot-plugged before that.
+      ansible.builtin.wait_for: {host: "{{ address.floating_ip.floating_ip_address }}", port: 22, timeout: 600}
+    - name: attachment
+      openstack.cloud.server_volume: {server: site, volume: site}
     - name: container
       openstack.cloud.object_container: {name: site, metadata: {role: assets}, read_ACL: ".r:*"}
 

@@ -56,12 +56,12 @@ def test_a_second_run_changes_nothing_and_the_teardown_leaves_nothing(built_lab,
         before = inventory(sdk)
         try:
             first = play()
-            assert all(first.values()), first
+            assert [task for task, changed in first.items() if not changed] == ["boot"]
             created = inventory(sdk)
             assert play() == dict.fromkeys(first, False)
             assert inventory(sdk) == created
             (address,) = sdk.network.ips()
-            assert ssh(address.floating_ip_address, key, "cat /sys/block/vdb/size").split() == [str((1 << 30) // 512)]
+            assert ssh(address.floating_ip_address, key, "cat /sys/block/sdb/size").split() == [str((1 << 30) // 512)]
         finally:
             play("--tags", "teardown")
         assert inventory(sdk) == before

@@ -24,7 +24,7 @@ PROJECTS = {"old": "acme-old", "new": "acme"}
 ADDRESS = "192.168.10.2"
 """The one that a DHCP port would take."""
 PROPERTIES = {**guest_image.PROPERTIES, "os_version": "13 (trixie)"}
-WRITE = "dd if=/dev/urandom of=/data/file bs=1M count=1 && dd if=/dev/urandom of=/dev/vdb bs=1M count=2 && sync"
+WRITE = "test -b /dev/vdb && for to in /data/file /dev/vdb; do dd if=/dev/urandom of=$to bs=1M count=2 conv=fsync; done"
 READ = "sha256sum /data/file; head -c 2097152 /dev/vdb | sha256sum; cat /sys/class/net/eth0/address"
 
 
@@ -41,11 +41,15 @@ def old_guest(sdk, flavor, folder, key):
     network.add_interface_to_router(network.find_router(PROJECTS["old"]), subnet.id)
     port = network.create_port(network_id=shop.id, fixed_ips=[{"ip_address": ADDRESS}], security_group_ids=[group.id])
     volume = sdk.create_volume(1, name="data")
+    sdk.block_storage.set_volume_bootable_status(volume, True)
     sdk.block_storage.set_volume_image_metadata(volume, hw_firmware_type="uefi")
-    server = sdk.compute.create_server(
-        name="web", image_id=image.id, flavor_id=flavor.id, networks=[{"port": port.id}], key_name="mine"
-    )
-    sdk.attach_volume(sdk.compute.wait_for_server(server, wait=600), volume)
+    disks = [
+        {"uuid": image.id, "source_type": "image", "destination_type": "local", "boot_index": 0},
+        {"uuid": volume.id, "source_type": "volume", "destination_type": "volume", "boot_index": -1},
+    ]
+    devices = {"networks": [{"port": port.id}], "block_device_mapping": disks}
+    server = sdk.compute.create_server(name="web", image_id=image.id, flavor_id=flavor.id, key_name="mine", **devices)
+    sdk.compute.wait_for_server(server, wait=600)
     return network.create_ip(floating_network_id=network.find_network("external").id, port_id=port.id)
 
 
@@ -69,7 +73,7 @@ def test_a_guest_arrives_with_its_image_disks_and_addresses(built_lab, tmp_path)
         new, new_file = cleanup.enter_context(temporary_project(lab, PROJECTS["new"]))
         admin.compute.flavor_add_tenant_access(flavor, old.current_project_id)
         address = old_guest(old, flavor, tmp_path, key).floating_ip_address
-        assert "2+0 records out" in ssh(address, key, f"sudo sh -c '{WRITE}'")
+        assert ssh(address, key, f"sudo sh -c '{WRITE}'").count("2+0 records out") == 2
         before = ssh(address, key, f"sudo sh -c '{READ}'")
         assert len(re.findall(r"^[0-9a-f]{64} ", before, re.MULTILINE)) == 2, before
 
