@@ -9,7 +9,10 @@ from pathlib import Path
 SUITES = {
     "lab": (
         "hosts, links, BMCs and the guest's image; apt; Ceph in racks",
-        ("lab", "lab_growth", "links", "fabric", "bare_packages", "guest_image", "ceph_racks", "shared_db"),
+        (
+            *("lab", "lab_growth", "links", "fabric", "bare_packages", "guest_image", "ceph_racks", "shared_db"),
+            "staging_mount",
+        ),
     ),
     "services": (
         "plan and apply, bad hosts, TLS, the firewall, each service's own checks",
@@ -62,6 +65,22 @@ SUITES = {
     "tenants": (
         "S3, restic and rclone; aggregates, hints, TPMs; failed logins",
         ("s3", "standards", "login_limit", "placement", "tpm", "backup_clients"),
+    ),
+    "images": (
+        "image import and image properties",
+        ("image_import", "image_properties"),
+    ),
+    "clients": (
+        "Ansible, a Debian guest, migration from another cloud",
+        ("ansible", "migration", "debian_guest"),
+    ),
+    "hardening": (
+        "internal TLS, compromised hosts, login methods, rotation",
+        ("internal_tls", "compromised_hosts", "login_methods", "rotation"),
+    ),
+    "sso": (
+        "OpenID Connect in a browser and on the command line",
+        ("sso",),
     ),
     "site": (
         "a site's networks, overrides, storage and identity",
