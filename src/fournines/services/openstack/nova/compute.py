@@ -88,7 +88,8 @@ class NovaCompute(OpenStack, Validated, Monitored):
         barbican.NEEDED,
     )
     oslo = ("nova.conf", "oslo.privsep", "oslo.limit", "os_vif", *DAEMONS)
-    packages = ("nova-compute-kvm", *ceph.CLIENT_PACKAGES)
+    # Nova formats the ephemeral disks of an image with `os_type=windows` as NTFS.
+    packages = ("nova-compute-kvm", "ntfs-3g", *ceph.CLIENT_PACKAGES)
     options = NovaComputeOptions
     per_host = PER_HOST
     log_units = ("nova-compute.service",)
