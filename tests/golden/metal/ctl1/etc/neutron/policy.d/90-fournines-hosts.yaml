@@ -6,3 +6,4 @@
 "get_port:resource_request": "rule:admin_only or role:compute-host or !"
 "get_security_group": "rule:admin_only or role:compute-host or role:reader and project_id:%(project_id)s or rule:shared_security_group"
 "get_subnet": "rule:admin_only or role:compute-host or role:reader and project_id:%(project_id)s or rule:shared or rule:external_network or role:reader and rule:network_owner"
+"update_port:device_id": "rule:default or rule:service_api"

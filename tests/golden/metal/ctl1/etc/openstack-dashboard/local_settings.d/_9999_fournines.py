@@ -17,8 +17,7 @@ DATABASES = {'default': {'ENGINE': 'django.db.backends.mysql',
              'OPTIONS': {'connect_timeout': 3,
                          'read_timeout': 10,
                          'write_timeout': 10,
-                         'ssl': {'ca': '/usr/local/share/ca-certificates/fournines-metal.crt'},
-                         'ssl_mode': 'VERIFY_IDENTITY'}}}
+                         'ssl': {'ca': '/usr/local/share/ca-certificates/fournines-metal.crt'}}}}
 CACHES = {'default': {'BACKEND': 'django.core.cache.backends.memcached.PyMemcacheCache',
              'LOCATION': '127.0.0.1:11211',
              'OPTIONS': {'ignore_exc': True, 'connect_timeout': 1, 'timeout': 1}}}
