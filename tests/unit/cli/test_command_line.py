@@ -274,11 +274,11 @@ def test_a_fault_without_a_default_needs_a_target(nines: Nines) -> None:
 def test_listing_certificates_issues_none(nines: Nines, execs: list[list[str]]) -> None:
     result = nines("certs")
     assert result.code == 0
-    assert "galera-c2      none yet              c2\n" in result.out
+    assert "galera-c2       none yet              c2\n" in result.out
     vault = State("lab").vault()
     assert vault.certificates() == {}
     vault.certificate("api", ["10.71.0.10"])
-    assert "api            396 days" in nines("certs").out
+    assert "api             396 days" in nines("certs").out
     assert json.loads(nines("certs", "--json").out)["api"]["hosts"] == ["c1", "c2", "c3"]
 
 

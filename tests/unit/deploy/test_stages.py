@@ -175,7 +175,7 @@ def test_the_base_stage(lab: Cloud, vault: Vault, host: LocalHost, monkeypatch: 
     stage: Stage = base.stage(lab, vault)
     text = base.hosts_file(lab)
     assert [line.split() for line in text.splitlines()[3:]] == [[h.management, h.name] for h in lab.hosts]
-    assert len(stage.steps) == 2 * len(lab.hosts)
+    assert len(stage.steps) == 3 * len(lab.hosts), "the cloud's CA, the node CA, the firewall"
     rules = [r.content for p in stage.parts for r in p.resources if isinstance(r, File) and r.path.endswith(".nft")]
     assert len(set(rules)) == len(lab.hosts), "each host has rules of its own"
     # The check looks for the CA in the bundle, whatever else the bundle holds.

@@ -307,7 +307,8 @@ def test_fully_external_services_are_not_predicted() -> None:
 def test_members_lists_the_parts_that_take_each_member_down() -> None:
     token = tree("good", "token")
     assert [*map(set, token.members["keystone"])] == [
-        {f"keystone on ctl{number}", f"haproxy-local on ctl{number}", f"host ctl{number}"} for number in (1, 2, 3)
+        {f"keystone on {host}", f"haproxy-local on {host}", f"haproxy-tls on {host}", f"host {host}"}
+        for host in ("ctl1", "ctl2", "ctl3")
     ]
     assert {*tree("good", "volume-io").members["ceph-osd"][0]} == {
         "ceph-osd on sto1",

@@ -88,7 +88,7 @@ def test_compute_hosts_reach_only_the_restricted_port_and_as_themselves(ovn, vau
     assert [remotes[f"pssl:{port}:10.85.0.11"]["role"] for port in open_to_all] == ["ovn-controller"]
     own = files(ovn, vault, "g1")
     chassis = json.loads(own["/etc/fournines/openvswitch.json"].content)["chassis"]
-    assert own["/etc/fournines/ovn-chassis.pem"].content.startswith(f"CERTIFICATE({chassis}:")
+    assert own["/etc/fournines/ovn-chassis.pem"].content.startswith(f"NODE CERTIFICATE({chassis}:")
     assert "/etc/fournines/ovn-central.pem" not in own
 
 
