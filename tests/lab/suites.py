@@ -102,6 +102,14 @@ SUITES = {
         "each kind of host out of service and back",
         ("maintain",),
     ),
+    "shutdown": (
+        "a planned shutdown of the populated cloud, and its start",
+        ("shutdown",),
+    ),
+    "site-blackout": (
+        "three power cuts of all hosts, with customers' operations",
+        ("site_blackout",),
+    ),
     "restore": (
         "backups; restores after a dropped table and lost controllers",
         ("restore",),

@@ -6,7 +6,6 @@ import contextlib
 import json
 from collections.abc import Collection
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Any
 
 from fournines.clients.verify.run import Verified
@@ -102,6 +101,7 @@ def build(
     from fournines.ops.maintain.site import Site
     from fournines.ops.problems import Problems
     from fournines.ops.rolling import runner_for
+    from fournines.ops.shutdown import startup
 
     skip_hosts.require_skippable(cloud, without)
     unchanged = {*without, *(host.name for host in cloud.hosts if only and host.name not in only)}
@@ -118,8 +118,12 @@ def build(
         if only:
             observer(Event("note", "apply", f"limited to {len(only)} of {len(cloud.hosts)} hosts"))
             stages = limited(cloud, stages, fleet, only)
-        publish = partial(shared_state.publish, cloud, state, fleet, without)
-        outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, unchanged), publish, runner or own)
+
+        def checked() -> None:
+            shared_state.publish(cloud, state, fleet, without)
+            startup.begin(site, (runner or own).checkpoint)
+
+        outcome = apply(stages, fleet, observer, state.journal, bmc_checks(fleet, unchanged), checked, runner or own)
         if runner is None:
             own.finish()
     except HostError as error:
@@ -133,6 +137,8 @@ def build(
             error.remedy = f"{'; '.join(drained)}; then run it again"
         raise
     clouds_yaml.write(cloud, state)
+    if not only:
+        startup.finish(site, (runner or own).checkpoint)
     verified = None
     if always_verify or outcome.changed:
         verified = verify(skip_hosts.cloud_without(cloud, without), vault, observer, cloud.timers.member_start)

@@ -30,7 +30,7 @@ from fournines.state import State
 
 RENEW_S = 10.0
 _RESPONSE_S = 30.0
-_POWER_VERBS = ("lost", "power", "up", "restore", "drill", "prove")
+_POWER_VERBS = ("lost", "power", "up", "shutdown", "restore", "drill", "prove")
 _ROUTINE_VERBS = (
     *("apply", "plan", "update", "upgrade", "maintain", "secrets", "certs", "backup"),
     *("verify", "demo", "image", "project"),

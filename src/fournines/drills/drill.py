@@ -33,7 +33,7 @@ from fournines.clients.probes import Api, Connections, HostProbe, Probe
 from fournines.clients.verify.run import BOUND, Verified, verify
 from fournines.deploy.inspect import check_health, inspect
 from fournines.deploy.lock import cloud_lock
-from fournines.drills import logs
+from fournines.drills import fences, logs
 from fournines.drills.alerts import AlertAudit
 from fournines.drills.audits import Evidence, Verdict, audit_all
 from fournines.drills.bounds import bound, floor
@@ -305,6 +305,8 @@ class Run:
             seen = self.look()
         evidence = Evidence(self.cloud, self.fleet, seen, acknowledged, self.api, books, since)
         audits = [*audit_all(evidence, self.look), *audits, trips]
+        if fault.fences_nothing:
+            audits.append(fences.verdict(self.cloud, self.fleet))
         if self.alerts:
             audits.append(self.alerts.verdict(harmless=not fault.injures))
         if fault.blocks and stops_storage(self.cloud, names):

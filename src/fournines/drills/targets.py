@@ -5,7 +5,7 @@ A target is one of
     vip, writer, mon-leader   the VIP holder, the database writer, the leading Ceph monitor
     router                    the host with the most active routers
     guests                    the first host in the cloud file that runs guests
-    c1; s1,s3                 that host; these hosts
+    c1; s1,s3; all            that host; these hosts; every host
     storage                   the first host in the cloud file with that role, even if the role elects a leader
     rabbitmq, nova-conductor  the first host of that service or daemon
     r1, a                     the first host in that rack; the first that has only that power feed
@@ -95,6 +95,8 @@ def resolve(target: str, views: Views, cloud: Cloud) -> tuple[str, ...]:
         wanted = target.lower().split(",")
     if set(wanted) <= {*names}:
         return tuple(name for name in names if name in wanted)
+    if target == "all":
+        return tuple(names)
     subject, _, count = target.partition(":")
     members = _members(cloud)
     if count == "primary" and subject in members:

@@ -118,8 +118,8 @@ class Timers(BaseModel):
     liveness_interval: Annotated[float, Field(ge=0.1, le=15)] = 0.3
     """Interval and timeout in seconds of the probes that find a host's hung switch, proxy, cache or agent."""
     boot_grace: Annotated[int, Field(ge=0, le=3600)] = 600
-    """After a power cut: seconds from the boot of most compute hosts until one that is still missing is fenced. It has
-    no effect in a lab, whose hosts boot no kernel."""
+    """After a power cut of most compute hosts: seconds from the return of the latest compute host or of Nova's API
+    until a host that is still missing is fenced."""
     guest_start: Estimate
     """Assumed estimate: seconds from fencing until an evacuated guest responds, including scheduling, port binding and
     boot. One run in a lab under full probe load took 49 s."""
@@ -349,6 +349,7 @@ _LAB_CHANGES: dict[str, object] = {
     "corosync_consensus": 1.8,
     "fence": 0.9,
     "fence_timeout": 20,
+    "boot_grace": 300,
     "check_fast_interval": 0.3,
     "check_timeout": 1,
     "check_fall": 2,

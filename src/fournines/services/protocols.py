@@ -92,6 +92,8 @@ class Supervised(Capability):
     `log_units` except API servers."""
     leaves_first: ClassVar[bool] = False
     """Stop `leaves` at once, seconds before other services' units: all requests stall until its clients have moved."""
+    stops_first: ClassVar[bool] = False
+    """It reacts to other daemons' failures, so `nines shutdown` stops it before them."""
     liveness_probe: ClassVar[LivenessProbe | None] = None
     """The liveness probe of the main daemon, which is killed when it hangs. Only for a stateless daemon that restarts
     within a second or two."""

@@ -82,6 +82,8 @@ class Fault(ABC):
     """Campaigns omit it unless it is named."""
     unfenced: ClassVar[bool] = False
     """The target cannot be fenced."""
+    fences_nothing: ClassVar[bool] = False
+    """It restarts all of Pacemaker, which must not fence any host afterwards."""
     target: ClassVar[str] = ""
     """The default target, in the syntax of `fournines.drills.targets`."""
 
@@ -130,7 +132,7 @@ class Fault(ABC):
         """Undo the fault, and return once it is undone. Idempotent. Raises HostError."""
 
     def recover(self, observer: Observer) -> None:
-        """What an operator must do before the heal; only in a drill that is not interrupted. Raises NinesError."""
+        """What precedes the heal, such as an operator's restore, unless the drill is interrupted. Raises NinesError."""
         return
 
 

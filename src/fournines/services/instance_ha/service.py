@@ -199,7 +199,7 @@ class InstanceHa(Scheduled, Provisioned, Monitored, PacemakerManaged):
             "interval": timers.guest_check_interval,
             "timeout": timers.guest_check_timeout,
             "fall": timers.guest_check_fall,
-            "boot_grace": 0 if any(host.container for host in hosts) else timers.boot_grace,
+            "boot_grace": timers.boot_grace,
             "fence_timeout": timers.fence_timeout,
         }
         if cloud.cells:

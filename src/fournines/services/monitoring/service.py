@@ -48,6 +48,7 @@ class Monitoring(Scheduled, Validated, Provisioned, Networked, Supervised, Monit
     settings: MonitoringOptions
     log_units = (_EXPORTER, _PROMETHEUS, alertmanager.UNIT)
     leaves = ()
+    stops_first = True
 
     def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
         own, key = self.settings, ("services", NAME)

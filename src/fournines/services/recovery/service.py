@@ -45,6 +45,7 @@ class Recovery(Supervised, Monitored):
         *(Needs(name, soft=True, first=True, optional=True) for name in _SERVICES),
     )
     options = RecoveryOptions
+    stops_first = True
     packages = ()
     log_units = (_UNIT,)
     leaves = ()

@@ -70,6 +70,7 @@ class Outlier(Scheduled, Networked, Supervised, Monitored):
     packages = ()
     log_units = (_UNIT,)
     leaves = ()
+    stops_first = True
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
         """Only with three or more controllers: with fewer, packet loss cannot be attributed."""

@@ -38,6 +38,7 @@ class Watchdog(Scheduled, Supervised):
     log_units = (f"fournines-{_NAME}.service",)
     jobs = log_units
     leaves = ()
+    stops_first = True
 
     def placed(self, hosts: tuple[Host, ...]) -> tuple[Host, ...]:
         """Also on the controllers of cells."""

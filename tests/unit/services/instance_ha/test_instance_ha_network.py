@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import time
 from random import Random
 
 import pytest
 
 from fournines.services.instance_ha.onhost import instance_ha
 from fournines.services.instance_ha.onhost.instance_ha_apis import Nova
-from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch, still_booting
+from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch, power_returning_since, still_booting
 from fournines.services.instance_ha.onhost.instance_ha_rule import Compute, decide
 from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
@@ -106,3 +107,24 @@ def test_a_slow_boot_after_a_power_cut_is_not_fenced(boots, last_response, barre
     computes = [*(Compute(name, answers=True) for name in hosts), Compute("slow", answers=False, barred=barred)]
     hosts["slow"] = Watch("", missed=9, **last_response)
     assert [each.verb for each in decide(computes, 2, booting=still_booting(hosts, since=400))] == [verb]
+
+
+@pytest.mark.parametrize(
+    ("arrivals", "since"),
+    [
+        pytest.param((), 9400, id="none"),
+        pytest.param((100, 200), 9400, id="long ago"),
+        pytest.param((9900, 8000), 9300, id="a gap ends the series"),
+        pytest.param((9900, 9400, 8900), 8300, id="each renews the grace period"),
+    ],
+)
+def test_the_grace_period_follows_the_arrivals(arrivals, since):
+    assert power_returning_since(arrivals, now=10_000, grace=600) == since
+
+
+@pytest.mark.parametrize(("heartbeat_age", "booting"), [(30, set()), (300, {"silent"})])
+def test_a_successor_tells_a_new_failure_from_a_power_cut_by_the_last_heartbeat(heartbeat_age, booting):
+    now = time.monotonic()
+    hosts = {"rebooted": Watch("", report={}, booted=now - 100, responded=now), "silent": Watch("", missed=9)}
+    hosts["silent"].note_heartbeat(time.time() - heartbeat_age)
+    assert still_booting(hosts, since=now - 600) == booting

@@ -35,6 +35,8 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
+from fournines.services.onhost.uptime import uptime
+
 CONFIG = Path("/etc/fournines/compute-agent.json")
 ADMITTED = Path("/run/fournines-admitted")
 BOOT = Path("/proc/sys/kernel/random/boot_id")
@@ -58,7 +60,7 @@ class Report:
     crashed    ids of the guests whose process exited without a shutdown or destroy request, or that KVM gave up on
     off        ids of all inactive libvirt domains
     nova       uptime of nova-compute in seconds; None if it is not running
-    uptime     seconds since the kernel booted
+    uptime     seconds since the host booted
     """
 
     boot: str
@@ -67,7 +69,7 @@ class Report:
     crashed: list[str]
     off: list[str]
     nova: float | None
-    uptime: float = field(default_factory=time.monotonic)
+    uptime: float = field(default_factory=uptime)
 
 
 def boot_id() -> str:

@@ -29,7 +29,8 @@ from typing import Any
 from fournines.services.instance_ha.onhost.instance_ha_apis import Masakari, Nova, RecoveryState
 from fournines.services.instance_ha.onhost.instance_ha_crashes import CrashedGuests
 from fournines.services.instance_ha.onhost.instance_ha_evacuation import Evacuations, log
-from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch, still_booting
+from fournines.services.instance_ha.onhost.instance_ha_guests import timestamp
+from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch, power_returning_since, still_booting
 from fournines.services.instance_ha.onhost.instance_ha_policy import Policy, failed_to_build
 from fournines.services.instance_ha.onhost.instance_ha_rule import (
     GUESTS_REMAIN,
@@ -41,6 +42,7 @@ from fournines.services.instance_ha.onhost.instance_ha_rule import (
     to_power_on,
 )
 from fournines.services.instance_ha.onhost.instance_ha_state import STATE, check, confirm, take_confirmation, write_json
+from fournines.services.onhost.uptime import uptime
 from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 CONFIG = "/etc/fournines/instance-ha.json"
@@ -84,6 +86,8 @@ class Program:
     queried_at: float = -NOVA_CACHE_S
     majority_lost_at: float = -math.inf
     """When a majority of hosts was last unresponsive."""
+    nova_since: float = 0.0
+    """When Nova first responded to this process."""
     powered_on_at: dict[str, float] = field(default_factory=dict[str, float])
 
     def __post_init__(self) -> None:
@@ -103,12 +107,12 @@ class Program:
                 list(pool.map(Watch.poll, self.hosts.values(), repeat(float(self.config["timeout"]))))
                 self.take_confirmations()
                 reconnecting = self.reconnecting()
-                booting = still_booting(self.hosts, began - self.config.get("boot_grace", 0))
                 problem = ""
                 actions: list[Action] = []
                 computes: list[Compute] = []
                 try:
                     computes = self.observe()
+                    booting = self.booting()
                     actions = decide(computes, int(self.config["most"]), reconnecting=reconnecting, booting=booting)
                     problem = self.carry_out_all(actions, {each.name: each for each in computes})
                     self.crashes.restart(self.nova, self.hosts)
@@ -148,6 +152,13 @@ class Program:
         grace = int(self.config["fall"]) * max(float(self.config["interval"]), float(self.config["timeout"]))
         return now - self.majority_lost_at < grace
 
+    def booting(self) -> set[str]:
+        """The hosts that may still be booting after a power cut. Nova responds once the last controller is back."""
+        now = time.monotonic()
+        self.nova_since = self.nova_since or now
+        arrivals = [now - uptime(), self.nova_since, *(it.booted for it in self.hosts.values() if it.responding())]
+        return still_booting(self.hosts, power_returning_since(arrivals, now, self.config.get("boot_grace", 0)))
+
     def observe(self) -> list[Compute]:
         """The current state of the hosts. Omits those that have neither responded nor timed out yet, and unresponsive
         ones that Nova never knew, which have no guests. Raises ApiError."""
@@ -159,6 +170,9 @@ class Program:
             return self.seen
         self.queried_at = time.monotonic()
         services = self.nova.services()
+        for name in self.hosts.keys() & services.keys():
+            if heartbeat := services[name].get("updated_at"):
+                self.hosts[name].note_heartbeat(timestamp(heartbeat))
         self.evacuations.refresh()
         self.seen = [
             self.compute(name, watch, services.get(name))

@@ -58,6 +58,11 @@ class Watch:
             self.missed += 1
             self.outage = self.outage or uuid.uuid4().hex
 
+    def note_heartbeat(self, at: float) -> None:
+        """Nova's last heartbeat, in seconds since the epoch, stands in for responses to an earlier daemon."""
+        if self.responded == -math.inf:
+            self.responded = time.monotonic() - (time.time() - at)
+
     def responding(self) -> bool:
         """Whether the latest poll succeeded."""
         return self.report is not None and not self.missed
@@ -75,6 +80,15 @@ class Watch:
             urllib.request.urlopen(call, timeout=5).close()  # noqa: S310 - ours
         except OSError as error:
             raise ApiError(f"{verb} request to the compute agent at {self.address} failed: {error}") from error
+
+
+def power_returning_since(arrivals: Iterable[float], now: float, grace: float) -> float:
+    """The `since` of `still_booting`. Hosts may return over a long time, so each arrival renews the grace period."""
+    since = now - grace
+    for each in sorted(arrivals, reverse=True):
+        if each > since:
+            since = min(since, each - grace)
+    return since
 
 
 def still_booting(hosts: Mapping[str, Watch], since: float) -> set[str]:

@@ -4,6 +4,7 @@
                        undrain|undrained NODE    wait until it has rejoined and undo that, or check that
                        drainable NODE            check that another node can take over
                        move-vip NODE             move only the VIPs, if another node can take them
+                       halt|resume NODE          put all nodes into standby, for `nines shutdown`; or undo that here
 
 A shutdown of Pacemaker would move them too, but the node is fenced if that outlasts systemd's stop timeout. The standby
 is transient: it ends with the restart, and leaves that of `nines maintain` alone.
@@ -88,6 +89,23 @@ def undrain(node: str) -> None:
     finish()
 
 
+def halt(node: str) -> None:
+    """Nodes without resources go first, so that few resources move on their way down."""
+    running = {name: int(each.get("resources_running", 0)) for name, each in online().items()}
+    if not (nodes := [name for name in sorted(running, key=running.__getitem__) if not drained(name)]):
+        return
+    begin(cib := query(), cib)
+    for each in nodes:
+        set_standby(each, True)
+    finish()
+
+
+def resume(node: str) -> None:
+    """A node that is starting has no transient attributes."""
+    if node in online() and in_standby(query(), node):
+        set_standby(node, False)
+
+
 def move_vip(node: str) -> None:
     new = copy.deepcopy(old := query())
     constraints = child(child(new, "configuration"), "constraints")
@@ -110,5 +128,7 @@ if __name__ == "__main__":
         "undrain": undrain,
         "undrained": undrained,
         "move-vip": move_vip,
+        "halt": halt,
+        "resume": resume,
     }
     sys.exit(not is_stopped() and verbs[sys.argv[1]](sys.argv[2]) is False)

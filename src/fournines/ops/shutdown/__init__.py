@@ -1,0 +1,1 @@
+"""`nines shutdown`, and what `up` and `apply` undo after it."""
