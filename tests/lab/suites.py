@@ -103,8 +103,8 @@ SUITES = {
         ("maintain",),
     ),
     "shutdown": (
-        "a planned shutdown of the populated cloud, and its start",
-        ("shutdown",),
+        "a planned shutdown and its start; the loss of all Ceph monitors",
+        ("shutdown", "lost_monitors"),
     ),
     "site-blackout": (
         "three power cuts of all hosts, with customers' operations",

@@ -1,6 +1,7 @@
 """`nines secrets rotate` of everything under probes, with kills. The tests run in order."""
 
 import json
+import re
 import socket
 import ssl
 from contextlib import closing
@@ -99,8 +100,8 @@ def test_the_old_secrets_are_refused(site):
     authority = vault.ca()
     assert authority.count("BEGIN") == 1
     for host in ("c1", "g1"):
-        subjects = "openssl storeutl -noout -text /etc/ssl/certs/ca-certificates.crt | grep -c 'Subject:.*fournines'"
-        assert site.on(host, "sh", "-c", subjects).strip() == "1"
+        bundle = site.on(host, "openssl", "storeutl", "-noout", "-text", "/etc/ssl/certs/ca-certificates.crt")
+        assert sorted(re.findall(r"Subject:.*fournines (.*CA)", bundle)) == ["CA", "node CA"]
 
 
 def test_stacks_keep_their_trusts(site, admin):

@@ -13,14 +13,16 @@ TASK = "Recover"
 
 def restore(
     archive: Annotated[
-        str,
+        str | None,
         typer.Argument(
             metavar="ARCHIVE",
             help="A file, a name from `nines backup --list`, or `latest`.",
             show_default=False,
         ),
-    ],
-    key: Annotated[Path, typer.Option(metavar="FILE", help="The private key, of age or SSH.", show_default=False)],
+    ] = None,
+    key: Annotated[
+        Path | None, typer.Option(metavar="FILE", help="The archive's private key, of age or SSH.", show_default=False)
+    ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only check the archive, and tell what is lost.")] = False,
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
     discard: Annotated[bool, typer.Option("--discard", help="Do not save the current databases first.")] = False,
@@ -34,6 +36,9 @@ def restore(
         typer.Option("--cloud", "-c", metavar="CLOUD", help="Cloud file [default: $NINES_CLOUD, or as last applied]."),
     ] = None,
     as_json: JsonOption = False,
+    ceph_monitors: Annotated[
+        bool, typer.Option("--ceph-monitors", help="Rebuild Ceph's lost monitors from the OSDs; takes no archive.")
+    ] = False,
 ) -> None:
     """Replace the cloud's databases by those of a backup.
 
@@ -43,8 +48,15 @@ def restore(
     Guests and volumes get their real hosts, states, attachments and sizes. Ends with a report of that, and of what is
     left to the operator. Idempotent, also after an interrupted run.
     """
-    from fournines.cli import restoring
+    from fournines.cli import restoring, restoring_monitors
 
-    request = restoring.Request(archive, key, cloud, dry_run, yes, discard, without or (), removed_cell or ())
-    result = restoring.run(request)
+    if ceph_monitors:
+        if archive or key or discard or removed_cell:
+            raise typer.BadParameter("takes no archive, nor an archive's options", param_hint="--ceph-monitors")
+        result = restoring_monitors.run(cloud, without or (), dry_run=dry_run, yes=yes)
+    elif archive is None or key is None:
+        raise typer.BadParameter("it is required", param_hint="--key" if archive else "ARCHIVE")
+    else:
+        request = restoring.Request(archive, key, cloud, dry_run, yes, discard, without or (), removed_cell or ())
+        result = restoring.run(request)
     typer.echo(json.dumps(result.as_json()) if as_json else result.text())

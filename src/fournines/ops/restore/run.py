@@ -89,7 +89,7 @@ def examine(
     if members(cloud, MON) and {*members(cloud, MON)} <= {*new} and not {*members(cloud, OSD)} <= {*new}:
         raise NinesError(
             "all Ceph monitors are on newly installed hosts: new ones would not know the data on the OSDs",
-            "rebuild the monitors' store from the OSDs first, as Ceph's manual describes",
+            "first run nines restore --ceph-monitors",
             code="RESTORE-CEPH-LOST",
         )
     lost, all_up = Counter[str](), True

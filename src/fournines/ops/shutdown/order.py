@@ -30,7 +30,7 @@ def before_guests(cloud: Cloud, stages: Sequence[Stage]) -> list[Wave]:
     Nova must not see the guests stop: it then still has them as running, and starts exactly those at the next boot.
     """
     reacting = {each.name for each in implementing(cloud, Supervised) if each.stops_first}
-    return [*_waves(stages, reacting), *_waves(stages, {_COMPUTE})]
+    return [*waves(stages, reacting), *waves(stages, {_COMPUTE})]
 
 
 def after_guests(cloud: Cloud, stages: Sequence[Stage]) -> list[Wave]:
@@ -39,20 +39,20 @@ def after_guests(cloud: Cloud, stages: Sequence[Stage]) -> list[Wave]:
     Invariants: a stage stops before each stage that it depends on, unless Pacemaker runs one of its units or it depends
     only on Pacemaker. Pacemaker stops after the APIs that systemd runs, and before all that its own resources need.
     """
-    stopped = {LAST, *(stage.name for wave in before_guests(cloud, stages) for stage in wave)}
+    stopped = {stage.name for wave in before_guests(cloud, stages) for stage in wave}
     stateful = {each.name for each in implementing(cloud, QuorumBased)}
-    wanted = (stateful | _dependents(stages, stateful)) - stopped
+    wanted = (stateful | dependents(stages, stateful)) - stopped
     managed = {stage.name for stage in stages for part in stage.parts if any(map(_is_managed, part.resources))}
-    apis = (_dependents(stages, {_BALANCER}) & wanted) - managed
+    apis = (dependents(stages, {_BALANCER}) & wanted) - managed
     cluster = wanted & {PACEMAKER}
-    return [*_waves(stages, apis), *_waves(stages, cluster), *_waves(stages, wanted - apis - cluster)]
+    return [*waves(stages, apis), *waves(stages, cluster), *waves(stages, wanted - apis - cluster)]
 
 
 def _is_managed(resource: object) -> bool:
     return isinstance(resource, Unit) and resource.managed
 
 
-def _dependents(stages: Sequence[Stage], names: Collection[str]) -> set[str]:
+def dependents(stages: Sequence[Stage], names: Collection[str]) -> set[str]:
     """Direct and indirect."""
     found: set[str] = set()
     while more := {stage.name for stage in stages if {*stage.after} & {*names, *found}} - found:
@@ -60,10 +60,10 @@ def _dependents(stages: Sequence[Stage], names: Collection[str]) -> set[str]:
     return found
 
 
-def _waves(stages: Sequence[Stage], names: Collection[str]) -> list[Wave]:
+def waves(stages: Sequence[Stage], names: Collection[str]) -> list[Wave]:
     """These stages, each after those that depend on it."""
-    chosen = {stage.name: stage for stage in stages if stage.name in names}
-    order = graphlib.TopologicalSorter({name: _dependents(stages, {name}) & chosen.keys() for name in chosen})
+    chosen = {stage.name: stage for stage in stages if stage.name in names and stage.name != LAST}
+    order = graphlib.TopologicalSorter({name: dependents(stages, {name}) & chosen.keys() for name in chosen})
     order.prepare()
     found: list[Wave] = []
     while ready := sorted(order.get_ready()):

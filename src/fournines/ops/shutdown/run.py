@@ -18,12 +18,11 @@ from typing import Literal
 from fournines.deploy import stages as deploy
 from fournines.deploy.rolling.checkpoint import Checkpoint
 from fournines.deploy.shared_state import state_hosts
-from fournines.deploy.skip_hosts import stages_without
 from fournines.errors import HostError, NinesError
 from fournines.events import Event
 from fournines.hosts import Power
 from fournines.model.names import some
-from fournines.model.steps import Command, HostPart, Stage
+from fournines.model.steps import Command, Stage
 from fournines.ops.facts import PACEMAKER
 from fournines.ops.maintain.site import ANSWER_S, Site
 from fournines.ops.shutdown import customers, guests, noout, order
@@ -86,10 +85,9 @@ def shut_down(site: Site, timeouts: Timeouts) -> Outcome:
     cloud = site.cloud
     if not (hosts := live_hosts(site)):
         return Outcome()
-    stages = stages_without(deploy.stages(replace(cloud, away=frozenset()), site.vault), cloud.away)
+    stages = deploy.stages(replace(cloud, away=frozenset()), site.vault)
     checkpoint = Checkpoint(site.fleet, [name for name in state_hosts(cloud) if name in hosts])
-    ran = {*checkpoint.section(SECTION).get("guests", ())}
-    checkpoint.put(SECTION, "guests", ran)
+    _record_guests(checkpoint, ())
     try:
         customers.close(site, timeouts.jobs + timeouts.guests + _STOP_S)
         interrupted = customers.await_jobs(site, timeouts.jobs)
@@ -97,47 +95,61 @@ def shut_down(site: Site, timeouts: Timeouts) -> Outcome:
         with contextlib.suppress(HostError):
             customers.reopen(site)
         raise
-    for wave in order.before_guests(cloud, stages):
-        _stop(site, wave)
-    ran |= guests.active(site).running
-    checkpoint.put(SECTION, "guests", ran)
-    powered_off = guests.stop(site, timeouts.guests)
+    powered_off = stop_guests(site, stages, checkpoint, timeouts.guests)
     if noout.is_needed(site):
         checkpoint.put(SECTION, "noout", ())
         noout.switch(site, on=True)
-    for wave in order.after_guests(cloud, stages):
-        _stop(site, wave)
+    stop(site, order.after_guests(cloud, stages))
     _power_off(site, hosts)
-    return Outcome(len(ran), powered_off, interrupted)
+    return Outcome(len(checkpoint.section(SECTION)["guests"]), powered_off, interrupted)
+
+
+def stop_guests(site: Site, stages: Sequence[Stage], checkpoint: Checkpoint, timeout: float) -> list[str]:
+    """The next apply brings them back. Returns those that outlasted the timeout. Raises HostError."""
+    stop(site, order.before_guests(site.cloud, stages))
+    _record_guests(checkpoint, guests.active(site).running)
+    return guests.stop(site, timeout)
+
+
+def _record_guests(checkpoint: Checkpoint, running: Collection[str]) -> None:
+    checkpoint.put(SECTION, "guests", [*checkpoint.section(SECTION).get("guests", ()), *running])
 
 
 def pacemaker(verb: str, host: str) -> Command:
     return Command.python("pacemaker_drain.py", verb, host, timeout=TIMEOUT_S)
 
 
-def _stop(site: Site, wave: order.Wave) -> None:
-    def one(stage: Stage) -> None:
-        if not (parts := [part for part in stage.parts if order.units(part)]):
-            return
-        began = time.monotonic()
-        site.observer(Event("start", stage.name, "stopping"))
-        if stage.name == PACEMAKER:
-            for part in parts:
-                site.run(part.host, pacemaker("halt", part.host))
-            parallel(lambda part: _stop_member(site, part, _STOP), parts)
-        elif isinstance(services_in(site.cloud)[stage.name], QuorumBased):
-            # Each member leaves in good order, so that none needs a full copy at its start.
-            for part in parts:
-                _stop_member(site, part, _STOP_IN_TURN)
-        else:
-            parallel(lambda part: _stop_member(site, part, _STOP), parts)
-        site.observer(Event("done", stage.name, "stopped", seconds=time.monotonic() - began))
-
-    parallel(one, wave)
+def stop(site: Site, waves: Sequence[order.Wave], only: str = "") -> None:
+    """`only`: the prefix of the units to stop. Raises HostError."""
+    for wave in waves:
+        parallel(lambda stage: _stop_stage(site, stage, only), wave)
 
 
-def _stop_member(site: Site, part: HostPart, script: str) -> None:
-    site.run(part.host, Command.shell(script, "sh", *order.units(part), timeout=_STOP_S))
+def _stop_stage(site: Site, stage: Stage, only: str) -> None:
+    units = {
+        part.host: own
+        for part in stage.parts
+        if part.host not in site.cloud.away and (own := [each for each in order.units(part) if each.startswith(only)])
+    }
+
+    def stop_on(host: str, script: str = _STOP) -> None:
+        site.run(host, Command.shell(script, "sh", *units[host], timeout=_STOP_S))
+
+    if not units:
+        return
+    began = time.monotonic()
+    site.observer(Event("start", stage.name, "stopping"))
+    if stage.name == PACEMAKER:
+        for host in units:
+            site.run(host, pacemaker("halt", host))
+        parallel(stop_on, units)
+    elif isinstance(services_in(site.cloud)[stage.name], QuorumBased):
+        # Each member leaves in good order, so that none needs a full copy at its start.
+        for host in units:
+            stop_on(host, _STOP_IN_TURN)
+    else:
+        parallel(stop_on, units)
+    site.observer(Event("done", stage.name, "stopped", seconds=time.monotonic() - began))
 
 
 def _power_off(site: Site, hosts: Sequence[str]) -> None:

@@ -28,7 +28,7 @@ from fournines.services.render import ini
 from fournines.state import Vault
 
 _STORE = f"{LIBRARY}/ceph_mon_store.py"
-_STORE_CONF = "/etc/ceph/fournines-mon-store.ini"
+STORE_CONF = "/etc/ceph/fournines-mon-store.ini"
 _KEYRING = "/etc/ceph/fournines-mon.keyring"
 _UNIT = "/etc/systemd/system/ceph-mon@.service"
 _ALL = {"mon": "allow *", "osd": "allow *", "mds": "allow *", "mgr": "allow *"}
@@ -86,12 +86,12 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
         yield from ceph.conf_files(cloud, host, vault)
         yield from ceph.admin_files(vault)
         yield from encryption.server_resources(cloud, host, vault)
-        yield File.private(_KEYRING, _initial_keyring(vault), "ceph")
+        yield File.private(_KEYRING, initial_keyring(vault), "ceph")
         network = ceph.network(cloud)
         mons = {mon.name: f"v2:{mon.addresses[network]}:{ceph.MON_PORT}" for mon in cloud.services[self.name].hosts}
-        yield File(path=_STORE_CONF, content=ini({"store": {"fsid": ceph.fsid(vault)}, "mons": mons}))
+        yield File(path=STORE_CONF, content=ini({"store": {"fsid": ceph.fsid(vault)}, "mons": mons}))
         yield File(path=_STORE, content=on_host("ceph_mon_store.py"))
-        prepare = f"/usr/bin/python3 {_STORE} %i {_STORE_CONF} {_KEYRING}"
+        prepare = f"/usr/bin/python3 {_STORE} %i {STORE_CONF} {_KEYRING}"
         yield File(path=_UNIT, content=ceph.daemon_unit(cloud, "ceph-mon", "Ceph's mon", prepare))
         yield Unit(name=f"ceph-mon@{host.name}.service", reads=(CONF, _UNIT))
 
@@ -136,6 +136,18 @@ class Ceph(Scheduled, FailsOver, Validated, Overridable, Provisioned, Networked,
             )
         if is_external(cloud):
             yield from external.preflight_checks(cloud)
+            return
+        addresses = {mon.name: f"{mon.addresses[ceph.network(cloud)]}:{ceph.MON_PORT}" for mon in self.placement.hosts}
+        for host in self.placement.hosts:
+            request = {
+                "peers": [address for name, address in addresses.items() if name != host.name],
+                "disks": {osd.disk.path: osd.uuid for osd in ceph.osds(cloud, vault) if osd.host.name == host.name},
+            }
+            yield PreflightCheck(
+                host=host.name,
+                found=Command.python("ceph_mon_store.py", "lost", host.name, request=request, timeout=20),
+                remedy="start a monitor that has its store; if all are lost: nines restore --ceph-monitors",
+            )
 
     def facts(self, cloud: Cloud, host: Host) -> Command:
         return Command.python(
@@ -241,7 +253,7 @@ def _missing_network(cloud: Cloud) -> Iterable[ConfigError]:
             yield ConfigError(("hosts", host.name, "networks"), text)
 
 
-def _initial_keyring(vault: Vault) -> str:
+def initial_keyring(vault: Vault) -> str:
     """The initial keyring: the monitors' key and the admin's. All other users are created later."""
     entities: Mapping[str, Mapping[str, str]] = {"mon.": {"mon": "allow *"}, "client.admin": _ALL}
     return ini(

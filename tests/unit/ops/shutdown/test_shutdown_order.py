@@ -12,7 +12,7 @@ from fournines.services import service_as
 from fournines.services.protocols import QuorumBased, Supervised
 from fournines.state import Vault
 
-CLOUDS = ("lab", "pair", "ovn", "cells", "three-controllers")
+CLOUDS = ("lab", "pair", "ovn", "cells", "small")
 
 
 @pytest.fixture(scope="module")
