@@ -8,6 +8,7 @@ import time
 from ipaddress import IPv4Address
 
 import pytest
+from cryptography import x509
 from running_lab import NUMBER, REPOSITORY, RunningLab, wait_until, write_edited
 
 from fournines.clients.demo.ask import ask
@@ -108,7 +109,11 @@ def test_apply_keeps_the_hosts_the_guest_its_volume_the_objects_and_the_secrets(
     assert after.counter > before.counter
     store = s3(client(released), "radosgw", access, secret)
     assert {key: store.get_object(Bucket=BUCKET, Key=key)["Body"].read() for key in objects} == objects
-    assert {name: (folder / name).read_bytes() for name in keys} == keys
+    # Compute hosts must lose their certificates of the controllers' CA.
+    reissued = {f"{name}-{host.name}" for name in ("libvirt", "qemu") for host in released.cloud.having("compute")}
+    assert {name[:-4] for name in keys if (folder / name).read_bytes() != keys[name]} == reissued
+    issuers = {released.state.vault().certificates()[name].issuer for name in reissued}
+    assert issuers == {x509.load_pem_x509_certificate((folder / "node-ca.crt").read_bytes()).subject}
     assert json.loads((folder / "secrets.json").read_text()).items() >= secrets.items()
 
 
