@@ -54,7 +54,7 @@ class Site:
         if providers:
             file = self.original.edited_file(self.idp.folder, services=f"  oidc:\n    providers:\n{lines}")
         self.lab = RunningLab(file)
-        self.lab.nines("apply", "--yes", timeout=1500)
+        self.lab.nines("apply", timeout=1500)
 
     @property
     def keystone(self) -> str:
