@@ -251,9 +251,8 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
     voters = [*cloud.having("control"), *(each.tie_breaker for each in cloud.services.values() if each.tie_breaker)]
     voting = ", ".join(dict.fromkeys(each.management for each in voters))
     ports = [each.port for each in listeners(cloud, host)]
-    if cloud.profile.internal_tls:
-        # Also without `internal.tls`: the apply that turns it off reaches the load balancers after the firewall.
-        ports += [Port(one.tls_port) for it in cloud.services.values() if host in it.hosts for one in it.endpoints]
+    # Also without `internal.tls`: the apply that turns it off reaches the load balancers after the firewall.
+    ports += [Port(one.tls_port) for it in cloud.services.values() if host in it.hosts for one in it.endpoints]
     control = (*cloud.having("control"), *(cells.controllers(cloud, host.cell) if host.cell else ()))
     return [
         *_addresses("control", dict.fromkeys(other.management for other in control)),
