@@ -114,6 +114,14 @@ SUITES = {
         "backups; restores after a dropped table and lost controllers",
         ("restore",),
     ),
+    "offsite-engines": (
+        "RBD diffs, buckets and restic, against one small Ceph",
+        ("offsite_engines",),
+    ),
+    "offsite": (
+        "off-site backups; restores of a project and the whole cloud",
+        ("offsite",),
+    ),
     "update": (
         "package updates of all hosts under probes",
         ("update",),
@@ -210,7 +218,7 @@ def files(suite):
 
 
 if __name__ == "__main__":
-    listing = "\n".join(f"  {name:<13} {about}" for name, (about, _) in SUITES.items())
+    listing = "\n".join(f"  {name:<15} {about}" for name, (about, _) in SUITES.items())
     if len(sys.argv) != 2 or sys.argv[1] not in SUITES:
         sys.exit(f"--suite takes one of:\n{listing}")
     print(*files(sys.argv[1]), sep="\n")

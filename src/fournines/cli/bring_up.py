@@ -83,6 +83,14 @@ def bring_up(
     return RunningCloud(built, demo_guest, time.monotonic() - began)
 
 
+def start_lab(cloud: Cloud, state: State, observer: Observer, regions: Sequence[Cloud] = ()) -> None:
+    """Creates and powers on the lab's hosts, with nothing deployed on new ones."""
+    packages, masked = (
+        sorted({name for each in (cloud, *regions) for name in of(each)}) for of in (stages.packages, stages.masked)
+    )
+    lab.up(cloud, packages, masked, state, observer, _small_cloud)
+
+
 def _attempt(
     cloud: Cloud,
     state: State,
@@ -96,11 +104,7 @@ def _attempt(
     try:
         hosts = fleet(cloud, state)
         if cloud.provider == "lab":
-            packages, masked = (
-                sorted({name for each in (cloud, *regions) for name in of(each)})
-                for of in (stages.packages, stages.masked)
-            )
-            lab.up(cloud, packages, masked, state, observer, _small_cloud)
+            start_lab(cloud, state, observer, regions)
         else:
             power_on_all(Site(cloud, hosts, state.vault(), observer))
         built = build.build(

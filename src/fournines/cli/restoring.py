@@ -77,10 +77,10 @@ class Result:
         if self.restored is None:
             return f"{self.archive.name} is intact.\n{_consequences(self.cloud, self.archive, self.situation)}"
         head = f"{self.cloud} is restored to {self.archive.time} UTC, after {self.seconds:.0f} s."
-        return f"{head}\n{_report(self.restored, self.situation)}"
+        return f"{head}\n{report(self.restored, self.situation)}"
 
 
-def _report(restored: Restored, situation: Situation) -> str:
+def report(restored: Restored, situation: Situation) -> str:
     done = {
         "The replaced databases are in": [restored.replaced] if restored.replaced else [],
         "Corrected in the databases": [_line(each) for each in restored.repairs if not each.needs_operator],
@@ -105,10 +105,25 @@ def run(request: Request) -> Result:
     """Raises NinesError."""
     identities = age.read_identities(request.key)
     given = request.cloud or os.environ.get("NINES_CLOUD")
+    source = _source(request.archive, given)
+    with prepared(source, identities, given, find_cloud=Path(request.archive).exists()) as (archive, given):
+        return _restore(request, given, archive, [each.recipient for each in identities])
+
+
+@contextlib.contextmanager
+def prepared(
+    source: contextlib.AbstractContextManager[tuple[str, IO[bytes]]],
+    identities: Sequence[age.Identity],
+    given: str | None,
+    *,
+    find_cloud: bool,
+) -> Generator[tuple[Archive, str | None]]:
+    """Opens the archive, and installs what this machine lacks. Also yields the cloud: the `given` one, or with
+    `find_cloud` the archive's. Raises NinesError."""
     scratch = state_root()
     scratch.mkdir(parents=True, exist_ok=True)
-    with _source(request.archive, given) as (name, file), opened(name, file, identities, scratch) as archive:
-        if not given and Path(request.archive).exists():
+    with source as (name, file), opened(name, file, identities, scratch) as archive:
+        if not given and find_cloud:
             given = str(workstation.cloud_file(archive))
             typer.echo(f"using the cloud file {given}", err=True)
         cloud = load(given)
@@ -117,7 +132,15 @@ def run(request: Request) -> Result:
             workstation.require_own(archive, cloud, state)
             for path in workstation.install(archive, cloud, state):
                 typer.echo(f"wrote {path} from the archive", err=True)
-        return _restore(request, given, archive, [each.recipient for each in identities])
+        yield archive, given
+
+
+def confirm(consequences: str, *, yes: bool) -> None:
+    """Raises NinesError unless the operator agrees."""
+    typer.echo(consequences, err=True)
+    # sys.stdin is None if it is closed.
+    if not yes and not (sys.stdin and sys.stdin.isatty() and typer.confirm("Restore?", err=True)):
+        raise NinesError("not confirmed: no host was changed", "confirm, or add --yes", code="RESTORE-UNCONFIRMED")
 
 
 def _restore(request: Request, given: str | None, archive: Archive, readers: Sequence[str]) -> Result:
@@ -130,10 +153,7 @@ def _restore(request: Request, given: str | None, archive: Archive, readers: Seq
             situation = _examine(Site(cloud, fleet, state.vault(), observer), archive, request)
         if request.dry_run:
             return Result(cloud.name, archive, situation)
-        typer.echo(_consequences(cloud.name, archive, situation), err=True)
-        # sys.stdin is None if it is closed.
-        if not request.yes and not (sys.stdin and sys.stdin.isatty() and typer.confirm("Restore?", err=True)):
-            raise NinesError("not confirmed: no host was changed", "confirm, or add --yes", code="RESTORE-UNCONFIRMED")
+        confirm(_consequences(cloud.name, archive, situation), yes=request.yes)
         began = time.monotonic()
         with watch(f"restore {cloud.name}") as observer:
             site = Site(cloud, fleet, state.vault(), observer)
@@ -148,7 +168,7 @@ def _restore(request: Request, given: str | None, archive: Archive, readers: Seq
         except NinesError as error:
             # No later command could tell what was locked or lost.
             restored = replace(restored, repairs=[*restored.repairs, *reconcile.left_to_operator(restored.corrections)])
-            typer.echo(_report(restored, situation), err=True)
+            typer.echo(report(restored, situation), err=True)
             resume = "".join(("nines apply", *(f" --without {name}" for name in request.without)))
             error.remedy = "; ".join(filter(None, (error.remedy, f"the databases are restored: {resume} resumes")))
             raise

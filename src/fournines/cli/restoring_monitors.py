@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-import sys
 import time
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
-import typer
-
 from fournines.cli.build import build
 from fournines.cli.clouds import connect
 from fournines.cli.progress import watch
+from fournines.cli.restoring import confirm
 from fournines.deploy.lock import cloud_lock
-from fournines.errors import NinesError
 from fournines.ops.maintain.site import Site
 from fournines.ops.restore import monitors
 
@@ -55,10 +52,7 @@ def run(given: str | None, without: Sequence[str], *, dry_run: bool, yes: bool) 
             new = monitors.examine(Site(cloud, fleet, state.vault(), observer).without(without))
         if dry_run:
             return Result(cloud.name, new)
-        typer.echo(_CONSEQUENCES, err=True)
-        # sys.stdin is None if it is closed.
-        if not yes and not (sys.stdin and sys.stdin.isatty() and typer.confirm("Rebuild?", err=True)):
-            raise NinesError("not confirmed: no host was changed", "confirm, or add --yes", code="RESTORE-UNCONFIRMED")
+        confirm(_CONSEQUENCES, yes=yes)
         began = time.monotonic()
         # An apply would give new controllers empty databases.
         converges = not {host.name for host in cloud.having("control")} <= {*new}

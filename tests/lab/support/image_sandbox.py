@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+import tarfile
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -12,7 +13,7 @@ from running_lab import REPOSITORY, wait_until
 
 from fournines.deploy import stages
 from fournines.events import silent
-from fournines.hosts.lab import image
+from fournines.hosts.lab import image, packages
 from fournines.model import Cloud, load
 from fournines.model.resources import Directory, File, Resource
 from fournines.model.steps import Check, Command
@@ -58,6 +59,13 @@ class Sandbox:
                 continue
             self.path(each.path).chmod(each.mode)
             self.run("chown", f"{each.owner}:{each.group}", each.path)
+
+    def unpack(self, image: Path, cache: Path, *names: str) -> None:
+        """Adds the files of packages that the image lacks, without their maintainer scripts."""
+        with tarfile.open(packages.repository(image, list(names), cache, silent)) as archive:
+            archive.extractall(self.path("/srv/debs"), filter="data")
+        unpack = "dpkg-deb --fsys-tarfile $it | tar -xC / --keep-directory-symlink"
+        self.run("sh", "-ec", f"for it in /srv/debs/*.deb; do {unpack}; done")
 
     def attempt(self, *argv: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         enter = ("nsenter", f"--target={self.pid}", "--mount", "--pid", "--net", "--root", "--wd")

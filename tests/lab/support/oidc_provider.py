@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tarfile
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -12,8 +11,6 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from image_sandbox import Sandbox
 from playwright.sync_api import Page
 
-from fournines.events import silent
-from fournines.hosts.lab import packages
 from fournines.state import Vault
 
 PORT = 14593
@@ -71,13 +68,7 @@ def start(box: Sandbox, image: Path, folder: Path, address: str, redirect_uris: 
     server = Glewlwyd(box, address, folder)
     chain, key = Vault(folder).certificate("glewlwyd", (address,))
     (folder / "secret").write_text(CLIENT_SECRET + "\n")
-    with tarfile.open(packages.repository(image, ["glewlwyd"], folder / "packages", silent)) as archive:
-        archive.extractall(box.path("/srv/debs"), filter="data")
-    box.run(
-        "sh",
-        "-ec",
-        "for it in /srv/debs/*.deb; do dpkg-deb --fsys-tarfile $it | tar -xC / --keep-directory-symlink; done",
-    )
+    box.unpack(image, folder / "packages", "glewlwyd")
     box.run("sh", "-ec", "sqlite3 /srv/db </usr/share/dbconfig-common/data/glewlwyd/install/sqlite3")
     # Glewlwyd serves no file through a symbolic link.
     box.run("sh", "-c", "cp -rL /usr/share/glewlwyd/webapp /srv; rm -r /srv/webapp/config.json")

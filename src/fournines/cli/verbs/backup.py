@@ -23,6 +23,9 @@ def backup(
     listing: Annotated[bool, typer.Option("--list", help="List the existing archives instead.")] = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
+    offsite: Annotated[
+        bool, typer.Option("--offsite", help="Also back up customers' data, to the store of services.offsite.")
+    ] = False,
 ) -> None:
     """Back up the databases, the vault and the cloud file.
 
@@ -36,6 +39,13 @@ def backup(
 
     if listing and (verify or to):
         raise typer.BadParameter("not with --verify or --to", param_hint="--list")
+    if offsite:
+        from fournines.cli import offsite_backups
+
+        if verify or to:
+            raise typer.BadParameter("not with --verify or --to", param_hint="--offsite")
+        offsite_backups.run(cloud, listing=listing, as_json=as_json)
+        return
     if to and not (to.is_dir() and os.access(to, os.W_OK)):
         raise typer.BadParameter(f"{to} is not a writable folder", param_hint="--to")
     resolved, state, fleet = connect(cloud)

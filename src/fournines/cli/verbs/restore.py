@@ -39,24 +39,55 @@ def restore(
     ceph_monitors: Annotated[
         bool, typer.Option("--ceph-monitors", help="Rebuild Ceph's lost monitors from the OSDs; takes no archive.")
     ] = False,
+    offsite: Annotated[
+        bool, typer.Option("--offsite", help="Restore the whole cloud with customers' data, on empty hosts.")
+    ] = False,
+    store: Annotated[
+        str | None,
+        typer.Option("--from", metavar="URL", help="The off-site bucket, with a key in $AWS_ACCESS_KEY_ID and so on."),
+    ] = None,
+    project: Annotated[
+        str | None, typer.Option(metavar="NAME|ID", help="Only recreate what this project has lost, from off-site.")
+    ] = None,
+    volume: Annotated[
+        list[str] | None,
+        typer.Option(metavar="ID", help="Only copy this volume, or guest's disk, into a new volume. Repeatable."),
+    ] = None,
+    into: Annotated[
+        str | None, typer.Option(metavar="NAME|ID", help="The project that gets them, if not their own.")
+    ] = None,
+    skip_damaged: Annotated[
+        bool, typer.Option("--skip-damaged", help="Continue without off-site data that is damaged or missing.")
+    ] = False,
 ) -> None:
-    """Replace the cloud's databases by those of a backup.
+    """Restore the databases, customers' data or Ceph's monitors.
 
-    Every change since the backup is lost, and the APIs are down meanwhile. Running guests keep running. Also works
-    on newly installed controllers, and from a machine that has only the archive and its key.
+    By default the databases are replaced: every change since the backup is lost, and the APIs are down meanwhile.
+    Running guests keep running. Also works on newly installed controllers, and from a machine that has only the archive
+    and its key.
 
     Guests and volumes get their real hosts, states, attachments and sizes. Ends with a report of that, and of what is
     left to the operator. Idempotent, also after an interrupted run.
     """
-    from fournines.cli import restoring, restoring_monitors
+    from fournines.cli import restoring, restoring_monitors, restoring_project, restoring_site
 
+    whole, part = offsite or store is not None, bool(project or volume)
+    if into and not part:
+        raise typer.BadParameter("only with --project or --volume", param_hint="--into")
+    if skip_damaged and not (whole or part):
+        raise typer.BadParameter("only with --offsite, --project or --volume", param_hint="--skip-damaged")
     if ceph_monitors:
-        if archive or key or discard or removed_cell:
+        if archive or key or discard or removed_cell or whole or part:
             raise typer.BadParameter("takes no archive, nor an archive's options", param_hint="--ceph-monitors")
         result = restoring_monitors.run(cloud, without or (), dry_run=dry_run, yes=yes)
+    elif part and archive:
+        if store or discard or without or removed_cell or (project and volume):
+            raise typer.BadParameter("not with the options of other restores", param_hint="--project, --volume")
+        wanted = restoring_project.Request(archive, cloud, project, volume or (), into, dry_run, yes, skip_damaged)
+        result = restoring_project.run(wanted)
     elif archive is None or key is None:
         raise typer.BadParameter("it is required", param_hint="--key" if archive else "ARCHIVE")
     else:
         request = restoring.Request(archive, key, cloud, dry_run, yes, discard, without or (), removed_cell or ())
-        result = restoring.run(request)
+        result = restoring_site.run(request, store, skip_damaged=skip_damaged) if whole else restoring.run(request)
     typer.echo(json.dumps(result.as_json()) if as_json else result.text())

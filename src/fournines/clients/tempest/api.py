@@ -74,6 +74,12 @@ class Api:
         response = self._send("POST", "keystone", "/auth/tokens?nocatalog", login)
         return replace(self, project=project, token=response.headers["X-Subject-Token"])
 
+    def login(self, user: str, password: str, project: str) -> str:
+        """A token of that user for the project, both by ID."""
+        identity = {"methods": ["password"], "password": {"user": {"id": user, "password": password}}}
+        login = {"auth": {"identity": identity, "scope": {"project": {"id": project}}}}
+        return self._send("POST", "keystone", "/auth/tokens?nocatalog", login).headers["X-Subject-Token"]
+
     def _send(
         self,
         method: str,

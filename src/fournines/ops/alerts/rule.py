@@ -32,6 +32,7 @@ _TICKETS = frozenset(
     (
         *("BACKUP-STALE", "CERT-EXPIRING", "CERT-CA-EXPIRING", "CERT-MISMATCH", "PUBLIC-CERT-EXPIRING"),
         *(
+            "OFFSITE-STALE",
             "CEPH-HEALTH-CHECK",
             "CEPH-RECOVERY-NO-SPACE",
             "CEPH-DISK-DEAD",

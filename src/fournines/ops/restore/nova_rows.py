@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.model import cells
 from fournines.ops.maintain.site import Site
@@ -28,6 +28,8 @@ class Survivors:
     hosts: Collection[str]
     """The compute hosts whose domains were read."""
     ceph: rbd.Inventory
+    memory_lost: bool = False
+    """The compute hosts are new, so a guest without a domain can only boot again."""
 
 
 def read(site: Site, cell: str | None) -> list[Guest]:
@@ -62,6 +64,8 @@ def repairs(site: Site, cell: str | None, known: Sequence[Guest], actual: Surviv
     for guest in known:
         own = domains.get(guest.id, [])
         wanted = guests.decide(guest, own, actual.hosts, actual.ceph, unusable)
+        if actual.memory_lost and not own and wanted.state in ("paused", "suspended", "rescued"):
+            wanted = replace(wanted, state="stopped")
         uncleaned |= {each.source for each in wanted.migrations if each.status == "done"}
         yield from _guest_repairs(guest, wanted, nodes, actual.hosts)
         if cinder:

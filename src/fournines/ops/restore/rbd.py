@@ -54,8 +54,8 @@ def ids(names: Collection[str], prefix: str = "", suffix: str = "") -> dict[str,
     return {found[1]: name for name in names if (found := re.fullmatch(f"{prefix}({UUID}){suffix}", name))}
 
 
-def read(site: Site, since: float | None, without: Collection[str] = ()) -> Inventory:
-    """With `since` None, only tests the access. Raises NinesError."""
+def read(site: Site, since: float | None, without: Collection[str] = (), reader: str = "") -> Inventory:
+    """With `since` None, only tests the access. `reader`: a Ceph user for all pools. Raises NinesError."""
     cloud, vault = site.cloud, site.vault
     client = _client_host(site, without) if ceph.used(cloud) else None
 
@@ -64,6 +64,7 @@ def read(site: Site, since: float | None, without: Collection[str] = ()) -> Inve
             return None
         if client is None:
             return {}
+        user = reader or user
         key = ceph.client_key(cloud, vault, vault.generations("ceph").name(user))
         login = {"conf": ceph.CONF, "cluster": "ceph", "user": ceph.login(cloud, vault, user)}
         try:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO
@@ -75,9 +75,14 @@ class Restored:
 
 
 def examine(
-    site: Site, archive: Archive, without: Collection[str] = (), removed_cells: Collection[str] = ()
+    site: Site,
+    archive: Archive,
+    without: Collection[str] = (),
+    removed_cells: Collection[str] = (),
+    *,
+    half_built: bool = False,
 ) -> Situation:
-    """`without`: dead hosts. Raises NinesError if the restore cannot run."""
+    """`without`: dead hosts. `half_built`: libvirt and Ceph need not work yet. Raises NinesError."""
     cloud, began = site.cloud, time.monotonic()
     cells.require_declared(cloud, archive, removed_cells)
     skip_hosts.require_skippable(cloud, without)
@@ -100,21 +105,35 @@ def examine(
         all_up &= up == hosts
         if cell and cell not in archive.cells:
             site.note("look", f"the archive lacks {cell}, whose database is not replaced; see docs/plan/cells.md")
-    # The restore needs libvirt to respond on every host.
-    guests.domains(site, states.keys() - {*new})
-    rbd.read(site, None, without)
+    if not half_built:
+        # The restore needs libvirt to respond on every host.
+        guests.domains(site, states.keys() - {*new})
+        rbd.read(site, None, without)
     site.observer(Event("done", "look", seconds=time.monotonic() - began))
     return Situation(
         stages, new, all_up, dict(lost), without, removed_cells, uses_ovn(cloud), [*cloud.regions.values()]
     )
 
 
-def restore(site: Site, archive: Archive, found: Situation, journal: Path, readers: Sequence[str] | None) -> Restored:
-    """`readers`: public keys for the archive of the replaced databases; None discards them. Raises NinesError."""
+def deploy_services(site: Site, found: Situation, journal: Path, *services: str) -> None:
+    """Converges those services, in all cells, and what they need. Raises NinesError."""
+    wanted = [stage for stage in found.stages if service_of(stage.name) in services]
+    needed = {each.name: each for stage in wanted for each in (*causes.needed_by(stage, found.stages), stage)}
+    apply(tuple(needed.values()), site.fleet, site.observer, journal)
+
+
+def restore(
+    site: Site,
+    archive: Archive,
+    found: Situation,
+    journal: Path,
+    readers: Sequence[str] | None,
+    read_survivors: Callable[[], nova_rows.Survivors] | None = None,
+) -> Restored:
+    """`readers`: public keys for the archive of the replaced databases; None discards them. `read_survivors`: in place
+    of `survivors`. Raises NinesError."""
     if not found.database_up:
-        clusters = [stage for stage in found.stages if service_of(stage.name) == GALERA]
-        needed = {each.name: each for stage in clusters for each in (*causes.needed_by(stage, found.stages), stage)}
-        apply(tuple(needed.values()), site.fleet, site.observer, journal)
+        deploy_services(site, found, journal, GALERA)
     hosts = [host.name for host in database.hosts(site.cloud)]
     first, databases = hosts[0], database.declared(site.cloud)
     users = [each.service for each in databases]
@@ -140,7 +159,7 @@ def restore(site: Site, archive: Archive, found: Situation, journal: Path, reade
         _load(site, member, dump, archive.manifest.sha256[cell_dump(cell)], cell_access.SCHEMAS)
         _shell(site, member, 'rm "$1"', MARKER)
     loaded = {*archive.manifest.databases} & {*site.cloud.services}
-    actual = survivors(site, archive, found)
+    actual = read_survivors() if read_survivors else survivors(site, archive, found)
     corrections, repairs = reconcile.offline(site, actual, loaded)
     left = differences.find(site, actual, loaded)
     site.observer(Event("done", _STAGE, "loaded", first, time.monotonic() - began))

@@ -19,7 +19,7 @@ from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine
 from fournines.services.backup.onhost.database_restore import MARKER
-from fournines.services.backup.options import NAME, BackupOptions, options, recipients
+from fournines.services.backup.options import NAME, BackupOptions, Bucket, options, recipients
 from fournines.services.external import read_authority, read_password
 from fournines.services.openstack.common import cell_access, database
 from fournines.services.protocols import Monitored, Provisioned, Supervised
@@ -28,10 +28,10 @@ from fournines.services.render import periodic
 from fournines.state import Vault
 
 _UNIT = "fournines-backup"
-_PROGRAM = "/usr/local/lib/fournines/database_backup.py"
+PROGRAM = "/usr/local/lib/fournines/database_backup.py"
 _CONF = "/etc/fournines/backup.json"
 _BUCKET_CA = "/etc/fournines/backup-ca.crt"
-COMMAND = ("/usr/bin/python3", "-I", _PROGRAM, _CONF)
+COMMAND = ("/usr/bin/python3", "-I", PROGRAM, _CONF)
 """Followed by a verb of `onhost/database_backup.py`."""
 TIMEOUT_S = 4 * 3600
 STALE_S = 26 * 3600
@@ -69,14 +69,8 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
         own |= {"keep": chosen.keep, "hour": chosen.hour, "verify": chosen.verify}
         authority = None
         if bucket := chosen.s3:
-            authority = bucket.ca_file and read_authority(bucket.ca_file, "services.backup.s3.ca_file")
-            own["s3"] = dict(zip(("endpoint", "bucket", "prefix"), bucket.parts, strict=True)) | {
-                "region": bucket.region,
-                "access_key": bucket.access_key,
-                "secret_key": read_password(bucket.key_file, "services.backup.s3.key_file"),
-                "authority": _BUCKET_CA if authority else "/etc/ssl/certs/ca-certificates.crt",
-            }
-        yield File(path=_PROGRAM, content=on_host("database_backup.py"))
+            own["s3"], authority = bucket_settings(bucket, "services.backup.s3", _BUCKET_CA)
+        yield File(path=PROGRAM, content=on_host("database_backup.py"))
         yield File(path=_CONF, content=json.dumps(own, indent=1) + "\n", mode=0o600, secret=bucket is not None)
         yield File(path=_BUCKET_CA, content=authority) if authority else Absent(path=_BUCKET_CA)
         service = [
@@ -131,6 +125,19 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
                 remedy=f"correct services.backup, or see nines logs {host.name} backup",
                 advisory=True,
             )
+
+
+def bucket_settings(bucket: Bucket, key: str, ca_path: str) -> tuple[dict[str, str], str | None]:
+    """The settings of `onhost/backup_stores.py`, and the certificates to write to `ca_path`. `key`: where the cloud
+    file has the bucket. Raises NinesError."""
+    authority = bucket.ca_file and read_authority(bucket.ca_file, f"{key}.ca_file")
+    found = dict(zip(("endpoint", "bucket", "prefix"), bucket.parts, strict=True)) | {
+        "region": bucket.region,
+        "access_key": bucket.access_key,
+        "secret_key": read_password(bucket.key_file, f"{key}.key_file"),
+        "authority": ca_path if authority else "/etc/ssl/certs/ca-certificates.crt",
+    }
+    return found, authority
 
 
 def settings(cloud: Cloud, host: str, readers: Iterable[str], folder: str) -> dict[str, Any]:

@@ -20,8 +20,16 @@ def codes(cloud):
     ],
 )
 def test_archives_should_leave_the_controllers(options, found):
-    assert codes(edited(f"services.backup={{recipients_file: /r, {options}}}")) == found
+    assert codes(edited(f"services.backup={{recipients_file: /r, {options}}}")) == ["OFFSITE-NONE", *found]
 
 
 def test_only_real_hosts_need_backups():
-    assert (codes(load("metal-example")), codes(load("lab"))) == (["BACKUP-NONE"], [])
+    assert (codes(load("metal-example")), codes(load("lab"))) == (["OFFSITE-NONE", "BACKUP-NONE"], [])
+
+
+@pytest.mark.parametrize(("host", "found"), [("s3.test", []), (edited().vip, ["OFFSITE-SAME-CLOUD"])])
+def test_customers_data_must_leave_the_cloud(host, found):
+    backup = (
+        f"services.backup={{recipients_file: /r, s3: {{url: 'https://{host}:8080/b', access_key: A, key_file: /k}}}}"
+    )
+    assert codes(edited(backup, "services.offsite={}")) == found

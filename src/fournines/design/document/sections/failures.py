@@ -7,8 +7,9 @@ from collections.abc import Iterator, Sequence
 from fournines.design.document.blocks import Block, Paragraph, Span, Table, Text, lines, prose
 from fournines.design.document.impact import Impact, Loss, Outage, impacts, severity
 from fournines.design.document.subject import Subject
-from fournines.design.document.wording import abridged, bound, grouped, roles, texts
+from fournines.design.document.wording import abridged, bound, count, grouped, roles, texts
 from fournines.model.cloud import Cloud
+from fournines.services.offsite import options as offsite
 
 _KINDS = {
     "rack": "A rack",
@@ -111,9 +112,18 @@ def _others(subject: Subject) -> Iterator[tuple[str, str, str]]:
         + (" If a controller stays dead: `nines lost HOST`, which may lose committed writes." if galera else ""),
     )
     if "backup" in cloud.services:
-        yield "The database is lost", "Changes since the last backup are lost. Backups omit Ceph.", "`nines restore`."
+        yield "The database is lost", "Changes since the last nightly backup are lost.", "`nines restore`."
     elif hosts_of("galera"):
         yield "The database is lost", "Permanent: no backup is configured.", "Set `services.backup` beforehand."
+    if offsite.NAME in cloud.services:
+        chosen = offsite.options(cloud)
+        scope = f" Only {count(len(chosen.projects), 'project')} can be restored." if chosen.projects else ""
+        point = (
+            f"Recovery point: the last {chosen.hour:02}:00 UTC, so up to 24 h and the duration of a backup are lost."
+        )
+        yield "The site or Ceph is lost", point + scope, "`nines restore --offsite`, on new hosts."
+    elif hosts_of("ceph-osd"):
+        yield "The site or Ceph is lost", "Permanent: there is no recovery point.", "Set `services.offsite` beforehand."
     for name, placement in cloud.services.items():
         if not placement.hosts and placement.strategy in subject.design.services[name].strategies:
             yield f"The external {name} fails", "All that depends on it is down.", "Contact its operator."

@@ -74,6 +74,8 @@ class Bucket:
     def __init__(self, settings: "dict[str, Any]") -> None:
         self._settings = settings["s3"]
         self._bucket, self._prefix = self._settings["bucket"], self._settings["prefix"]
+        self._listing: str = self._settings.get("listing", str(_LISTING))
+        """The file that caches the listing; empty for none."""
         self._made: Any = None
 
     def place(self, name: str) -> str:
@@ -81,19 +83,22 @@ class Bucket:
 
     def sizes(self) -> "dict[str, int]":
         with self._client() as client:
-            pages = client.get_paginator("list_objects_v2").paginate(Bucket=self._bucket, Prefix=self._prefix)
+            # Without subfolders, where an off-site backup has millions of objects.
+            where = {"Bucket": self._bucket, "Prefix": self._prefix, "Delimiter": "/"}
+            pages = client.get_paginator("list_objects_v2").paginate(**where)
             objects = [each for page in pages for each in page.get("Contents", ())]
         found = {each["Key"].removeprefix(self._prefix): each["Size"] for each in objects}
-        # Atomic, since `nines status` may read it at any time.
-        new = _LISTING.with_suffix(f".{threading.get_native_id()}")
-        new.write_text(json.dumps({self.place(""): found}))
-        new.replace(_LISTING)
+        if self._listing:
+            # Atomic, since `nines status` may read it at any time.
+            new = Path(self._listing).with_suffix(f".{threading.get_native_id()}")
+            new.write_text(json.dumps({self.place(""): found}))
+            new.replace(self._listing)
         return found
 
     def known_sizes(self) -> "dict[str, int]":
         """As last listed, so that `nines status` does not depend on the bucket."""
         try:
-            return json.loads(_LISTING.read_text()).get(self.place(""), {})
+            return json.loads(Path(self._listing).read_text()).get(self.place(""), {})
         except (OSError, ValueError):
             return {}
 

@@ -1,4 +1,4 @@
-"""nova-compute, with three patches besides that of `nova_node.py`.
+"""nova-compute, with three patches besides those of `nova_node.py` and `nova_snapshots.py`.
 
 1. It drops stale requests. RPC messages for a dead host wait in its queue, and Nova 31.0 runs them when the host
    returns, although its guests have been evacuated. `start_instance` and `rescue_instance` then start a guest a second
@@ -16,6 +16,7 @@ from importlib import import_module
 from typing import Any
 
 from fournines.services.openstack.patches.onhost.nova_node import recover_node_uuid
+from fournines.services.openstack.patches.onhost.nova_snapshots import remove_backup_snapshots
 
 GUARDED_METHODS = ("start_instance", "stop_instance", "reboot_instance", "rescue_instance", "rebuild_instance")
 """Requests that run only if the guest's host and task state are unchanged."""
@@ -82,6 +83,7 @@ def main(*more: Callable[[], None]) -> "int | None":
             setattr(server.manager, name, drop_if_stale(server.manager, name, objects.Instance.get_by_uuid))
         violation = import_module("nova.exception").GroupAffinityViolation
         server.manager._validate_instance_group_policy = accept_affinity_groups(server.manager, violation)
+        remove_backup_snapshots()
         serve(server, **options)
 
     service.serve = serve_guarded

@@ -1,0 +1,1 @@
+"""Off-site backups, and restores from them. The hosts do the copying: see `services/offsite/`."""

@@ -1,0 +1,153 @@
+"""Runs the verbs of `services/offsite/onhost/offsite.py` on a controller."""
+
+from __future__ import annotations
+
+import datetime as dt
+import json
+import tempfile
+import time
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from pydantic import BaseModel
+
+from fournines.errors import NinesError
+from fournines.events import Event
+from fournines.model.cloud import Cloud
+from fournines.ops.maintain.site import Site
+from fournines.services.offsite.options import NAME
+from fournines.services.offsite.service import PROGRAM, TIMEOUT_S
+
+Results = dict[int, dict[str, Any]]
+"""By the position in a manifest's `items`."""
+_SHOWN = 20
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class Point:
+    name: str
+    time: int
+    complete: bool
+
+    @property
+    def when(self) -> str:
+        return f"{dt.datetime.fromtimestamp(self.time, dt.UTC):%Y-%m-%d %H:%M:%S} UTC"
+
+
+class Subject(BaseModel):
+    kind: str
+    id: str
+    project: str | None
+    name: str
+
+    def label(self) -> str:
+        """Customers' names may have control characters."""
+        return " ".join(filter(None, (self.kind, self.id and repr(self.id)[1:-1], self.name and repr(self.name))))
+
+
+class Problem(Subject):
+    why: str
+
+    @staticmethod
+    def of(subject: Subject, why: str) -> Problem:
+        return Problem(kind=subject.kind, id=subject.id, project=subject.project, name=subject.name, why=why)
+
+    def line(self) -> str:
+        return f"{self.label()}: {' '.join(self.why.split())}"
+
+
+class Snapshot(BaseModel):
+    name: str
+    created: int
+
+
+class Item(Subject):
+    """An RBD image or a bucket; see docs/recover/offsite.md."""
+
+    bytes: int
+    pool: str = ""
+    image: str = ""
+    created: int = 0
+    snapshots: list[Snapshot] = []
+    about: dict[str, Any] = {}
+
+
+class Manifest(BaseModel):
+    name: str
+    projects: dict[str, str]
+    items: list[Item]
+    failed: list[Problem]
+    skipped: list[Problem]
+
+    def problems(self, results: Results) -> list[Problem]:
+        errors = [Problem.of(self.items[at], each["error"]) for at, each in results.items() if "error" in each]
+        refused = [(self.items[at], each["refused"]) for at, each in results.items() if each.get("refused")]
+        return errors + [Problem.of(item, f"objects were refused: {json.dumps(keys)[:300]}") for item, keys in refused]
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    site: Site
+    host: str
+
+    def run(self, verb: str, *words: str, request: object = None) -> Any:
+        """Raises HostError."""
+        began = time.monotonic()
+        self.site.observer(Event("start", NAME, verb, self.host))
+        with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as output:
+            given.write(json.dumps(request).encode())
+            given.seek(0)
+            command, remedy = (PROGRAM, verb, *words), "correct the cause, then run it again"
+            self.site.stream(
+                NAME, self.host, command, TIMEOUT_S, code="OFFSITE-FAILED", remedy=remedy, stdin=given, stdout=output
+            )
+            output.seek(0)
+            result = json.loads(output.read() or "null")
+        self.site.observer(Event("done", NAME, verb, self.host, time.monotonic() - began))
+        return result
+
+    def points(self) -> list[Point]:
+        return [Point(**each) for each in self.run("list")]
+
+    def manifest(self, point: str) -> Manifest:
+        return Manifest.model_validate(self.run("manifest", point))
+
+    def on_items(self, verb: str, point: str, items: Iterable[int] | None = None, **more: object) -> Results:
+        request = {"point": point, **more} | ({} if items is None else {"items": [*items]})
+        return {int(at): each for at, each in self.run(verb, request=request).items()}
+
+
+def require_configured(cloud: Cloud) -> None:
+    if NAME not in cloud.services:
+        remedy = "add services.offsite; see docs/recover/offsite.md"
+        raise NinesError(f"{cloud.name} has no off-site backups", remedy, code="OFFSITE-NOT-CONFIGURED")
+
+
+def choose(points: Sequence[Point], wanted: str) -> Point:
+    """`wanted`: a name or `latest`. Raises NinesError."""
+    if found := [each for each in points if wanted in ("latest", each.name, each.name.removesuffix(".tar.age"))]:
+        return found[-1]
+    has = f"its newest are {', '.join(each.name for each in points[-3:])}" if points else "it has none"
+    raise NinesError(f"the store has no recovery point {wanted}: {has}", code="OFFSITE-NOT-FOUND")
+
+
+def project_id(projects: Mapping[str, str], wanted: str, where: str) -> str:
+    """`projects`: ID -> name. Raises NinesError."""
+    found = [wanted] if wanted in projects else [key for key, name in projects.items() if name == wanted]
+    if len(found) != 1:
+        text = f"several projects named {wanted}: {', '.join(found)}" if found else f"no project {wanted}"
+        raise NinesError(f"{where} has {text}", "give a project's ID", code="OFFSITE-NOT-FOUND")
+    return found[0]
+
+
+def listed(title: str, problems: Sequence[Problem]) -> str:
+    more = [f"and {len(problems) - _SHOWN} more"] * (len(problems) > _SHOWN)
+    return "\n  ".join((f"{title}:", *(each.line() for each in problems[:_SHOWN]), *more))
+
+
+def require_intact(point: str, problems: Sequence[Problem]) -> None:
+    if problems:
+        remedy = "nothing was overwritten. Use another recovery point, or --skip-damaged"
+        raise NinesError(listed(f"{point} has damaged or missing data", problems), remedy, code="OFFSITE-DAMAGED")

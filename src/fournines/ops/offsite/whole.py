@@ -1,0 +1,113 @@
+"""The restore of a whole cloud, around that of its databases.
+
+    deploy Ceph -> mark -> import the RBD images, check the buckets' pieces -> restore the databases -> mark
+    -> (the caller converges the cloud) -> import the buckets -> unmark
+
+Images that exist are kept, so a killed run continues. The mark stops backups, and keeps a repeated run from loading the
+databases again once customers may have used them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from fournines.model.steps import Command
+from fournines.ops.facts import GALERA, members
+from fournines.ops.maintain.site import Site
+from fournines.ops.offsite.job import Item, Job, Manifest, Problem
+from fournines.ops.restore import cells, guests, rbd
+from fournines.ops.restore import run as databases
+from fournines.ops.restore.archive import Archive
+from fournines.ops.restore.nova_rows import Survivors
+from fournines.ops.restore.sql import rows
+from fournines.parallel import parallel
+from fournines.services.backup import options as backup_options
+from fournines.services.offsite.onhost.offsite_points import RESTORING
+from fournines.services.offsite.options import NAME
+from fournines.services.offsite.service import USER
+from fournines.services.openstack import cinder_backends
+
+_NODE_ID = "/var/lib/nova/compute_id"
+
+
+@dataclass(frozen=True, slots=True)
+class WholeRestore:
+    """Its methods raise NinesError."""
+
+    site: Site
+    archive: Archive
+    situation: databases.Situation
+    journal: Path
+
+    @property
+    def job(self) -> Job:
+        return Job(self.site, members(self.site.cloud, NAME)[0])
+
+    def databases_loaded(self) -> bool:
+        """Whether an interrupted restore of this recovery point has come that far."""
+        mark = self.site.run(self.job.host, Command.shell('cat "$0" 2>/dev/null; true', RESTORING))
+        return mark == self.archive.name
+
+    def deploy(self) -> None:
+        self._mark("")
+        databases.deploy_services(self.site, self.situation, self.journal, NAME, GALERA, backup_options.NAME)
+
+    def import_images(self, manifest: Manifest) -> list[Problem]:
+        return manifest.problems(self.job.on_items("import-images", manifest.name))
+
+    def load_databases(self, manifest: Manifest, readers: Sequence[str] | None) -> databases.Restored:
+        site, situation = self.site, replace(self.situation, database_up=True)
+        restored = databases.restore(
+            site, self.archive, situation, self.journal, readers, lambda: self._survivors(manifest)
+        )
+        # A host that has run Nova with other databases has another ID. Without the file, it looks its own up.
+        computes = [host for host in members(site.cloud, "nova-compute") if host not in situation.without]
+        parallel(lambda host: site.run(host, Command(argv=("rm", "-f", _NODE_ID))), computes)
+        self._mark(self.archive.name)
+        return restored
+
+    def running_guests(self) -> list[str]:
+        """Those that the databases expect their hosts to boot."""
+        cloud, source = self.site.cloud, "nova.instances WHERE deleted = 0 AND vm_state = 'active' AND power_state = 1"
+        nova = [None, *cells.with_data(self.site)] if "nova" in self.archive.manifest.databases else []
+        return [row[0] for cell in nova if cloud.having("compute") for row in rows(self.site, "uuid", source, cell)]
+
+    def import_buckets(self, manifest: Manifest) -> list[Problem]:
+        return manifest.problems(self.job.on_items("import-buckets", manifest.name))
+
+    def unmark(self) -> None:
+        self._on_controllers(Command(argv=("rm", "-f", RESTORING)))
+
+    def _mark(self, text: str) -> None:
+        self._on_controllers(Command.shell('mkdir -p "${0%/*}" && printf %s "$1" > "$0" && sync "$0"', RESTORING, text))
+
+    def _on_controllers(self, command: Command) -> None:
+        parallel(lambda host: self.site.run(host, command), members(self.site.cloud, NAME))
+
+    def _survivors(self, manifest: Manifest) -> Survivors:
+        """No host counts as read, because a guest without a domain is normal here: its host boots it."""
+        site, hosts = self.site, self.site.fleet.keys() - {*self.situation.new_hosts, *self.situation.without}
+        domains = [each for own in guests.domains(site, hosts, optional=hosts).values() for each in own]
+        ceph = rbd.read(site, self.archive.manifest.time.timestamp(), self.situation.without, USER)
+        pools = {name: each.pool for name, each in cinder_backends.in_own_ceph(site.cloud).items()}
+        return Survivors(domains, (), with_original_times(ceph, manifest.items, pools), memory_lost=True)
+
+
+def with_original_times(ceph: rbd.Inventory, items: Sequence[Item], pools: Mapping[str, str]) -> rbd.Inventory:
+    """Restored images and snapshots would otherwise count as newer than the databases. `pools`: by backend. Pure."""
+    known = {(each.pool, each.image): each for each in items}
+
+    def dated(image: rbd.Image, item: Item | None) -> rbd.Image:
+        if item is None:
+            return image
+        times = {each.name: each.created for each in item.snapshots}
+        snapshots = {name: (size, times.get(name, at)) for name, (size, at) in image.snapshots.items()}
+        return replace(image, created=item.created, snapshots=snapshots)
+
+    def of(pool: str, images: rbd.Pool | None) -> rbd.Pool | None:
+        return images and {name: dated(image, known.get((pool, name))) for name, image in images.items()}
+
+    volumes = {backend: of(pools.get(backend, ""), images) for backend, images in ceph.volumes.items()}
+    return replace(ceph, volumes=volumes, disks=of("vms", ceph.disks))

@@ -1,0 +1,1 @@
+"""Off-site backups of customers' data."""
