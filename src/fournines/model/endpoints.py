@@ -55,6 +55,8 @@ class Endpoint:
     """Further directives for HAProxy's listener."""
     names: tuple[str, ...] = ()
     """Further DNS names that clients use, for the VIPs' certificates. They may be wildcards."""
+    idempotent: tuple[str, ...] = ()
+    """ACLs of requests that HAProxy may send twice, besides GETs."""
 
     @property
     def hashed(self) -> bool:

@@ -282,7 +282,8 @@ def test_a_login_that_began_before_a_controllers_loss_finishes_after_it(site: Si
         serving([victim])
         with site.at_the_provider(tmp_path / "first", "ada") as page:
             return_to_horizon(page, "ada")
-            # Another user's login stops at the provider.
+            # Another user's login stops at the provider. Each late response to the page would set its cookie again.
+            page.goto("about:blank")
             session = page.context.cookies()
             page.context.clear_cookies()
             page.goto(f"{site.horizon}/auth/login/")

@@ -161,7 +161,9 @@ class Keystone(
         yield Unit(name="keystone.service", reads=(*reads, *(each.path for each in domains if isinstance(each, File))))
 
     def balanced(self, cloud: Cloud, endpoint: Endpoint) -> Endpoint:
-        return replace(endpoint, rules=(*endpoint.rules, *federation.routes(cloud)))
+        return replace(
+            endpoint, rules=(*endpoint.rules, *federation.routes(cloud)), idempotent=federation.logins(cloud)
+        )
 
     def capacity(self, cloud: Cloud, endpoint: str) -> int:
         return sum(count * threads for count, threads in self.processes(cloud))

@@ -41,9 +41,12 @@ def routes(cloud: Cloud) -> Iterable[str]:
         yield f"acl {NAME}-{name} path_beg {browser_path(name)}"
         yield f"acl {NAME}-{name} path {bearer_path(name)}"
         yield f"http-request set-header Host {name}.{NAME} if {NAME}-{name}"
-        # Keystone takes either method, and HAProxy retries only a GET on another controller.
-        yield f"http-request set-method GET if METH_POST {{ path {bearer_path(name)} }}"
     yield from (f"use_backend {NAME} if {NAME}-{name}" for name in names)
+
+
+def logins(cloud: Cloud) -> tuple[str, ...]:
+    """The ACLs of `routes`. A login may be repeated on another controller, whatever its method."""
+    return tuple(f"{NAME}-{name}" for name in providers(cloud))
 
 
 def keystone_section(cloud: Cloud) -> str:

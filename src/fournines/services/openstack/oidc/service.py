@@ -40,7 +40,7 @@ class Oidc(Scheduled, LoadBalanced, Validated, Provisioned):
     needs = (*database.NEEDS, Needs("haproxy", "any"), Needs("keystone", "any"))
     # Clients come through Keystone's listener. HAProxy's check reaches the host's Keystone, so it also finds the
     # one that Pacemaker runs.
-    endpoints = (Endpoint(NAME, PORT, public=False, rules=(_RETRY,)),)
+    endpoints = (Endpoint(NAME, PORT, public=False, rules=(_RETRY,), idempotent=("TRUE",)),)
     # Not `apache2`, whose default site would take HAProxy's port 80.
     packages = ("apache2-bin", "libapache2-mod-auth-openidc", "ca-certificates")
     options = OidcOptions
