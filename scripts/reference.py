@@ -369,15 +369,20 @@ def command_line() -> Iterator[str]:
     yield "# Command line"
     yield "`nines --version` prints the version. See also the [JSON output](json.md)."
     ordered = sorted(verbs.values(), key=lambda verb: TASKS.index(verb.rich_help_panel))
-    rows = ((it.rich_help_panel, f"[`{it.name}`](verbs.md#{it.name})", it.help.splitlines()[0]) for it in ordered)
+    rows = ((it.rich_help_panel, f"[`{it.name}`]({_page_of(it)}#{it.name})", it.help.splitlines()[0]) for it in ordered)
     yield table(("Task", "Verb", "Purpose"), rows)
     yield "## Exit codes"
     yield table(("Exit", "Meaning"), ((str(code), meaning) for code, meaning in EXIT_CODES.items()))
 
 
-def verb_list() -> Iterator[str]:
-    verbs: Mapping[str, Any] = typer.main.get_command(app.application()).commands
-    yield "# Verbs"
+def _page_of(verb: Any) -> str:
+    return "verbs-recover.md" if verb.rich_help_panel == "Recover" else "verbs.md"
+
+
+def verb_list(page: str, title: str) -> Iterator[str]:
+    every: Mapping[str, Any] = typer.main.get_command(app.application()).commands
+    verbs = {name: command for name, command in every.items() if _page_of(command) == page}
+    yield f"# {title}"
     yield "`nines VERB --help` (or `-h`) prints the same text. See also the [index and exit codes](cli.md)."
     rows = {
         name: [_parameter(name, each, typer.Context(command)) for each in command.params]
@@ -493,7 +498,8 @@ PAGES: Mapping[str, Callable[[], Iterable[str]]] = {
     "timers.md": timer_keys,
     "rates.md": rate_keys,
     "cli.md": command_line,
-    "verbs.md": verb_list,
+    "verbs.md": partial(verb_list, "verbs.md", "Verbs"),
+    "verbs-recover.md": partial(verb_list, "verbs-recover.md", "Verbs for recovery"),
     "budgets.md": budget_tables,
     "codes.md": code_list,
     "findings.md": finding_list,

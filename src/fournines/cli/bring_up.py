@@ -84,7 +84,9 @@ def bring_up(
 
 
 def start_lab(cloud: Cloud, state: State, observer: Observer, regions: Sequence[Cloud] = ()) -> None:
-    """Creates and powers on the lab's hosts, with nothing deployed on new ones."""
+    """Creates and powers on a lab's hosts, with nothing deployed on new ones. Leaves real hosts alone."""
+    if cloud.provider != "lab":
+        return
     packages, masked = (
         sorted({name for each in (cloud, *regions) for name in of(each)}) for of in (stages.packages, stages.masked)
     )

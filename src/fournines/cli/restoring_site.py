@@ -62,7 +62,7 @@ def run(request: restoring.Request, url: str | None, *, skip_damaged: bool) -> R
     source = (Store.at(url) if url else Store.of(load(given))).archive(request.archive, state_root())
     with restoring.prepared(source, identities, given, find_cloud=bool(url)) as (archive, given):
         require_configured(cloud := load(given))
-        if cloud.provider == "lab" and not request.dry_run:
+        if not request.dry_run:
             with (state := State(cloud.name)).lock("restore"), watch(f"hosts of {cloud.name}") as observer:
                 start_lab(cloud, state, observer)
         return _restore(request, given, archive, [each.recipient for each in identities], skip_damaged)

@@ -90,7 +90,7 @@ def test_nested_options_have_sections():
 
 def test_every_verb_and_flag_is_listed():
     for name, command in typer.main.get_command(application()).commands.items():
-        text = section("verbs.md", name)
+        text = section("verbs-recover.md" if command.rich_help_panel == "Recover" else "verbs.md", name)
         common = re.findall(r"`([^`]+)`", text.partition("Also:")[2])
         listed = {word for cell in (*first_cells(text), *common) for word in re.split(r"[, ]", cell)}
         assert {flag for each in command.params for flag in each.opts if flag.startswith("-")} <= listed, name

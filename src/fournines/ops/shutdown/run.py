@@ -176,7 +176,8 @@ def _condition(site: Site, name: str, stopping: Condition = "unknown") -> Condit
         state = site.run(name, Command.shell("systemctl is-system-running; true", timeout=30))
     except HostError:
         return "unknown"
-    return stopping if state.strip() == "stopping" else "up"
+    # Late in a shutdown, systemd gives no answer at all.
+    return "up" if state.strip() in ("initializing", "starting", "running", "degraded", "maintenance") else stopping
 
 
 def _power(site: Site, name: str) -> str:

@@ -20,7 +20,7 @@ def impact(site: Site) -> Iterable[str]:
     if cloud.away:
         yield f"Already off, or skipped: {some(sorted(cloud.away))}."
     if missing := [name for name in voters(cloud) if name in cloud.away]:
-        yield f"The database will not start without {some(missing)}, until: nines lost {' '.join(missing)}"
+        yield f"The database starts only with {some(missing)}. If one is dead: nines lost HOST"
     if cloud.regions:
         yield f"These regions lose Keystone, and with it their APIs: {some(sorted(cloud.regions.values()))}."
 

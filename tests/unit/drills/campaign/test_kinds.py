@@ -71,7 +71,7 @@ def test_every_fault_is_either_drilled_or_skipped_with_a_reason(name: str) -> No
         if named(kind.fault).choices(full):
             assert all(word.partition(":")[2] in {"primary", *names} for word in {*kind.words} - whole_cells)
             continue
-        assert set(kind.words) <= {*LEADERS, NO_TARGET}
+        assert set(kind.words) <= ({"all"} if kind.fault == "site-blackout" else {*LEADERS, NO_TARGET})
         assert set(kind.pool) <= names
         if service := named(kind.fault).stops or named(kind.fault).service:
             assert set(kind.pool) <= {host.name for host in full.services[service].hosts}
@@ -105,7 +105,7 @@ def test_a_cloud_without_storage_and_guests_skips_their_faults() -> None:
     faults = list(dict.fromkeys(kind.fault for kind in possible))
     of_hosts = ["blackhole", "deaf", "host-isolate", "mute", "packet-loss", "partition", "power-loss"]
     of_hosts += ["bandwidth", "clock-step", "cpu-starvation", "dns-gone", "fence-device-dead", "memory-pressure"]
-    of_hosts += ["blackout", "bond-link-loss", "controller-partition", "kernel-panic"]
+    of_hosts += ["blackout", "bond-link-loss", "controller-partition", "kernel-panic", "site-blackout"]
     of_daemons = ["bad-configuration", "certificate-expired", "disk-full", "freeze", "kill"]
     assert faults == sorted([*of_hosts, *of_daemons, "null", "standby", "controller-disks-loss", "data-loss"])
     why = {each.fault: each.why for each in skipped}

@@ -66,6 +66,7 @@ def test_storage_faults_specialise_other_faults() -> None:
         "controller-disks-loss": True,
         "data-loss": True,
         "power-and-bmc-loss": False,
+        "site-blackout": False,
         "two-storage-hosts": False,
     }
     unnoticed = ["bond-link-loss", "dns-gone", "fence-device-dead", "null", "standby"]

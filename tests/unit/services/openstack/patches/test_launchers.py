@@ -16,12 +16,12 @@ NOVA = {
     "nova/exception.py": "class GroupAffinityViolation(Exception): pass",
     "nova/objects.py": "class Instance:\n    get_by_uuid = None",
     "nova/service.py": "def serve(server): print(server.manager.start_instance.__code__.co_name)",
-    "nova/storage/rbd_utils.py": "class RBDDriver:\n    get_pool_info = None",
+    "nova/storage/rbd_utils.py": "class RBDDriver:\n    get_pool_info = None\nclass RbdProxy: pass",
     "nova/virt/node.py": "read_local_node_uuid = write_local_node_uuid = None",
     "nova/cmd/compute.py": """
 from types import SimpleNamespace
 from nova import service
-from nova.storage.rbd_utils import RBDDriver
+from nova.storage.rbd_utils import RBDDriver, RbdProxy
 from nova.virt import node
 
 class Manager:
@@ -29,7 +29,7 @@ class Manager:
 
 def main():
     service.serve(SimpleNamespace(manager=Manager()))
-    print(callable(node.read_local_node_uuid), callable(RBDDriver.get_pool_info))
+    print(callable(node.read_local_node_uuid) and callable(RbdProxy.remove), callable(RBDDriver.get_pool_info))
 """,
 }
 LAUNCH = "from oslo_service import service\ndef {}(*_): print(service.ProcessLauncher('conf'))"

@@ -124,6 +124,7 @@ def symbols(*names):
                 "plugins",
                 "nova_compute",
                 "nova_node",
+                "nova_snapshots",
                 "neutron_openvswitch_agent",
                 "ceilometer_polling",
             ),
