@@ -8,6 +8,8 @@ from typing import Any, Literal
 
 _RUNNING, _PAUSED = 1, 3
 """Nova power states. In any other state the guest has no process."""
+_NO_DOMAIN = 0
+"""As on a reinstalled host. A cold migration would fail, and set the guest to ERROR."""
 _REASONS = {
     "RESCUE": "Nova cannot migrate it until its owner unrescues it",
     "SUSPENDED": "its memory is saved on this host, and Nova cannot migrate it until its owner resumes it",
@@ -55,13 +57,15 @@ class Guest:
             return "busy"
         if self.status in ("ACTIVE", "PAUSED") and self.running and not self.pci:
             return "live"
-        return "cold" if self.status == "SHUTOFF" and not self.running else "immovable"
+        return "cold" if self.status == "SHUTOFF" and not self.running and self.power != _NO_DOMAIN else "immovable"
 
     @property
     def reason(self) -> str:
         """Why it is immovable."""
         if self.status in _REASONS:
             return _REASONS[self.status]
+        if self.status == "SHUTOFF" and self.power == _NO_DOMAIN:
+            return "its host has no domain for it, so Nova cannot migrate it until it has been started once"
         if self.pci and self.running:
             return "it has a PCI device, and can migrate only when stopped"
         return "its power state contradicts its status"

@@ -68,6 +68,10 @@ def repairs(site: Site, cell: str | None, known: Sequence[Guest], actual: Surviv
             wanted = replace(wanted, state="stopped")
         uncleaned |= {each.source for each in wanted.migrations if each.status == "done"}
         yield from _guest_repairs(guest, wanted, nodes, actual.hosts)
+        if actual.memory_lost and not own and wanted.state == "stopped":
+            # Nova itself notices that only minutes later, and a drain must know.
+            no_domain = f"UPDATE nova.instances SET power_state = 0 WHERE uuid = {literal(guest.id)}"
+            yield Repair("guest", guest.id, "cannot be resized or migrated until its next start", cell_sql=[no_domain])
         if cinder:
             yield from _attachment_repairs(guest, wanted, own, attachments[guest.id])
     yield from _host_repairs(site, cell, {*actual.hosts} - uncleaned)

@@ -38,3 +38,9 @@ def test_no_migration_interrupts_a_process_or_a_task() -> None:
         kind = Guest("a", "a", status, task, power, pci).kind
         assert kind != "cold" or (power not in (1, 3) and status == "SHUTOFF" and not task)
         assert kind != "live" or not (task or pci)
+
+
+def test_a_stopped_guest_without_a_domain_stays():
+    stopped, without_domain = (Guest("id", "name", "SHUTOFF", None, power) for power in (4, 0))
+    assert (stopped.kind, without_domain.kind) == ("cold", "immovable")
+    assert "started once" in without_domain.reason
