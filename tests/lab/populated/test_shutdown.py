@@ -2,6 +2,7 @@
 
 import json
 import socket
+import time
 from ipaddress import IPv4Address
 
 import pytest
@@ -17,6 +18,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.usefixtures("populated"), pytest.mark
 # The population's guests have no operating system that could shut down.
 SHUTDOWN = ("shutdown", "--yes", "--guest-timeout", "20")
 KEYSTONE, NOVA, S3 = 5000, 8774, 8080
+BEGAN = time.strftime("%F %T", time.gmtime())
+"""A kept lab has the evacuations of earlier suites."""
 
 
 def accepts(lab, port):
@@ -43,7 +46,8 @@ def assert_undamaged(lab, populated):
         log = lab.on(host.name, "journalctl", "--boot", "--unit=mariadb.service", "--output=cat")
         assert "ready for connections" in log
         assert "Proceeding with SST" not in log
-    assert lab.on("c1", "mariadb", "-NBe", "SELECT id FROM nova.migrations WHERE migration_type = 'evacuation'") == ""
+    evacuations = f"SELECT id FROM nova.migrations WHERE migration_type = 'evacuation' AND created_at >= '{BEGAN}'"
+    assert lab.on("c1", "mariadb", "-NBe", evacuations) == ""
     assert "noout" not in ceph_flags(lab)
     differences = lab.json("demo", "--audit", exits=(0, 1))["differences"]
     assert {each["resource"] for each in differences} <= {"guest/paused"}, differences

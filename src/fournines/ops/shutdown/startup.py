@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from fournines.deploy.rolling.checkpoint import Checkpoint
 from fournines.model.names import some
+from fournines.model.steps import Command
 from fournines.ops.facts import PACEMAKER, members
 from fournines.ops.maintain.site import Site
 from fournines.ops.shutdown import customers, guests, noout
 from fournines.ops.shutdown.run import SECTION, pacemaker
+
+_START_HAPROXY = Command.shell("systemctl start --no-block haproxy.service || test $? = 5", timeout=60)
+"""The VIP cannot start without a deployed HAProxy, and an apply awaits the VIP before it starts that."""
 
 
 def begin(site: Site, checkpoint: Checkpoint) -> None:
@@ -15,6 +19,7 @@ def begin(site: Site, checkpoint: Checkpoint) -> None:
     if checkpoint.section(SECTION):
         customers.reopen(site)
         for host in members(site.cloud, PACEMAKER):
+            site.run(host, _START_HAPROXY)
             site.run(host, pacemaker("resume", host))
 
 
