@@ -206,6 +206,10 @@ SUITES = {
         "two regions with one Keystone, each in turn dark",
         ("regions",),
     ),
+    "promotion": (
+        "the standby region takes Keystone over, and gives it back",
+        ("promotion",),
+    ),
     "upgrade": (
         "labs built by the releases, upgraded by apply",
         ("upgrade",),

@@ -23,10 +23,11 @@ def files(cloud: Cloud, given: str | None) -> list[Path]:
 
 
 def dependent_labs(given: str | None) -> list[str]:
-    """The files of the labs that use this lab's Keystone. If a file is invalid, those of their last apply."""
+    """The files of the labs that use the Keystone which this lab runs or declares. If a file is invalid, those of
+    their last apply."""
     for source in (given, str(State(clouds.name(given)).cloud_file)):
         with suppress(SpecError):
             cloud = clouds.load(source)
             named = [str(file) for file in files(cloud, source)] if not cloud.profile.operator_hosts else []
-            return [file for file in named if (provider := clouds.load(file).identity) and provider.name == cloud.name]
+            return named if cloud.regions or not cloud.joined else []
     return []

@@ -21,19 +21,19 @@ import threading
 from collections.abc import Collection, Generator, Sequence
 
 from fournines.deploy import audit, shared_state
-from fournines.errors import HostError, LockedError
+from fournines.errors import HostError, LockedError, NinesError
 from fournines.hosts import Fleet, Host, Remote
 from fournines.model.cloud import Cloud
 from fournines.parallel import parallel
 from fournines.programs import on_host
-from fournines.state import State
+from fournines.state import State, primary
 
 RENEW_S = 10.0
 _RESPONSE_S = 30.0
 _POWER_VERBS = ("lost", "power", "up", "shutdown", "restore", "drill", "prove")
 _ROUTINE_VERBS = (
     *("apply", "plan", "update", "upgrade", "maintain", "secrets", "certs", "backup"),
-    *("verify", "demo", "image", "project"),
+    *("verify", "demo", "image", "project", "promote"),
 )
 
 
@@ -49,6 +49,8 @@ def cloud_lock(cloud: Cloud, state: State, fleet: Fleet, purpose: str) -> Genera
     with state.lock(purpose), held(hosts, holder, cloud.name) as stored, power:
         if version := shared_state.adopt(state, stored):
             _say(f"updated the vault to the state of {version.author}; that run's cloud file: {state.cloud_file}")
+            if primary.read(state.vault_folder).term > (cloud.keystone_pair.term if cloud.keystone_pair else 0):
+                raise NinesError("the regions' roles have changed", "run this again", code="REGION-PROMOTED")
         with audit.recorded(cloud, state, fleet, purpose):
             yield
 

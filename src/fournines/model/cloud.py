@@ -18,6 +18,7 @@ from fournines.model.derived import per_cloud
 from fournines.model.disks import Disk
 from fournines.model.endpoints import ALIVE as ALIVE
 from fournines.model.endpoints import Endpoint as Endpoint
+from fournines.model.keystone_pair import KeystonePair
 from fournines.model.networks import FALLBACK, Network, PhysicalNetwork, ProviderNetwork, Public, PublicVip
 from fournines.model.overrides import Overrides, files_in, texts_under
 from fournines.model.ports import Port
@@ -274,6 +275,18 @@ class Cloud:
     """The DNS name of the internal VIP, if it has one."""
     internal_tls: bool = False
     """TLS from HAProxy to other hosts' API servers, to the database, and to guests' consoles."""
+    keystone_pair: KeystonePair | None = None
+    """Set in all regions of a Keystone with a standby. `identity` and `regions` then follow the current primary."""
+
+    @property
+    def home(self) -> str:
+        """The cloud whose file declares this one's Keystone, wherever that runs now."""
+        return self.keystone_pair.home if self.keystone_pair else (self.identity or self).name
+
+    @property
+    def joined(self) -> bool:
+        """Whether that is another cloud. This one's names in Keystone then include its region or its name."""
+        return self.home != self.name
 
     def network(self, purpose: str) -> Network:
         """The network that carries this traffic: those in `FALLBACK` have defaults."""

@@ -222,6 +222,11 @@ def check_cloud(root: Document, cloud: Cloud, offers: Catalogue) -> Iterator[Pro
     yield from _check_tie_breakers(root, cloud)
     yield from _check_host_entries(root, cloud)
     yield from _check_release(root, cloud, offers)
+    yield from check_placements(root, cloud, offers)
+
+
+def check_placements(root: Document, cloud: Cloud, offers: Catalogue) -> Iterator[Problem]:
+    """The services' own objections."""
     for name, placement in cloud.services.items():
         service = offers[name].bind(placement)
         for loc, message in Validated.of(service).validate(cloud):

@@ -1,12 +1,12 @@
 """Links a cloud to the other regions of its Keystone. The identity region runs it; the dependent regions use it.
 
-On real hosts the identity region never reads the others' files, so that an error in one cannot block its operation.
+On real hosts the identity region reads no file but a standby's, so that an error in another cannot block its operation.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -20,7 +20,10 @@ from fournines.state import state_root
 
 
 def peers(cloud: Cloud) -> tuple[str, ...]:
-    """The names of the clouds that this one calls: the identity region, or the dependent ones."""
+    """The names of the clouds that this one calls: the identity region, or the dependent ones. With a standby, also
+    those that it calls after a promotion."""
+    if pair := cloud.keystone_pair:
+        return tuple(name for name in pair.clouds if name != cloud.name) if cloud.name in pair.names else pair.names
     return (cloud.identity.name,) if cloud.identity else tuple(cloud.regions.values())
 
 
@@ -28,6 +31,13 @@ def file_of(name: str, beside: Path) -> Path | None:
     """The file of another region's cloud. Without one in the same folder, as in a restore: that of its last apply."""
     found = (beside.with_name(f"{name}.yaml"), beside.with_name(f"{name}.yml"), state_root() / name / "cloud.yaml")
     return next((path for path in found if _is_file(path)), None)
+
+
+def require_file(name: str, beside: Path, root: Document, loc: tuple[str, ...]) -> Path:
+    """`file_of`. Raises SpecError."""
+    if (file := file_of(name, beside)) is None:
+        raise spec_error(beside, [problem(root, f"there is no {name}.yaml beside this file; put it there", *loc)])
+    return file
 
 
 def _is_file(path: Path) -> bool:
@@ -46,18 +56,28 @@ def linked(cloud: Cloud, path: Path, root: Document, read: Callable[[Path], Clou
         named = {name: ("identity", "shared_with", region) for region, name in cloud.regions.items()}
     others: list[Cloud] = []
     for name, loc in named.items():
-        if (file := file_of(name, path)) is None:
-            raise spec_error(path, [problem(root, f"there is no {name}.yaml beside this file; put it there", *loc)])
-        others.append(other := read(file))
+        others.append(other := read(file := require_file(name, path, root, loc)))
         if other.name != name:
             raise spec_error(path, [problem(root, f"{file} declares the cloud {other.name}; correct the name", *loc)])
-        if problems := list(_mismatches(cloud, other, root, loc)):
-            raise spec_error(path, problems)
-    if others and not cloud.profile.operator_hosts:
-        routed = {each.name: tuple(it.cidr for it in each.networks["management"].subnets) for each in others}
-        management = replace(cloud.networks["management"], routed=routed)
-        cloud = replace(cloud, networks={**cloud.networks, "management": management})
+        require_compatible(cloud, other, path, root, loc)
+    cloud = with_routes(cloud, others)
     return replace(cloud, identity=others[0]) if provider else cloud
+
+
+def with_routes(cloud: Cloud, others: Iterable[Cloud]) -> Cloud:
+    """A lab with routes to the others' management networks. Real hosts have the site's routes."""
+    routed = {each.name: tuple(it.cidr for it in each.networks["management"].subnets) for each in others}
+    if not routed or cloud.profile.operator_hosts:
+        return cloud
+    return replace(
+        cloud, networks={**cloud.networks, "management": replace(cloud.networks["management"], routed=routed)}
+    )
+
+
+def require_compatible(cloud: Cloud, other: Cloud, path: Path, root: Document, loc: tuple[str, ...]) -> None:
+    """Raises SpecError unless the two regions can call each other."""
+    if problems := list(_mismatches(cloud, other, root, loc)):
+        raise spec_error(path, problems)
 
 
 def _mismatches(cloud: Cloud, other: Cloud, root: Document, loc: tuple[str, ...]) -> Iterator[Problem]:

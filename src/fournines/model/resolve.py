@@ -5,13 +5,14 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import cache, partial
 from ipaddress import IPv4Address
 from pathlib import Path
 
 from pydantic import ValidationError
 
 from fournines.errors import SpecError
-from fournines.model import regions, resolve_networks
+from fournines.model import regions, resolve_networks, standby
 from fournines.model.budgets import LETTERS
 from fournines.model.cloud import Bmc, Cloud, Host, Load, Placement, Public, Ssh
 from fournines.model.disks import LAB_DISK_GIGABYTES as LAB_DISK_GIGABYTES
@@ -19,11 +20,13 @@ from fournines.model.disks import LAB_DISKS as LAB_DISKS
 from fournines.model.disks import resolve_disks
 from fournines.model.offers import (
     check_cloud,
+    check_placements,
     check_services,
 )
 from fournines.model.placement import internal_tls, place_services
 from fournines.model.ports import Port
 from fournines.model.profile import profile_of
+from fournines.model.protocols import Scheduled
 from fournines.model.service import Catalogue
 from fournines.model.site import PackageSource, Release
 from fournines.model.spec import Host as HostSpec
@@ -47,21 +50,32 @@ def load(path: Path, offers: Catalogue) -> Cloud:
 
 def load_with_places(path: Path, offers: Catalogue, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
     """Like `load`, but also returns the document with its positions. `changes` are `--set` overrides (`spec.edits`)."""
-    cloud, root = _read(path, offers, changes)
-    cloud = regions.linked(cloud, path, root, lambda other: _read(other, offers)[0])
+    spec, root = _read(path, offers, changes)
+    read, resolved = cache(partial(_read_spec, offers)), partial(resolve, offers=offers)
+    cloud = regions.linked(resolved(spec), path, root, lambda other: resolved(read(other)))
     if problems := list(check_cloud(root, cloud, offers)):
         raise spec_error(path, problems)
-    return replace(cloud, source=path.read_bytes()), root
+    shared = [name for name, service in offers.items() if Scheduled.of(service).shared]
+    arranged = standby.arrangements(cloud, spec, path, root, shared=shared, read=read, resolve=resolved)
+    # Also the cloud after a promotion: that is no time to learn of an error.
+    for each in arranged:
+        if problems := list(check_placements(root, each, offers)):
+            raise spec_error(path, problems)
+    return replace(arranged[0] if arranged else cloud, source=path.read_bytes()), root
 
 
-def _read(path: Path, offers: Catalogue, changes: Sequence[str] = ()) -> tuple[Cloud, Document]:
+def _read_spec(offers: Catalogue, path: Path) -> Spec:
+    return _read(path, offers)[0]
+
+
+def _read(path: Path, offers: Catalogue, changes: Sequence[str] = ()) -> tuple[Spec, Document]:
     read: list[Document] = []
 
     def further(root: Document) -> Iterator[Problem]:
         read.append(root)
         yield from check_services(root, offers)
 
-    return resolve(load_spec(path, further, changes), offers), read[0]
+    return load_spec(path, further, changes), read[0]
 
 
 def resolve(spec: Spec, offers: Catalogue) -> Cloud:

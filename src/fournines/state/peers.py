@@ -13,7 +13,13 @@ IDENTITY_ADMIN = "identity admin"
 """A dependent region's name for its copy of the admin password."""
 REGION_ID = "region id"
 """A secret that identifies a dependent region's vault."""
+CREDENTIAL_SECRETS = ("keystone credential 0", "keystone credential 1")
 _FILE = "regions.json"
+
+
+def copy_name(secret: str) -> str:
+    """A standby region's name for its copy of that secret."""
+    return f"identity {secret}"
 
 
 @dataclass(frozen=True, slots=True)

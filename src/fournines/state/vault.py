@@ -5,6 +5,7 @@
     vault/version.json          the version among the states that operators share; see `snapshot.py`
     vault/rotation.json         the generations of rotated secrets; see `rotation.py`
     vault/regions.json          the CA certificates of other regions; see `peers.py`
+    vault/primary.json          the region that runs Keystone after a promotion; see `primary.py`
     vault/ca.pem, ca.key        valid for ten years, path length 0; during a rotation ca.pem has the old and the new CA
     vault/ca-next.key           the new CA's key, until that CA issues certificates
     vault/node-ca*              the same for the node CA; see `authority.py`

@@ -20,6 +20,7 @@ def optional_services(folder: Path) -> dict[str, dict]:
     """The services that a cloud file must name, with their required options. Octavia would need OVN."""
     (folder / "recipients").write_text("age14gtfp3p0v3vhdaqg6td8vlu5x6dntjc0sg2wn4t6cmsqgfcdsefq20xqvm\n")
     optional = {name: {} for name, service in catalogue().items() if not service.by_default and name != "octavia"}
+    del optional["keystone-replica"]  # Needs a second region.
     optional["monitoring"] = {"receivers": {"pager": {"webhook": {"url": "https://pager.example.org/"}}}}
     (folder / "s3-key").write_text("PASSWORD(s3)\n")
     optional["offsite"] = {"s3": {"url": "https://s3.example.org/b", "access_key": "A", "key_file": f"{folder}/s3-key"}}

@@ -24,13 +24,16 @@ def down(
     from fournines.cli import clouds, regions
     from fournines.cli.progress import watch
     from fournines.hosts import lab
-    from fournines.state import State
+    from fournines.state import State, primary
 
     given = either(cloud, cloud_option)
     clouds.require_lab(given)
-    for name in [clouds.name(each) for each in (*regions.dependent_labs(given), given)]:
+    names = [clouds.name(each) for each in (*regions.dependent_labs(given), given)]
+    for name in names:
         state = State(name)
         with state.lock("down"), watch(f"down {name}") as observer:
             existed = lab.exists(state)
             lab.down(name, state, observer, keep_data)
+            if len(names) > 1 and not keep_data:
+                primary.forget(state.vault_folder)
         typer.echo(f"{name} is down." if existed else f"No lab named {name} exists.")

@@ -31,13 +31,14 @@ def up(
     Idempotent, also after an interrupted run. A lab that shares its Keystone builds the other regions too.
     """
     from fournines import codes
-    from fournines.cli.bring_up import RunningCloud, bring_up
+    from fournines.cli.bring_up import RunningCloud, bring_up, start_lab
     from fournines.cli.clouds import allow_wipe, load_located
     from fournines.cli.findings import refuse
     from fournines.cli.progress import watch
     from fournines.cli.regions import files
     from fournines.clients.demo import possible
     from fournines.deploy.lock import cloud_lock
+    from fournines.hosts import lab
     from fournines.hosts.fleet import fleet
     from fournines.state import State
 
@@ -58,6 +59,11 @@ def up(
             State(other.name).vault().ca()
     built: list[RunningCloud] = []
     clouds = (allow_wipe(resolved, wipe), *(other for other, _ in dependent))
+    for other, _ in dependent:
+        # After a blackout Keystone waits for its standby.
+        if other.keystone_pair and other.name == other.keystone_pair.standby.cloud and lab.exists(State(other.name)):
+            with State(other.name).lock("up"), watch(f"up {other.name}") as observer:
+                start_lab(other, State(other.name), observer, clouds)
     for each in clouds:
         state = State(each.name)
         with cloud_lock(each, state, fleet(each, state), "up"), watch(f"up {each.name}") as observer:

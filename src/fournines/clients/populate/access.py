@@ -33,7 +33,7 @@ RbdImage = tuple[str, str]
 def ledger(cloud: Cloud, state: State) -> Ledger:
     """The population's folder. Its name is the prefix of projects, users, flavors and volume types."""
     # Regions share Keystone.
-    return Ledger(state.folder / (f"region-{cloud.name}-nines-population" if cloud.identity else "nines-population"))
+    return Ledger(state.folder / (f"region-{cloud.name}-nines-population" if cloud.joined else "nines-population"))
 
 
 class Access:

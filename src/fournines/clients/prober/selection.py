@@ -58,7 +58,7 @@ def probes_of(cloud: Cloud, requested: Collection[str] = ()) -> list[Probe]:
 
 def api_of(cloud: Cloud, vault: Vault) -> Api:
     """The endpoints and admin credentials for probes, including an S3 key."""
-    access = f"{PROBE_PREFIX}-{cloud.name}" if cloud.identity else PROBE_PREFIX
+    access = f"{PROBE_PREFIX}-{cloud.name}" if cloud.joined else PROBE_PREFIX
     return replace(admin_of(cloud, vault), access=access, secret=vault.password("s3 key of probes"))
 
 

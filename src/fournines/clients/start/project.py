@@ -85,6 +85,8 @@ def _account(at: Client, state: State, name: str) -> tuple[str, Path]:
             )
     file = state.folder / "projects" / name / "clouds.yaml"
     stored = _stored_password(file) if user else None
+    if (pair := at.cloud.keystone_pair) and user and not at.cloud.identity:
+        stored = stored or _stored_password(State(pair.standby.cloud).folder / file.relative_to(state.folder))
     if provider := at.cloud.identity:
         # Only the identity region sets passwords: a reset here would lock the user out of the other regions.
         stored = _stored_password(State(provider.name).folder / file.relative_to(state.folder)) or stored

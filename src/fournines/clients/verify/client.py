@@ -60,7 +60,7 @@ class Client:
 
 def regional(at: Client, name: str) -> str:
     """The name of something in Keystone. Regions share it, and must not clean up after each other."""
-    return f"region-{at.cloud.name}-{name}" if at.cloud.identity else name
+    return f"region-{at.cloud.name}-{name}" if at.cloud.joined else name
 
 
 def want(truth: object, what: str) -> None:

@@ -15,10 +15,20 @@ IDENTITY = Code(
     "REGION-IDENTITY",
     "note",
     "all regions depend on the one that runs Keystone",
-    "Keystone and Horizon are not replicated between regions. Without the identity region, or the link to it, nobody "
+    "Keystone and Horizon run in one region. Without the identity region, or the link to it, nobody "
     "can log in, and the other regions' APIs stop within five minutes, when their cached tokens expire. Instance HA "
     "stops too. Running guests keep their volumes and networks.",
-    "Run Keystone at the most reliable site, link the sites redundantly, and store its backups in another region.",
+    "Name a standby region in identity.standby, and link the sites redundantly.",
+)
+STANDBY = Code(
+    "REGION-STANDBY",
+    "note",
+    "Keystone fails over to its standby region only on an operator's command",
+    "Two sites cannot tell the loss of one from a cut link. Until `nines promote` has run, the other regions have no "
+    "logins, APIs or instance HA. A promotion loses up to a minute of changes to users and projects, ends all tokens, "
+    "and changes the login URL.",
+    "Keep both regions' files and state folders outside the primary's site, tell customers both URLs, and rehearse "
+    "a promotion.",
 )
 BLOCKED = Code(
     "REGION-BLOCKED",
@@ -41,12 +51,12 @@ _LOC = ("identity",)
 
 class Regions(Check):
     name = "regions"
-    codes = (IDENTITY, BLOCKED, NO_PANEL)
+    codes = (IDENTITY, STANDBY, BLOCKED, NO_PANEL)
 
     def check(self, design: Design) -> Iterable[Finding]:
         cloud = design.cloud
         if text := identity.summary(cloud):
-            yield IDENTITY.found((cloud.identity or cloud).region, text, _LOC)
+            yield (STANDBY if cloud.keystone_pair else IDENTITY).found((cloud.identity or cloud).region, text, _LOC)
         if cloud.identity:
             yield from _blocked(cloud, cloud.identity)
             yield from _blocked(cloud.identity, cloud)
@@ -58,7 +68,8 @@ class Regions(Check):
 def _blocked(client: Cloud, server: Cloud) -> Iterable[Finding]:
     if (allowed := internal_clients(server)) is None:
         return
-    callers = client.hosts if client.identity else client.having("control")
+    pair = client.keystone_pair
+    callers = client.hosts if client.identity or (pair and server.name in pair.names) else client.having("control")
     if refused := [it.name for it in callers if not any(it.addresses["management"] in cidr for cidr in allowed)]:
         text = f"the internal_clients of {server.name} lack {listed(refused)} of {client.name}"
         yield BLOCKED.found(server.name, text, _LOC)

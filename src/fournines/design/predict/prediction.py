@@ -54,8 +54,16 @@ class Prediction:
 
     @property
     def keystone_outages(self) -> Sequence[Stream]:
-        other = self.keystone
-        return [replace(each, name=f"{other.cloud.region}: {each.name}") for each in other.streams] if other else ()
+        if (other := self.keystone) is None:
+            return ()
+        named = (replace(each, name=f"{other.cloud.region}: {each.name}") for each in other.streams)
+        return [identity.until_promotion(self.cloud, each) for each in named]
+
+    @property
+    def keystone_downtime_s(self) -> float:
+        if self.cloud.keystone_pair:
+            return math.fsum(each.per_year * each.mean_s for each in self.keystone_outages)
+        return self.keystone.downtime_s if self.keystone else 0
 
     @cached_property
     def streams(self) -> Sequence[Stream]:
@@ -73,7 +81,7 @@ class Prediction:
     def downtime_s(self) -> float:
         """Mean seconds of downtime per year, computed analytically."""
         own = self.analysis.unavailability * YEAR_S + math.fsum(loss.yearly_s for loss in self.losses)
-        return min(YEAR_S, own + (self.keystone.downtime_s if self.keystone else 0))
+        return min(YEAR_S, own + self.keystone_downtime_s)
 
     @property
     def availability(self) -> float:
@@ -103,7 +111,7 @@ class Prediction:
         more: list[Cause] = []
         if other := self.keystone:
             fix = f"improve token issuance there: nines predict {other.cloud.name}"
-            more.append(Cause(f"Keystone in {other.cloud.region}", other.downtime_s, fix))
+            more.append(Cause(f"Keystone in {other.cloud.region}", self.keystone_downtime_s, fix))
         return causes(self.analysis, self.losses, more)
 
     def as_json(self) -> dict[str, Any]:

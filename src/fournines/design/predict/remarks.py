@@ -43,6 +43,9 @@ def remarks(cloud: Cloud) -> list[str]:
         )
     if text := identity.summary(cloud):
         counted = " The figures include Keystone's downtime there, but not the link between the regions."
+        if cloud.keystone_pair:
+            minutes = identity.promotion_s(cloud) / 60
+            counted += f" A promotion ends an outage after {minutes:g} minutes (rates.failover.repair_hours)."
         found.append(text + counted if cloud.identity else text)
     unpredicted = [each for each in offered(cloud) if each not in self_hosted(cloud)]
     if others := [each.name for each in unpredicted if not identity.depends(cloud, each)]:

@@ -9,6 +9,7 @@ from dataclasses import replace
 from pydantic import Field, PositiveInt
 
 from fournines.model.cloud import Cloud, Endpoint, Host, Needs
+from fournines.model.keystone_pair import REPLICA
 from fournines.model.ports import Serving
 from fournines.model.protocols import LoadBalanced, Scheduled, Upgradable, Validated
 from fournines.model.resources import File, Resource, Unit
@@ -31,6 +32,7 @@ from fournines.services.openstack.common.oslo import CACHE_DEAD_S, MEMCACHED
 from fournines.services.openstack.common.uwsgi import audited, server_programs, uwsgi_ini, uwsgi_unit
 from fournines.services.openstack.oidc import federation
 from fournines.services.openstack.patches.startup import startup_hook
+from fournines.services.openstack.replica.service import gate
 from fournines.services.protocols import External, Overridable, PacemakerManaged, Provisioned, Sized, Supervised
 from fournines.services.render import REQUEST_PATH_PRIORITY, ini
 from fournines.services.sizing import sizes
@@ -96,6 +98,7 @@ class Keystone(
         *NEEDS,
         Needs("haproxy", "any"),
         Needs("memcached", "local", soft=True),
+        Needs(REPLICA, "local", soft=True, first=True, optional=True),
     )
     # No HTTP/2: RADOS Gateway 18.2.7 reuses libcurl 8.14 handles. After an HTTP/2 connection breaks during a POST, the
     # handle keeps failing while it is used at least every 5 s ("data rewind was not possible"), or the gateway
@@ -125,7 +128,7 @@ class Keystone(
         config = ini(_config(cloud, vault, options, keep)) + federation.keystone_section(cloud)
         yield File.private(_CONF, config, group="keystone", oslo=_OSLO)
         yield from federation.keystone_resources(cloud)
-        yield from keystone_keys.resources(vault, keep)
+        yield from keystone_keys.resources(cloud, vault, keep)
         yield from host_roles.policy(self.name)
         domains = tuple(identity.resources(options.domains, _threads(cloud, options)))
         yield from domains
@@ -142,7 +145,7 @@ class Keystone(
                 processes=options.processes or sizes(cloud).workers,
                 threads=_threads(cloud, options),
                 warm_up=f"POST /v3/auth/tokens {json.dumps(_FAILING_LOGIN)}",
-                options=federation.uwsgi_options(cloud),
+                options={**federation.uwsgi_options(cloud), **gate(cloud)},
             ),
         )
         yield File(

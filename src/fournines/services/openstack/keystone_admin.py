@@ -15,7 +15,8 @@ from fournines.state import Vault
 def steps(cloud: Cloud, vault: Vault) -> Iterable[Step]:
     yield from keystone_keys.steps(cloud, vault)
     yield _bootstrap(cloud, vault)
-    if vault.generations("admin").current:
+    # A promoted region's copy may be older or newer than its vault.
+    if vault.generations("admin").current or (cloud.keystone_pair and cloud.keystone_pair.term):
         yield _set_password(cloud, vault)
 
 

@@ -13,6 +13,7 @@ from fournines.model.steps import Command, Step
 from fournines.programs import on_host
 from fournines.services.render import timer, unit
 from fournines.state import Vault
+from fournines.state.peers import CREDENTIAL_SECRETS, copy_name
 
 CREDENTIAL_KEYS = "/etc/keystone/credential-keys"
 FERNET_KEYS = "/etc/keystone/fernet-keys"
@@ -40,12 +41,19 @@ def grace_end(now: float, token_seconds: int) -> int:
     return math.ceil((now + token_seconds + _EXPIRED_WINDOW) / _ROTATION_S) * _ROTATION_S
 
 
-def resources(vault: Vault, keep: int) -> Iterable[Resource]:
+def credential_key(cloud: Cloud, vault: Vault, number: int) -> bytes:
+    """It encrypts rows of the database, so a standby region has a copy. Its Fernet keys are its own, so that a
+    promotion ends all tokens, also those whose revocation was lost."""
+    name = CREDENTIAL_SECRETS[number]
+    return vault.key(copy_name(name) if cloud.joined else name)
+
+
+def resources(cloud: Cloud, vault: Vault, keep: int) -> Iterable[Resource]:
     yield Directory(path=CREDENTIAL_KEYS, owner="keystone", group="keystone", mode=0o700)
     for number in range(2):
         yield File.private(
             f"{CREDENTIAL_KEYS}/{number}",
-            base64.urlsafe_b64encode(vault.key(f"keystone credential {number}")).decode(),
+            base64.urlsafe_b64encode(credential_key(cloud, vault, number)).decode(),
             "keystone",
         )
     yield Directory(path=FERNET_KEYS, owner="keystone", group="keystone", mode=0o700)

@@ -59,7 +59,7 @@ def account(service: str) -> str:
 
 def regional(cloud: Cloud, user: str) -> str:
     """The name of a service user in this region. Regions that shared one would reset each other's passwords."""
-    return f"{user}@{cloud.region}" if cloud.identity else user
+    return f"{user}@{cloud.region}" if cloud.joined else user
 
 
 def admin_password(cloud: Cloud, vault: Vault) -> str:

@@ -1,0 +1,1 @@
+"""The copy of Keystone's data in a standby region, and the fence of a superseded primary."""
