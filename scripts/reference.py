@@ -34,6 +34,7 @@ from fournines.drills import faults
 from fournines.drills.faults._daemon import DaemonFault, daemons
 from fournines.model import budgets, timers
 from fournines.model.columns import COLUMN_DESCRIPTIONS
+from fournines.model.keystone_pair import REPLICA
 from fournines.model.protocols import Configurable, FailsOver, Scheduled
 from fournines.model.spec.model import Spec
 from fournines.model.spec.rates import Rate, Rates
@@ -275,6 +276,8 @@ def _service_facts(service: Service) -> str:
         limit = f" Comes with {_spans(parents)}."
     elif Scheduled.of(service).on_demand:
         limit = " Runs if listed, or needed by another service."
+    elif service.name == REPLICA:
+        limit = " Only with `identity.standby`."
     limit += " Takes `config`." if Configurable.of(service).config_format else ""
     limit += f" Per host: {_spans(Configurable.of(service).per_host)}." if Configurable.of(service).per_host else ""
     return f"Role: {', '.join(service.roles)}. Strategy: {_strategies(service)}.{limit}"

@@ -1,6 +1,7 @@
 """Glance's interrupted uploads and imports. No API changes an image's status."""
 
 import json
+import re
 from collections.abc import Iterator
 from functools import partial
 
@@ -47,4 +48,18 @@ def _requeue(access: Access, row: Row) -> None:
 
 def is_partial(access: Access, user: str, image: str) -> bool:
     """Glance snapshots a complete upload. That may have been acknowledged before the database was restored."""
-    return not json.loads(access.rbd(user, "snap", "ls", "--all", "--format=json", image))
+    return is_headless(access, user, image) or not json.loads(
+        access.rbd(user, "snap", "ls", "--all", "--format=json", image)
+    )
+
+
+def is_headless(access: Access, user: str, image: str) -> bool:
+    """Whether a listed RBD image does not open. librbd lists an image before it writes the header, and removes the
+    header first, so a client that dies in between leaves a name without data. Only `rbd rm` works on it."""
+    try:
+        access.rbd(user, "info", "--format=json", image)
+    except RuntimeError as error:
+        if re.search(r"error opening image \S+: \(2\) ", str(error)):
+            return True
+        raise
+    return False

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 
 from fournines.services.recovery.onhost.recovery_access import Access
-from fournines.services.recovery.onhost.recovery_glance import is_partial
+from fournines.services.recovery.onhost.recovery_glance import is_headless, is_partial
 from fournines.services.recovery.onhost.recovery_rule import Operation
 
 LEAKED = "leaked"
@@ -26,11 +26,11 @@ def volume_data(access: Access) -> Iterator[Operation]:
     for pool, user in pools.items():
         found = _listing(access, "cinder", user, pool, f"volume-({_UUID})")
         query = "SELECT id FROM volumes WHERE deleted = 0 UNION SELECT _name_id FROM volumes WHERE deleted = 0"
-        yield from _unknown(found, _ids(access, "cinder", query))
+        yield from _unknown(access, user, found, _ids(access, "cinder", query))
     user, pool = (options["DEFAULT"][f"backup_ceph_{key}"] for key in ("user", "pool"))
     found = _listing(access, "cinder", user, pool, rf"volume-{_UUID}\.backup\.({_UUID})")
     rows = access.rows("cinder", "SELECT id, service_metadata FROM backups WHERE deleted = 0")
-    yield from _unknown(found, set(re.findall(_UUID, str(rows))))
+    yield from _unknown(access, user, found, set(re.findall(_UUID, str(rows))))
 
 
 def image_data(access: Access) -> Iterator[Operation]:
@@ -39,7 +39,7 @@ def image_data(access: Access) -> Iterator[Operation]:
     found = _listing(access, "glance", user, store["rbd_store_pool"], f"({_UUID})")
     # A location can name an RBD image other than the image's own.
     query = "SELECT id FROM images WHERE status <> 'deleted' UNION SELECT value FROM image_locations WHERE deleted = 0"
-    for each in _unknown(found, set(re.findall(_UUID, " ".join(_ids(access, "glance", query))))):
+    for each in _unknown(access, user, found, set(re.findall(_UUID, " ".join(_ids(access, "glance", query))))):
         query = "SELECT id FROM images WHERE id = %s AND status = 'deleted' AND checksum IS NULL"
         if access.rows("glance", query, each.related[0]) and is_partial(access, user, each.id):
             action = partial(access.rbd, user, "rm", "--no-progress", each.id)
@@ -51,7 +51,7 @@ def image_data(access: Access) -> Iterator[Operation]:
 def guest_data(access: Access) -> Iterator[Operation]:
     user = access.options("cinder")[access.config["rbd_backends"][0]]["rbd_user"]
     found = _listing(access, "nova", user, access.config["guest_pool"], rf"({_UUID})_disk(?:\.[\w.]+)?")
-    yield from _unknown(found, _consumers(access))
+    yield from _unknown(access, user, found, _consumers(access))
 
 
 def allocations(access: Access) -> Iterator[Operation]:
@@ -85,8 +85,13 @@ def _listing(access: Access, service: str, user: str, pool: str, pattern: str) -
     ]
 
 
-def _unknown(found: list[Operation], known: set[str]) -> list[Operation]:
-    return [each for each in found if each.related[0] not in known]
+def _unknown(access: Access, user: str, found: list[Operation], known: set[str]) -> Iterator[Operation]:
+    for each in (it for it in found if it.related[0] not in known):
+        if is_headless(access, user, each.id):
+            action = partial(access.rbd, user, "rm", "--no-progress", each.id)
+            yield replace(each, remedy="delete this name without data", action=action, automatic=True)
+        else:
+            yield each
 
 
 def _trash(access: Access, user: str, image: str) -> None:
