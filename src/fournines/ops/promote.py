@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
+from fournines.deploy.skip_hosts import skippable
 from fournines.errors import HostError, NinesError
 from fournines.model.cloud import Cloud
 from fournines.model.keystone_pair import REPLICA, KeystonePair
@@ -54,10 +55,8 @@ def members(site: Site) -> Members:
         try:
             return site.run(name, command("facts") if name in replicas else Command(argv=("true",)))
         except HostError as error:
-            error.remedy = (
-                "nothing was changed. Repair the host; or skip a compute or network host with --without, or take "
-                "another out of the cloud file"
-            )
+            other = f"add --without {name}" if skippable(site.cloud.host(name)) else "take it out of the cloud file"
+            error.remedy = f"repair the host, or {other}"
             raise
 
     found = dict(zip(names, parallel(read, names), strict=True))
@@ -123,20 +122,29 @@ def take_over(site: Site) -> Promotion:
     site.note(STAGE, f"beginning term {pair.term + 1}, and fencing {pair.primary.cloud}")
     claim = command("claim", timeout=DRAIN_S + 30)
     claims = dict(zip(hosts, parallel(lambda host: json.loads(site.run(host, claim)), hosts), strict=True))
-    lossless = False
-    for host in sorted((it for it in hosts if claims[it]["responded"]), key=lambda it: not claims[it]["fenced"])[:1]:
-        try:
-            site.run(host, command("pull", timeout=2 * COPY_S))
-            lossless = claims[host]["fenced"]
-        except HostError as error:
-            site.note(STAGE, f"no final copy: {error.message}", host)
-    host, taken = newest_copy(pair, members(site))
+    final = _final_copy(site, claims)
+    found = members(site)
+    # Not by the controllers' clocks, if one copy is known to be the last.
+    host, taken = newest_copy(pair, {final: found[final]} if final else found)
     site.note(STAGE, f"loading the copy of {_utc(taken)}", host)
     load = command("load", *_urls(cloud)).argv
     site.stream(STAGE, host, load, _LOAD_S, code="PROMOTE-FAILED", remedy="repair the database; then run it again")
     site.vault.store("admin", site.vault.password(peers.IDENTITY_ADMIN))
     primary.record(site.vault.folder, primary.Primary(pair.term + 1, cloud.name))
-    return Promotion(taken, lossless)
+    return Promotion(taken, lossless=host == final and claims[host]["fenced"])
+
+
+def _final_copy(site: Site, claims: Mapping[str, Mapping[str, bool]]) -> str:
+    """The host that got one after the fence; else empty."""
+    host = max(claims, key=lambda each: (claims[each]["fenced"], claims[each]["responded"]))
+    if claims[host]["responded"]:
+        try:
+            site.run(host, command("pull", timeout=2 * COPY_S))
+        except HostError as error:
+            site.note(STAGE, f"no final copy: {error.message}", host)
+        else:
+            return host
+    return ""
 
 
 def require_database(site: Site) -> None:
@@ -172,10 +180,16 @@ def permit(site: Site, hosts: list[str]) -> None:
 
 def result(cloud: Cloud, done: Promotion | None) -> Iterator[str]:
     """`cloud` is the primary."""
+    pair = pair_of(cloud)
     yield f"{cloud.name} runs Keystone at {cloud.public_url('keystone')}"
     if done:
-        lost = f"Changes in {pair_of(cloud).standby.cloud} after {_utc(done.copy_taken)} are lost."
+        lost = f"Changes in {pair.standby.cloud} after {_utc(done.copy_taken)} are lost."
         yield "No data was lost." if done.lossless else lost
+    yield from ("", "Next:")
+    for name in (each for each in pair.clouds if each != cloud.name):
+        yield f"  nines apply {name}" + "  # once it is up" * (name == pair.standby.cloud)
+    if "backup" in cloud.services:
+        yield f"  nines backup -c {cloud.name}  # earlier archives lack Keystone's data"
 
 
 def _utc(seconds: float) -> str:

@@ -76,5 +76,4 @@ def promote(
         own = {"term": pair.term, "auth_url": resolved.public_url("keystone"), "to_apply": others}
         typer.echo(json.dumps(built.as_json() | own | {"promotion": done and asdict(done)}))
         return
-    steps = [f"  nines apply {name}" + "  # once it is up" * (name == pair.standby.cloud) for name in others]
-    typer.echo("\n".join([built.text(), *promotion.result(resolved, done), "", "Next:", *steps]))
+    typer.echo("\n".join([built.text(), *promotion.result(resolved, done)]))

@@ -23,6 +23,8 @@ def impact(site: Site) -> Iterable[str]:
         yield f"The database starts only with {some(missing)}. If one is dead: nines lost HOST"
     if cloud.regions:
         yield f"These regions lose Keystone, and with it their APIs: {some(sorted(cloud.regions.values()))}."
+        if pair := cloud.keystone_pair:
+            yield f"To avoid that, first run: nines promote -c {pair.standby.cloud}"
 
 
 def result(cloud: str, hosts: Sequence[str], outcome: Outcome, seconds: float) -> Iterable[str]:

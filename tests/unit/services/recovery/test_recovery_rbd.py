@@ -2,13 +2,12 @@
 
 from configparser import ConfigParser
 from types import SimpleNamespace
-from uuid import uuid4
 
 import pytest
 
 from fournines.services.recovery.onhost import recovery_glance, recovery_leaks
 
-NAME = str(uuid4())
+NAME = "b2eafa2b-6727-4e23-bc0c-1311535e1adf"
 HEADLESS = f"rbd: rbd: error opening image {NAME}: (2) No such file or directory"
 
 
@@ -22,7 +21,7 @@ def access(error, rows=()):
             raise RuntimeError(error)
         return {"ls": NAME, "snap": '[{"name": "snap"}]'}.get(verb, "{}")
 
-    def select(_, query, *words):
+    def select(_, query, *words, cell=""):
         return rows if "'saving'" in query else []
 
     update = lambda *_: calls.append("update")  # noqa: E731
