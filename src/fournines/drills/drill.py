@@ -33,7 +33,7 @@ from fournines.clients.probes import Api, Connections, HostProbe, Probe
 from fournines.clients.verify.run import BOUND, Verified, verify
 from fournines.deploy.inspect import check_health, inspect
 from fournines.deploy.lock import cloud_lock
-from fournines.drills import fences, logs
+from fournines.drills import fences, logs, targeted_writer
 from fournines.drills.alerts import AlertAudit
 from fournines.drills.audits import Evidence, Verdict, audit_all
 from fournines.drills.bounds import bound, floor
@@ -235,6 +235,8 @@ class Run:
             self._emit("start", "drill", f"{fault.name} of {', '.join(names) or 'nothing'}: {results.folder}")
             assigned, skipped = assign_hosts(every, self.cloud, self.fleet, names, self.speed)
             notes += skipped
+            everywhere = not assigned and len(names) == len(self.cloud.hosts)
+            targeted = targeted_writer.assign(every, self.cloud, self.fleet) if everywhere else None
             remote = {assignment.probe.name for assignment in assigned}
             api = self._api(every, notes)
             probes = [each for each in every if not isinstance(each, HostProbe) or each.name in remote]
@@ -245,7 +247,7 @@ class Run:
                 probes=probes,
                 api=self.api,
                 members=[self.fleet[host.name] for host in database.hosts(self.cloud)],
-                client=assigned[0].host if assigned else None,
+                client=next((each.host for each in (*assigned, targeted) if each), None),
                 guests=possible(self.cloud),
                 note=lambda stage, text: self._emit("note", stage, text),
             )
@@ -263,7 +265,11 @@ class Run:
                 if self.on_forecast:
                     self.on_forecast(forecast(self.cloud, fault, names, lost, probes, baseline))
 
-            with self.neighbours(notes.append, results.cores), ProbeFleet(plan, assigned) as probing:
+            with (
+                self.neighbours(notes.append, results.cores),
+                targeted_writer.writing(targeted, results.folder) as written,
+                ProbeFleet(plan, assigned) as probing,
+            ):
                 sequence = FaultSequence(
                     cloud=self.cloud,
                     fleet=self.fleet,
@@ -303,14 +309,16 @@ class Run:
         if not all(view.whole for view in seen.values()):
             # On busy CPUs the concurrent round trips can make an inspection time out.
             seen = self.look()
-        evidence = Evidence(self.cloud, self.fleet, seen, acknowledged, self.api, books, since)
+        evidence = Evidence(self.cloud, self.fleet, seen, acknowledged, self.api, (*books, *written), since)
         audits = [*audit_all(evidence, self.look), *audits, trips]
         if fault.fences_nothing:
             audits.append(fences.verdict(self.cloud, self.fleet))
         if self.alerts:
             audits.append(self.alerts.verdict(harmless=not fault.injures))
         if fault.blocks and stops_storage(self.cloud, names):
-            if "copies" in lost:
+            if everywhere:
+                notes.append("blocked-and-resumed skipped: no client is left to write during the fault")
+            elif "copies" in lost:
                 stores = {probe.name for probe in probes if probe.all_copies}
                 audits.append(standstill([one for one in samples if one.probe in stores], marks))
             else:

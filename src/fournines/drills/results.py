@@ -6,6 +6,7 @@ operations.jsonl  the workload's history, if any (fournines.clients.workload.his
 report.json     the report; missing if the drill did not finish
 logs/           the daemons' logs (fournines.drills.logs)
 cores.jsonl     CPU usage on this machine, for a lab (fournines.drills.core_usage)
+block-write.jsonl  the samples of a writer that was a target itself (fournines.drills.targeted_writer)
 prober.err      the prober's standard error; normally empty
 PROBE.err       the standard error of a probe on a host, including librbd's warnings about a degraded cluster
 """
