@@ -17,7 +17,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from fournines.commands import output_of
+from fournines.commands import capture, output_of
 from fournines.services.ceph.onhost.ceph_mon_store import has_osd_store, mark_done, write_monmap
 
 OSDS, MONS = Path("/var/lib/ceph/osd"), Path("/var/lib/ceph/mon")
@@ -29,10 +29,19 @@ def run(*argv: object) -> str:
     return output_of(*map(str, argv), timeout=TIMEOUT_S)
 
 
-def objectstore(number: str, operation: str, *more: object) -> str:
+def objectstore(number: str, operation: str) -> "tuple[str, ...]":
     """As the user ceph, since opening a store may write to its folder."""
-    tool = ("ceph-objectstore-tool", "--no-mon-config", "--data-path", OSDS / f"ceph-{number}")
-    return run("runuser", "-u", "ceph", "--", *tool, "--op", operation, *more)
+    tool = ("ceph-objectstore-tool", "--no-mon-config", "--data-path", f"{OSDS}/ceph-{number}")
+    return ("runuser", "-u", "ceph", "--", *tool, "--op", operation)
+
+
+def newest_map(number: str) -> int:
+    """By the output alone: Ceph 18's tool exits with an arbitrary status when it succeeds."""
+    done = capture(*objectstore(number, "dump-super"), timeout=TIMEOUT_S)
+    try:
+        return json.loads(done.stdout)["newest_map"]
+    except ValueError:
+        sys.exit(f"cannot read osd.{number}: {(done.stderr or done.stdout).strip()[-600:]}")
 
 
 def epochs(*numbers: str) -> None:
@@ -41,7 +50,7 @@ def epochs(*numbers: str) -> None:
     for number in numbers:
         if has_osd_store(json.loads((OSDS / f"ceph-{number}/fournines.json").read_text())["block"]):
             run("python3", ACTIVATE, number)
-            found[number] = json.loads(objectstore(number, "dump-super"))["newest_map"]
+            found[number] = newest_map(number)
     print(json.dumps(found))
 
 
@@ -49,7 +58,7 @@ def export(folder: Path, number: str) -> None:
     shutil.chown(folder, "ceph", "ceph")
     # The first pass claims that the maps begin at epoch 1, and the second corrects that.
     for _ in range(2):
-        objectstore(number, "update-mon-db", "--mon-store-path", folder)
+        run(*objectstore(number, "update-mon-db"), "--mon-store-path", folder)
     pack(folder)
 
 
