@@ -84,3 +84,17 @@ def test_a_returning_monitor_needs_a_new_store(monkeypatch: pytest.MonkeyPatch, 
     assert ceph_mon_retire.main("welcome", "s4") == 0
     monkeypatch.setattr(ceph_mon_retire, "Cluster", Mons("s1 s2 s4", "s1"))
     assert ceph_mon_retire.main("welcome", "s3") == 0, "no quorum confirms the removal"
+
+
+@pytest.mark.parametrize(
+    ("working", "name", "recreated"), [("s1", "s3", []), ("s1 s2", "s4", []), ("s1 s2", "s3", ["s3"])]
+)
+def test_no_store_is_recreated_without_a_quorums_word(monkeypatch, tmp_path, working, name, recreated) -> None:
+    """The step also runs after its check timed out, as when all monitors are stopped."""
+    found: list[str] = []
+    (tmp_path / f"ceph-{name}").mkdir()
+    (tmp_path / f"ceph-{name}/done").touch()
+    for key, value in {"HOME": tmp_path, "SOCKETS": tmp_path, "recreate_store": found.append}.items():
+        monkeypatch.setattr(ceph_mon_retire, key, value)
+    monkeypatch.setattr(ceph_mon_retire, "Cluster", Mons("s1 s2 s4", working))
+    assert (ceph_mon_retire.main("renew", name), found) == (0, recreated)

@@ -27,13 +27,14 @@ def error_text(prefix: str, code: int, message: str) -> str:
 class Cluster:
     """A librados connection. Use it as a context manager: without a shutdown, Python may crash at exit."""
 
-    def __init__(self, timeout: float = 8) -> None:
+    def __init__(self, timeout: int = 300) -> None:
+        """`timeout` is for the connection. librados ignores the argument of `connect`."""
         # Only available to Debian's system Python.
-        self._rados: Any = importlib.import_module("rados").Rados(conffile="/etc/ceph/ceph.conf")
-        self._timeout = timeout
+        rados: Any = importlib.import_module("rados")
+        self._rados: Any = rados.Rados(conffile="/etc/ceph/ceph.conf", conf={"client_mount_timeout": str(timeout)})
 
     def __enter__(self) -> "Cluster":
-        self._rados.connect(timeout=self._timeout)
+        self._rados.connect()
         return self
 
     def __exit__(self, *_: object) -> None:

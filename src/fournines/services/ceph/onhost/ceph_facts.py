@@ -32,7 +32,7 @@ def main() -> None:
 
 
 def cluster_facts(facts: dict[str, Any]) -> None:
-    with Cluster(timeout=4) as cluster:
+    with Cluster() as cluster:
         status = cluster.must("status")
         facts["leader"] = cluster.must("quorum_status")["quorum_leader_name"]
         facts["health"] = status["health"]["status"]

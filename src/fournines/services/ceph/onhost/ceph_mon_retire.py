@@ -15,6 +15,7 @@ from fournines.services.ceph.onhost.ceph_client import Cluster, admin_socket
 
 HOME = "/var/lib/ceph/mon"
 SOCKETS = "/run/ceph"
+_CONNECT_S = 8
 
 
 def monmap_names(cluster: Cluster) -> "set[str]":
@@ -37,7 +38,7 @@ def can_join(name: str) -> bool:
         pass
     if not os.path.exists(f"{HOME}/ceph-{name}/done"):
         return True
-    with Cluster(timeout=4) as cluster:
+    with Cluster(_CONNECT_S) as cluster:
         return name in monmap_names(cluster)
 
 
@@ -50,14 +51,19 @@ def recreate_store(name: str) -> None:
 
 
 def main(mode: str, names: str) -> int:
-    if mode == "renew":
-        recreate_store(names)
-        return 0
+    # `renew` also follows a check that merely timed out, so it needs a quorum's word itself.
+    if mode in ("welcome", "renew"):
+        try:
+            usable = can_join(names)
+        except (Exception, SystemExit) as error:
+            print(f"cannot query the mons: {error}")
+            return 0
+        if not usable and mode == "renew":
+            recreate_store(names)
+        return 0 if usable or mode == "renew" else 1
     try:
-        if mode == "welcome":
-            return 0 if can_join(names) else 1
         wanted = set(names.split(","))
-        with Cluster(timeout=4) as cluster:
+        with Cluster(_CONNECT_S) as cluster:
             while left := removable(cluster, wanted):
                 print("in the monmap but not in the cloud file:", *left, flush=True)
                 if mode == "forgotten":
