@@ -23,7 +23,7 @@ IDENTITY = Code(
 STANDBY = Code(
     "REGION-STANDBY",
     "note",
-    "Keystone fails over to its standby region only on an operator's command",
+    "Keystone's failover to another region is manual",
     "Two sites cannot tell the loss of one from a cut link. Until `nines promote` has run, the other regions have no "
     "logins, APIs or instance HA. A promotion loses up to a minute of changes to users and projects, ends all tokens, "
     "and changes the login URL.",

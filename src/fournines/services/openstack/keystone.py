@@ -128,7 +128,7 @@ class Keystone(
         config = ini(_config(cloud, vault, options, keep)) + federation.keystone_section(cloud)
         yield File.private(_CONF, config, group="keystone", oslo=_OSLO)
         yield from federation.keystone_resources(cloud)
-        yield from keystone_keys.resources(cloud, vault, keep)
+        yield from keystone_keys.resources(vault, keep, copied=cloud.joined)
         yield from host_roles.policy(self.name)
         domains = tuple(identity.resources(options.domains, _threads(cloud, options)))
         yield from domains

@@ -41,19 +41,20 @@ def grace_end(now: float, token_seconds: int) -> int:
     return math.ceil((now + token_seconds + _EXPIRED_WINDOW) / _ROTATION_S) * _ROTATION_S
 
 
-def credential_key(cloud: Cloud, vault: Vault, number: int) -> bytes:
+def credential_key(vault: Vault, number: int, *, copied: bool) -> bytes:
     """It encrypts rows of the database, so a standby region has a copy. Its Fernet keys are its own, so that a
     promotion ends all tokens, also those whose revocation was lost."""
     name = CREDENTIAL_SECRETS[number]
-    return vault.key(copy_name(name) if cloud.joined else name)
+    return vault.key(copy_name(name) if copied else name)
 
 
-def resources(cloud: Cloud, vault: Vault, keep: int) -> Iterable[Resource]:
+def resources(vault: Vault, keep: int, *, copied: bool = False) -> Iterable[Resource]:
+    """`copied`: the credential keys are another region's."""
     yield Directory(path=CREDENTIAL_KEYS, owner="keystone", group="keystone", mode=0o700)
     for number in range(2):
         yield File.private(
             f"{CREDENTIAL_KEYS}/{number}",
-            base64.urlsafe_b64encode(credential_key(cloud, vault, number)).decode(),
+            base64.urlsafe_b64encode(credential_key(vault, number, copied=copied)).decode(),
             "keystone",
         )
     yield Directory(path=FERNET_KEYS, owner="keystone", group="keystone", mode=0o700)

@@ -647,6 +647,7 @@ def test_only_cluster_and_supervision_services_survive_an_ejection() -> None:
     independent = {"bind", "prometheus"}  # they serve their own copy, and hold up no other host
     independent |= {"recovery"}  # an ejected host may be the DC
     independent |= {"monitoring"}  # it reports the ejection, and is outvoted if it is wrong
+    independent |= {"keystone-replica"}  # it must still hear of a promotion
     stays = {name for name, service in catalogue().items() if service.roles == ("control",) and service.leaves == ()}
     assert (
         stays == {"corosync", "haproxy", "haproxy-local", "memcached", "outlier", "pacemaker", "watchdog"} | independent

@@ -80,7 +80,6 @@ class KeystoneReplica(Scheduled, Validated, Provisioned, Networked, Supervised, 
     # The daemon itself accepts only the two regions' management networks.
     ports = (Port(PORT, reach="routed"),)
     log_units = (_UNIT,)
-    helpers = log_units
     leaves = ()
 
     def validate(self, cloud: Cloud) -> Iterable[ConfigError]:
@@ -168,6 +167,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault) -> dict[str, object]:
     pair = _pair(cloud)
     own, other = (pair.standby, pair.primary) if cloud.identity else (pair.primary, pair.standby)
     peer = vault.peers().get(other.cloud) if cloud.identity else None
+    secret = keystone_keys.credential_key(vault, 0, copied=cloud.joined)
     memcached, _, port = MEMCACHED.partition(":")
     return {
         "primary": cloud.identity is None,
@@ -179,7 +179,7 @@ def _settings(cloud: Cloud, host: Host, vault: Vault) -> dict[str, object]:
         "others": other.controllers[::-1],
         "subnets": [str(each) for each in (*own.subnets, *other.subnets)],
         # From the only secret that both vaults share for good.
-        "token": hmac.new(keystone_keys.credential_key(cloud, vault, 0), REPLICA.encode(), "sha256").hexdigest(),
+        "token": hmac.new(secret, REPLICA.encode(), "sha256").hexdigest(),
         "certificate": _PEM,
         "authorities": REGIONS_FILE,
         "admin_project": peer.admin_project if peer else "",
