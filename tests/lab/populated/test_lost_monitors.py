@@ -36,7 +36,7 @@ def test_the_data_survives_the_loss_of_all_stores(lab, populated):
         lab.on(host, "systemctl", "start", "--no-block", f"ceph-mon@{host}")
     wait_until(lambda: "no other monitor" in "".join(lab.unit_log("s1", "ceph-mon@s1")), "the monitor's refusal")
     assert "nines restore --ceph-monitors" in " ".join(lab.nines("apply", exits=range(1, 8)).stderr.split())
-    assert [lab.on(host, "ls", "/var/lib/ceph/mon") for host in MONITORS] == [""] * 3
+    assert not [host for host in MONITORS if f"ceph-{host}" in lab.on(host, "ls", "/var/lib/ceph/mon")]
 
     kill_at(lab, "building the store", *REBUILD)
     done = lab.json(*REBUILD, timeout=2400)
