@@ -3,14 +3,17 @@
 import gzip
 import json
 import random
+import re
 import socket
 import threading
 from contextlib import ExitStack
+from types import SimpleNamespace
 
 import pytest
 
 from fournines.services.openstack.replica.onhost import keystone_copy, keystone_member, keystone_replica
 from fournines.services.openstack.replica.onhost.keystone_primary_rule import Report, verdict
+from fournines.services.openstack.replica.service import gate
 from fournines.state import Vault
 
 PRIMARY, STANDBY = ("127.0.0.11", "127.0.0.12"), ("127.0.0.21",)
@@ -137,3 +140,16 @@ def test_the_rules_invariants():
         elif found == "serving" and any(each.copied == 1 for each in everyone):
             assert len(standby) >= standbys / 2
     assert len(seen) == 3
+
+
+@pytest.mark.parametrize(("path", "passes"), [("/", True), ("/v3", True), ("/v3/", True), ("/v3/auth/tokens", False)])
+def test_a_fenced_keystone_passes_only_readiness_and_health_checks(path, passes):
+    pattern, _ = gate(SimpleNamespace(keystone_pair=object()))["route-uri"].split()
+    assert bool(re.search(pattern, path)) == passes
+
+
+def test_a_promoted_member_is_healthy_before_its_daemon_restarts(regions):
+    old = regions.start(STANDBY[0])
+    keystone_replica.claim(old)
+    keystone_replica.check(promoted := keystone_member.Member(old.settings | {"primary": True, "term": 1}))
+    assert promoted.report().serving

@@ -56,11 +56,12 @@ def command(*words: str, timeout: float = 20, awaits: str = "") -> Command:
 
 
 def gate(cloud: Cloud) -> dict[str, str]:
-    """Keystone's uWSGI options. Health checks still pass, or Pacemaker and HAProxy would take it for a crash."""
+    """Keystone's uWSGI options. Readiness and health checks still pass: otherwise a booting host's APIs would wait for
+    it, and Pacemaker and HAProxy would take it for a crash."""
     if cloud.keystone_pair is None:
         return {}
     return {
-        "route-uri": "^/v3/?$ continue:",
+        "route-uri": "^/(v3/?)?$ continue:",
         "route-if-not": f"exists:{PERMIT} break:503 Keystone Is Not Primary",
     }
 

@@ -24,6 +24,7 @@ FOLDER = "/var/lib/fournines/keystone-replica"
 PERMIT = "/run/keystone-replica/primary"
 """Holds the term in which this host's Keystone serves. Without the file it answers 503."""
 REPORT_S, COPY_S, DRAIN_S = 3.0, 300.0, 30.0
+_CONNECT_S = 10.0
 FAILURES = (OSError, ValueError, TypeError, KeyError, EOFError, http.client.HTTPException)
 
 
@@ -90,8 +91,11 @@ class Member:
 
     def _call(self, address: str, path: str, timeout: float) -> bytes:
         """Every request carries this member's report. Raises one of FAILURES."""
-        connection = http.client.HTTPSConnection(address, self.settings["port"], timeout=timeout, context=self._tls)
+        port, connect_s = self.settings["port"], min(timeout, _CONNECT_S)
+        connection = http.client.HTTPSConnection(address, port, timeout=connect_s, context=self._tls)
         with contextlib.closing(connection):
+            connection.connect()
+            connection.sock.settimeout(timeout)
             headers = {"Authorization": f"Bearer {self.settings['token']}"}
             connection.request("POST", path, json.dumps(self.report()), headers)
             response = connection.getresponse()

@@ -112,6 +112,9 @@ def serve(member: Member) -> None:
 
 
 def check(member: Member) -> None:
+    if member.primary and not member.report().serving:
+        # After a promotion the daemon keeps the standby's settings until its rolling restart, which awaits this check.
+        member.decide()
     own = member.report()
     if member.primary and not own.serving:
         sys.exit(_REASONS["superseded" if own.term > member.term else "waiting"])
