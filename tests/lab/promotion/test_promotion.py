@@ -166,6 +166,7 @@ def test_a_planned_promotion_loses_no_acknowledged_write(one, two):
 def test_a_primary_needs_the_standby_or_an_operator_only_after_a_blackout(one, two):
     with link_cut(one, two):
         POWER.inject([one.fleet["c3"]])
+        wait_until(lambda: "OFFLINE: [ c3 ]" in one.on("c1", "crm_mon", "--one-shot"), "c3 to be fenced")
         POWER.heal([one.fleet["c3"]])
         one.wait_healthy(900)
         assert answers(one) == {"401"}
