@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import hashlib
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -110,6 +111,15 @@ class DesiredState:
             for resource, owner in zip(self.resources, self.owners, strict=True)
         ]
 
+    def digests(self) -> list[dict[str, Any]]:
+        """`data`, with a file's `sha256` in place of its content. Some files list all hosts, so sending them to each
+        would grow with the square of the cloud."""
+        found = self.data()
+        for each in found:
+            if each["kind"] == "file" and not each["once"]:
+                each["sha256"] = hashlib.sha256(each.pop("content").encode()).hexdigest()
+        return found
+
     def changes(self, found: Iterable[Mapping[str, Any]]) -> tuple[Change, ...]:
         """Convert the agent's changes, adding the service that owns each."""
         return tuple(
@@ -145,7 +155,7 @@ def steps_of(stages: Iterable[Stage]) -> tuple[tuple[str, Step], ...]:
 
 
 def gather(stages: tuple[Stage, ...], fleet: Fleet) -> dict[str, HostState]:
-    """Gather from all hosts concurrently, with one agent run each. Raises HostError."""
+    """Gather from all hosts concurrently, with one agent run each; two if a file differs. Raises HostError."""
     wanted, asked = desired_state(stages), _questions(stages)
     return run_parallel({name: lambda w=one: _gather_host(w, asked[w.host], fleet) for name, one in wanted.items()})
 
@@ -186,21 +196,24 @@ def _questions(stages: tuple[Stage, ...]) -> Mapping[str, _Questions]:
     return found
 
 
+def first_requests(stages: tuple[Stage, ...]) -> Iterator[dict[str, Any]]:
+    """What `gather` sends to each host. A host without a changed file gets nothing else."""
+    asked = _questions(stages)
+    return (_request(wanted.digests(), asked[host]) for host, wanted in desired_state(stages).items())
+
+
+def _request(resources: list[dict[str, Any]], asked: _Questions) -> dict[str, Any]:
+    obstacles = {f"obstacle {index}": each.found for index, (_, each) in enumerate(asked.preflight_checks)}
+    checks = {name: check.as_data() for name, check in (asked.checks | obstacles).items()}
+    return {"op": "look", "resources": resources, "checks": checks, "limit": CHECKS_S, "ramp": _RAMP_S}
+
+
 def _gather_host(wanted: DesiredState, asked: _Questions, fleet: Fleet) -> HostState:
-    obstacles = asked.preflight_checks
-    checks = asked.checks | {f"obstacle {index}": each.found for index, (_, each) in enumerate(obstacles)}
-    sent = time.time()
-    response = call(
-        get_host(fleet, wanted.host),
-        {
-            "op": "look",
-            "resources": wanted.data(),
-            "checks": {name: check.as_data() for name, check in checks.items()},
-            "limit": CHECKS_S,
-            "ramp": _RAMP_S,
-        },
-        timeout=LOOK_TIMEOUT,
-    )
+    host, obstacles, sent = get_host(fleet, wanted.host), asked.preflight_checks, time.time()
+    response = call(host, _request(wanted.digests(), asked), timeout=LOOK_TIMEOUT)
+    if response.get("needs_content"):
+        sent = time.time()
+        response = call(host, _request(wanted.data(), asked), timeout=LOOK_TIMEOUT)
     received = time.time()
     seen = {name: CheckResult(**value) for name, value in response["checks"].items()}
     return HostState(

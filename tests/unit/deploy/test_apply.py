@@ -299,9 +299,12 @@ def test_dependents_of_a_restarted_service_are_rechecked_and_awaited_only_if_unh
     for module in (apply_module, gather_module, driver_module):
         monkeypatch.setattr(module, "call", call)
     lab.apply(*stages("a = 2\n"))
-    # Once at the start, and once after db has restarted.
-    assert sorted(each for each in requests if "look" in each) == sorted(f"{name} look" for name in NAMES * 2)
+    # With digests, with the content since a file differs, and after db has restarted.
+    assert sorted(each for each in requests if "look" in each) == sorted(f"{name} look" for name in NAMES * 3)
     assert not [each for each in requests if "run" in each], "the look included the step's check"
+    requests.clear()
+    lab.apply(*stages("a = 2\n"))
+    assert sorted(requests) == [f"{name} look" for name in NAMES]
 
     def break_api(event: Event) -> None:
         if event.kind == "change" and event.text == "restart db.service":

@@ -120,7 +120,7 @@ def test_clock_offset_is_a_lower_bound(began: float, ended: float, off: float) -
 
 def shifted(hosts: tuple[str, ...], by: float) -> Alter:
     def alter(host: str, answer: dict[str, Any]) -> None:
-        if host in hosts:
+        if host in hosts and "clock" in answer:
             answer["clock"] = [each + by for each in answer["clock"]]
 
     return alter
@@ -190,7 +190,7 @@ def test_a_wrong_clock_of_this_machine_is_not_blamed_on_the_hosts(cloud: Cloud) 
 @pytest.mark.parametrize(("free", "amount"), [({"bytes": 5 << 20}, " 5 MiB free"), ({"inodes": 7}, " 7 inodes free")])
 def test_a_full_disk(cloud: Cloud, free: dict[str, int], amount: str) -> None:
     def full(host: str, answer: dict[str, Any]) -> None:
-        if host == "c3":
+        if host == "c3" and "room" in answer:
             answer["room"] = [{**one, **free} for one in answer["room"]]
 
     cloud.alter = full

@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import partial
 from ipaddress import IPv4Address
 from pathlib import Path
+from statistics import median_high
 from types import FrameType
 from typing import Any
 
@@ -19,7 +20,7 @@ from sized_cloud import sized
 
 from fournines.cli.clouds import load
 from fournines.deploy import connectivity, driver, rollout, transport
-from fournines.deploy.gather import Change, desired_state
+from fournines.deploy.gather import Change, desired_state, first_requests
 from fournines.deploy.rolling import preconditions
 from fournines.deploy.rolling.runner import Runner
 from fournines.deploy.stages import stages
@@ -59,6 +60,14 @@ def test_no_function_grows_faster_than_the_cloud(ovn: bool, vault: Vault, tmp_pa
     stages(replace(clouds[1]), vault)  # Creates the secrets, and fills the caches of the process.
     small, large = (lines_run(cloud, vault) for cloud in clouds)
     assert {name: (small[name], n) for name, n in large.items() if n > 2.2 * small[name] + 200} == {}
+
+
+def test_a_compute_hosts_first_request_does_not_grow_with_the_cloud(vault: Vault, tmp_path: Path) -> None:
+    sizes: list[int] = []
+    for compute in (8, 40):
+        every = stages(sized(tmp_path, racks=3, compute=compute, storage=1), vault)
+        sizes.append(median_high(len(json.dumps(each)) for each in first_requests(every)))
+    assert sizes[1] < 1.02 * sizes[0]
 
 
 @pytest.mark.parametrize("ovn", [False, True])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import stat
 
@@ -43,6 +44,15 @@ def ids_of(machine: Machine, wanted: Data) -> tuple[int, int] | None:
     if ids is None and os.geteuid() == 0:
         raise Refusal("no such user or group: {owner}:{group}".format(**wanted), code="DEPLOY-OWNER-UNKNOWN")
     return ids
+
+
+def has_content(machine: Machine, wanted: Data) -> bool:
+    """For a file that was sent as a digest: whether the host has that content. If so, `wanted` gets it."""
+    content = machine.read(wanted["path"]) if os.path.isfile(machine.at(wanted["path"])) else None
+    if content is None or hashlib.sha256(content).hexdigest() != wanted["sha256"]:
+        return False
+    wanted["content"] = content.decode()
+    return True
 
 
 def diff_file(machine: Machine, wanted: Data) -> Differences:

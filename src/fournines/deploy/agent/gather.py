@@ -9,6 +9,7 @@ import time
 from fournines.deploy.agent.channel import Channel
 from fournines.deploy.agent.checks import evaluate_all, fail_restart_loops
 from fournines.deploy.agent.facts import free_space
+from fournines.deploy.agent.files import has_content
 from fournines.deploy.agent.kinds import DIFF, SUBJECT
 from fournines.deploy.agent.machine import Changes, Data, Differences, Machine, Refusal
 from fournines.deploy.agent.oslo import refuse_unknown_options
@@ -57,6 +58,8 @@ def differences(machine: Machine, resources: list[Data], installed: dict[str, st
 
 def look(machine: Machine, request: Data, channel: Channel) -> Data:
     began, clock = time.monotonic(), time.time()
+    if not all(has_content(machine, each) for each in request["resources"] if "sha256" in each):
+        return {"needs_content": True}
     seen: dict[str, Data] = {}
     limit, ramp = float(request["limit"]), float(request.get("ramp", 0))
     checking = threading.Thread(target=lambda: seen.update(evaluate_all(request["checks"], limit, ramp)), daemon=True)
