@@ -49,7 +49,7 @@ from fournines.drills.leftovers import Leftovers
 from fournines.drills.neighbours import monitoring
 from fournines.drills.phases import Phases
 from fournines.drills.quorum_loss import standstill, stops_storage
-from fournines.drills.report import Report, probe_report, void_reasons
+from fournines.drills.report import Marks, ProbeReport, Report, probe_report, void_reasons
 from fournines.drills.request_rate import now
 from fournines.drills.results import Results
 from fournines.drills.sequence import FaultSequence
@@ -265,6 +265,24 @@ class Run:
                 if self.on_forecast:
                     self.on_forecast(forecast(self.cloud, fault, names, lost, probes, baseline))
 
+            def evaluate(samples: Sequence[Sample], marks: Marks) -> tuple[ProbeReport, ...]:
+                return tuple(
+                    probe_report(
+                        probe,
+                        [sample for sample in samples if sample.probe == probe.name],
+                        marks,
+                        letters,
+                        self.cloud.timers,
+                        affecting(lost, fault, probe, self.cloud),
+                        beat.interval_s,
+                        fault.bounded and not fault.blocks,
+                        budgets=own,
+                        deadline_s=beat.deadline_s,
+                        focus=self.focus,
+                    )
+                    for probe, beat in zip(probes, beats, strict=True)
+                )
+
             with (
                 self.neighbours(notes.append, results.cores),
                 targeted_writer.writing(targeted, results.folder) as written,
@@ -285,6 +303,7 @@ class Run:
                     observer=self.observer,
                     emit=self._emit,
                     alerts=self.alerts,
+                    evaluate=evaluate,
                 )
                 marks, audits = sequence.run(failover, on_forecast, workload)
                 t0, noise, books = probing.t0, probing.stop(), probing.books
@@ -328,23 +347,7 @@ class Run:
             leftovers.remove()
         except DrillError as error:
             notes.append(f"{error.message}; the next drill removes them")
-        timers = self.cloud.timers
-        probe_reports = tuple(
-            probe_report(
-                probe,
-                [sample for sample in samples if sample.probe == probe.name],
-                marks,
-                letters,
-                timers,
-                affecting(lost, fault, probe, self.cloud),
-                beat.interval_s,
-                fault.bounded and not fault.blocks,
-                budgets=own,
-                deadline_s=beat.deadline_s,
-                focus=self.focus,
-            )
-            for probe, beat in zip(probes, beats, strict=True)
-        )
+        timers, probe_reports = self.cloud.timers, evaluate(samples, marks)
         stall_limit = min(beat.deadline_s for beat in beats) / 2
         # Unless the fault silences a host, a response may come at any time.
         floors = {probe.name: floor(timers, lost, probe) if fault.silences else 0.0 for probe in probes}

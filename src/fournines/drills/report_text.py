@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import math
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from rich.console import Console
@@ -47,6 +47,14 @@ def render(report: Report, width: int, color: bool) -> str:
     console.print(f"evidence: {report.results}", markup=False, soft_wrap=True)
     console.print(f"verdict: {_verdict(report)}", markup=False, soft_wrap=True, style="bold" if color else None)
     return "\n".join(line.rstrip() for line in out.getvalue().splitlines()) + "\n"
+
+
+def so_far(probes: Sequence[ProbeReport]) -> Iterator[str]:
+    """The outages before the heal, longest first. The audits and the report may still void them."""
+    failed = [probe for probe in sorted(probes, key=by_impact) if probe.outages]
+    yield from (f"{probe.name} {bounds(probe.failover)} s" for probe in failed)
+    if len(failed) < len(probes):
+        yield f"{len(probes) - len(failed)} of {len(probes)} probes had no failed request"
 
 
 def by_impact(probe: ProbeReport) -> tuple[bool, bool, float, bool]:

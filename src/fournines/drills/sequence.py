@@ -15,7 +15,8 @@ from fournines.drills.faults import Fault, booted
 from fournines.drills.healthy import await_healthy
 from fournines.drills.late_fences import LateFences, rebooted
 from fournines.drills.phases import PROGRESS_EVERY_S, Phases
-from fournines.drills.report import Marks
+from fournines.drills.report import Marks, ProbeReport
+from fournines.drills.report_text import so_far
 from fournines.drills.results import Results
 from fournines.drills.windows import Windows
 from fournines.drills.workload import WorkloadRun
@@ -49,6 +50,8 @@ class FaultSequence:
     observer: Observer
     emit: Callable[..., None]
     alerts: AlertAudit | None = None
+    evaluate: Callable[[Sequence[Sample], Marks], Sequence[ProbeReport]] = lambda samples, marks: ()
+    """The probes' results from these samples."""
     notes: list[str] = field(default_factory=list[str])
     """For the report."""
 
@@ -70,6 +73,11 @@ class FaultSequence:
         injected = results.done("injected", fault=fault.name, hosts=names)
         self.emit("done", "fault", seconds=injected - inject)
         split_brain = self._hold(injected, failover)
+        if fault.injures and not fault.blocks:
+            # A host's return can take minutes more.
+            now = time.monotonic()
+            for line in so_far(self.evaluate(self.phases.seen, Marks(inject, injected, now, now, since))):
+                self.emit("note", "outage", line)
         if workload:
             workload.members.stop()
         if self.alerts:
