@@ -210,6 +210,10 @@ SUITES = {
         "the standby region takes Keystone over, and gives it back",
         ("promotion",),
     ),
+    "anycast": (
+        "an anycast VIP on controllers in routed racks",
+        ("anycast",),
+    ),
     "upgrade": (
         "labs built by the releases, upgraded by apply",
         ("upgrade",),

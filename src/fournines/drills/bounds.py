@@ -5,6 +5,7 @@ failover times of a request's dependencies combine by **max**, not by sum:
 
     lost                     timer
     the VIP                  vip_failover       token timeout, consensus, election, address up
+    an anycast route         anycast_failover   three missed BFD packets, the routers converge
     the database writer      database_failover  new Primary Component, local proxies switch to their first backup
     the VIP's HAProxy, hung  monitored_failover Pacemaker's monitor times out, address up elsewhere
     the writer, hung         database_hung      its health report goes stale, then the proxies' checks fail
@@ -49,6 +50,7 @@ from fournines.model.timers import Timers
 
 Part = Literal[
     "vip",
+    "route",
     "writer",
     "takeover",
     "member",
@@ -70,6 +72,7 @@ Part = Literal[
 """A function of the cloud that a fault takes down.
 
 vip, balancer    the VIP; the API HAProxy on the VIP's host
+route            a controller that announces an anycast VIP
 writer, member   the database writer; any database member
 takeover         the active host of an active/backup database, broker or API
 osds, osd        an OSD host; a single OSD
@@ -83,7 +86,7 @@ cell             a controller of a further Nova cell, or one of its daemons
 broker           a RabbitMQ broker
 hung             qualifier: the component keeps its connections open but stops responding
 """
-_APIS = frozenset[Part]({"vip", "writer", "takeover", "member", "balancer", "hung"})
+_APIS = frozenset[Part]({"vip", "route", "writer", "takeover", "member", "balancer", "hung"})
 
 
 def bound(timers: Timers, lost: Collection[Part], probe: Probe, request_s: float) -> float:
@@ -135,6 +138,8 @@ def _of_column(timers: Timers, lost: Collection[Part], column: Column, *, commit
         waits.append(timers.osd_failover())
     if "vip" in lost:
         waits.append(timers.vip_failover())
+    if "route" in lost:
+        waits.append(timers.anycast_failover())
     if "balancer" in lost:
         waits.append(timers.monitored_failover())
     if {*lost} <= {"hung"}:

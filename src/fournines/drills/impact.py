@@ -53,7 +53,7 @@ def parts_on(hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Pa
     """The parts that these hosts currently provide."""
     parts: set[Part] = set()
     if set(hosts) & set(vip_holders(views, cloud)[0]):
-        parts.add("vip")
+        parts.add("route" if cloud.anycast else "vip")
     if set(hosts) & set(writers(views, cloud)):
         parts.add("writer")
     if set(hosts) & {*members(cloud, GALERA)} and not cloud.services[GALERA].strategy.disk:
@@ -126,7 +126,7 @@ def _database(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) 
 
 
 def _balancer(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
-    return frozenset[Part]({"balancer"}) if "vip" in parts_on(hosts, views, cloud) else frozenset[Part]()
+    return frozenset[Part]({"balancer"}) if {"vip", "route"} & parts_on(hosts, views, cloud) else frozenset[Part]()
 
 
 def _broker(fault: Fault, hosts: tuple[str, ...], views: Views, cloud: Cloud) -> frozenset[Part]:
@@ -155,6 +155,7 @@ _STOPPED = {
     "corosync": _member,
     GALERA: _database,
     "haproxy": _balancer,
+    "bgp": _balancer,
     "rabbitmq": _broker,
     SWITCH: _switch,
     "ovn-controller": _switch,

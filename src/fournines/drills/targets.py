@@ -64,7 +64,7 @@ class Leader:
 
 LEADERS: Mapping[str, Leader] = MappingProxyType(
     {
-        "vip": Leader("the VIP", PACEMAKER, lambda views, cloud: vip_holders(views, cloud)[0]),
+        "vip": Leader("the VIP", PACEMAKER, lambda views, cloud: _holding(views, cloud)),
         "writer": Leader("the database writer", GALERA, writers),
         "mon-leader": Leader("the leading Ceph monitor", MON, mon_leaders),
         "router": Leader("the host with active routers", L3, lambda views, cloud: _routing(views, cloud)),
@@ -132,6 +132,12 @@ def role_selection(target: str, cloud: Cloud) -> tuple[tuple[str, ...], int]:
     """
     names = _places(cloud).get(target.partition(":")[0], ())
     return names, _number(target, len(names))
+
+
+def _holding(views: Views, cloud: Cloud) -> list[str]:
+    """Of the holders of an anycast VIP, one that is not the database writer if there is any."""
+    holders = vip_holders(views, cloud)[0]
+    return sorted(holders, key=writers(views, cloud).__contains__)[:1] if cloud.anycast else holders
 
 
 def _routing(views: Views, cloud: Cloud) -> list[str]:

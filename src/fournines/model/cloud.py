@@ -48,7 +48,7 @@ class Failover:
 class Strategy:
     """How a service is made highly available. Code reads the fields and never branches on the name."""
 
-    name: Literal["active-active", "active-backup", "quorum", "external"]
+    name: Literal["active-active", "active-backup", "quorum", "anycast", "external"]
     supervisor: Literal["systemd", "pacemaker", "elsewhere"]
     reach: Literal["vip", "proxy", "members", "local", "address"]
     """Where clients connect: the VIP, a host-local proxy, the member list, the local member, or an external address."""
@@ -309,6 +309,11 @@ class Cloud:
         if vip is None:
             raise LookupError("the management network has no vip; the loader refuses such a spec")
         return str(vip)
+
+    @property
+    def anycast(self) -> bool:
+        """Whether every fit controller announces the VIPs by BGP. Otherwise Pacemaker puts them on one."""
+        return bool(self.networks["management"].anycast)
 
     @property
     def vip_names(self) -> tuple[str, ...]:

@@ -10,6 +10,8 @@ from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 EXTERNAL = "external"
 FALLBACK = {"tunnel": "management", "storage": "management", "replication": "storage", "migration": "management"}
 """An undeclared network -> the one that carries its traffic."""
+LAB_ASN = 64512
+"""Of a lab's router, with an anycast VIP."""
 
 
 def lab_router(cidr: IPv4Network) -> IPv4Address:
@@ -41,6 +43,13 @@ class Network:
     gateway6: IPv6Address | None = None
     routed: Mapping[str, tuple[IPv4Network, ...]] = field(default_factory=dict[str, "tuple[IPv4Network, ...]"])
     """In a lab: another region's cloud -> its subnets of this network, the main one first."""
+    anycast: tuple[IPv4Address, ...] = ()
+    """The VIPs that controllers announce on it by BGP, the internal one first. They are in none of its subnets."""
+
+    @property
+    def prefixes(self) -> tuple[IPv4Network, ...]:
+        """All that is reached through it: the `subnets`, then the anycast VIPs."""
+        return (*(each.cidr for each in self.subnets), *map(IPv4Network, self.anycast))
 
     @property
     def subnets(self) -> tuple[Subnet, ...]:

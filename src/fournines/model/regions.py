@@ -66,7 +66,7 @@ def linked(cloud: Cloud, path: Path, root: Document, read: Callable[[Path], Clou
 
 def with_routes(cloud: Cloud, others: Iterable[Cloud]) -> Cloud:
     """A lab with routes to the others' management networks. Real hosts have the site's routes."""
-    routed = {each.name: tuple(it.cidr for it in each.networks["management"].subnets) for each in others}
+    routed = {each.name: each.networks["management"].prefixes for each in others}
     if not routed or cloud.profile.operator_hosts:
         return cloud
     return replace(
@@ -93,7 +93,7 @@ def _mismatches(cloud: Cloud, other: Cloud, root: Document, loc: tuple[str, ...]
     if cloud.provider != other.provider:
         yield problem(root, f"{other.name} has another provider; a lab cannot reach real hosts", *loc)
     own, theirs = cloud.networks["management"], other.networks["management"]
-    if any(one.cidr.overlaps(two.cidr) for one in own.subnets for two in theirs.subnets):
+    if any(one.overlaps(two) for one in own.prefixes for two in theirs.prefixes):
         message = f"overlaps the management network of {other.name}, which must be routed to it; choose another cidr"
         yield problem(root, message, "networks", "management")
     used = {own.vip, own.gateway, *(host.addresses["management"] for host in cloud.hosts)}

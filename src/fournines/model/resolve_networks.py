@@ -9,6 +9,7 @@ from fournines.model.spec import Spec
 
 
 def networks(spec: Spec) -> dict[str, Network]:
+    anycast = any(each.strategy == "anycast" for each in spec.services.values())
     return {
         str(name): Network(
             name,
@@ -21,6 +22,7 @@ def networks(spec: Spec) -> dict[str, Network]:
             {rack: Subnet(own.cidr, _gateway(spec, own.cidr, own.gateway)) for rack, own in each.racks.items()},
             each.cidr6,
             _gateway6(spec, each.cidr6, each.gateway6),
+            anycast=tuple(vip for vip in (each.vip, each.public_vip) if vip and anycast),
         )
         for name, each in spec.networks.items()
     }

@@ -28,6 +28,15 @@ ADDRESS = Strategy(
 )
 """Every member runs, and Pacemaker moves the VIP between them."""
 
+ANYCAST = Strategy(
+    "anycast",
+    supervisor="systemd",
+    reach="vip",
+    alive="any",
+    failover=Failover("anycast_failover", of="each", killed="monitored_failover"),
+)
+"""Every member announces the VIP by BGP, and the routers spread the clients over them."""
+
 SHARED_DISK = Strategy(
     "active-backup",
     supervisor="pacemaker",

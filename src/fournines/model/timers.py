@@ -41,7 +41,7 @@ class Timers(BaseModel):
     """Only with Corosync's `tie_breaker`: seconds without a heartbeat before the quorum device is given up (`timeout`).
     There the default is twice `corosync_token`."""
     address_takeover: Estimate
-    """Measured estimate: seconds to bring up the VIP and send gratuitous ARP."""
+    """Measured estimate: seconds to bring up the VIP and send gratuitous ARP, or for routers to converge."""
     monitor_interval: Seconds
     """Seconds between Pacemaker's monitor operations on the VIP with its HAProxy, and on active-backup units."""
     monitor_patience: WholeSeconds
@@ -104,6 +104,8 @@ class Timers(BaseModel):
     """Seconds between a router's VRRP advertisements (`ha_vrrp_advert_int`). A backup takes over after three misses."""
     bfd_interval: Seconds = 0.5
     """With OVN: seconds between BFD packets on the tunnels to gateways. Routers fail over after three misses."""
+    bgp_bfd_interval: Annotated[float, Field(ge=0.01, le=60)] = 0.3
+    """With an anycast VIP: seconds between BFD packets to the routers. Three misses withdraw a controller's route."""
     ovn_election: Annotated[int, Field(ge=1, le=600)] = 3
     """Seconds without a heartbeat before an election in OVN's databases. Each member waits up to a second more."""
     ovn_probe: WholeSeconds = 5
@@ -171,6 +173,10 @@ class Timers(BaseModel):
         # qnetd votes only once it has given up the silent member.
         membership = max(self.corosync_token + self.corosync_consensus, 2 * self.qdevice_timeout)
         return membership + self.election + self.address_takeover
+
+    def anycast_failover(self) -> float:
+        """Upper bound for the routers to stop sending clients to a controller that lost power."""
+        return 3 * self.bgp_bfd_interval + self.address_takeover
 
     def fenced_failover(self) -> float:
         """Upper bound for the failover of a resource that must never run twice, and so waits for fencing."""

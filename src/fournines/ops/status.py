@@ -164,7 +164,7 @@ def _vip_problems(cloud: Cloud, views: Views, vips: Iterable[Mapping[str, Any]])
         subject = f"the VIP {address}" if address == cloud.vip else f"the public VIP {address}"
         if not holders and not unknown:
             yield StatusLine(f"{subject} is on no host", trouble=True, code="VIP-NOT-ACTIVE", subject=address)
-        elif len(holders) > 1:
+        elif len(holders) > 1 and not cloud.anycast:
             yield StatusLine(
                 f"{subject} is on {' and '.join(holders)}", trouble=True, code="VIP-DUPLICATE", subject=address
             )

@@ -282,7 +282,7 @@ def test_lab_with_the_real_services() -> None:
     default = (
         each for each in catalogue().values() if each.wanted({}) and not (each.arbitrates or each.terminates_tls)
     )
-    assert set(order) == {each.name for each in default if roles & {*each.roles}}
+    assert set(order) == {each.name for each in default if roles & {*each.roles}} - {"bgp"}
     for name, placement in cloud.services.items():
         with_role = [host.name for host in cloud.hosts if host.roles & {*catalogue()[name].roles}]
         assert [host.name for host in placement.hosts] == with_role[: catalogue()[name].at_most]

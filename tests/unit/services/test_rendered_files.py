@@ -92,6 +92,8 @@ def test_no_secret_on_a_command_line(cloud: Cloud, vault: Vault, name: str):
         cloud, name = edited(file=GOLDEN.parents[1] / "tests/support/cells.yaml"), "nova-cell.cell2"
     elif name.startswith(("ovn-", "octavia")):
         cloud = edited(file=GOLDEN.parents[1] / "clouds/ovn.yaml")
+    elif name == "bgp":
+        cloud = edited(file=GOLDEN.parents[1] / "clouds/anycast.yaml")
     elif name == "keystone-replica":
         cloud = edited("identity.standby=RegionTwo", file=GOLDEN.parents[1] / "clouds/regions.yaml")
     service = catalogue()[name]

@@ -101,7 +101,8 @@ def _bounds(design: Design) -> Iterable[_Bound]:
         lost = [vip, *([writer] if writer else [])]
         moved = " with the database" if _active_backup(design, "galera") else ""
         yield _Bound("D", (*apis, *_CREATED), _plus_connect(*lost), f"the VIP has moved{moved}", bool(moved))
-        yield _Bound("B", (*apis, *_CREATED), Timers.monitored_failover, "Pacemaker moves the VIP to a healthy HAProxy")
+        mover = "BGP" if design.cloud.anycast else "Pacemaker"
+        yield _Bound("B", (*apis, *_CREATED), Timers.monitored_failover, f"{mover} moves the VIP to a healthy HAProxy")
     if len(design.hosts_of("keystone")) > 1:
         frozen = _plus_connect(Timers.api_hung)
         yield _Bound("B", (*apis, *_CREATED), frozen, "HAProxy marks a hung API server down")

@@ -1,4 +1,4 @@
-"""Exactly one host holds each VIP."""
+"""Exactly one host holds each floating VIP. All controllers announce an anycast one."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fournines.deploy.transport import get_host
 from fournines.drills.audits import Audit, Evidence, Outcome
 from fournines.errors import HostError
 from fournines.hosts import run
-from fournines.ops.facts import vip_holders
+from fournines.ops.facts import PACEMAKER, members, vip_holders
 from fournines.parallel import parallel
 
 
@@ -31,6 +31,13 @@ class OneVipHolder(Audit):
 def _judge(evidence: Evidence, vip: str, from_kernel: Mapping[str, set[str] | None]) -> tuple[Outcome, str]:
     reported, _ = vip_holders(evidence.views, evidence.cloud, vip)
     holders = sorted([*reported, *(name for name, own in from_kernel.items() if own and vip in own)])
+    if evidence.cloud.anycast:
+        missing = [name for name in members(evidence.cloud, PACEMAKER) if name not in holders]
+        if silent := [name for name in missing if from_kernel.get(name, ()) is not None]:
+            return "fail", f"{vip} is not announced by {', '.join(silent)}"
+        if missing:
+            return "unknown", f"could not check {', '.join(missing)}"
+        return "ok", f"{', '.join(holders)} announce {vip}"
     if len(holders) > 1:
         return "fail", f"{' and '.join(holders)} hold {vip} at the same time"
     if unreachable := [name for name, own in from_kernel.items() if own is None]:

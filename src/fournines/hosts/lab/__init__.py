@@ -8,6 +8,7 @@
     wiring     the plan of the lab's networks
     tagger     joins a VLAN to its trunk
     network    bridges and veths in the lab's own namespaces
+    bgp_router FRR on the router, for an anycast VIP
     links      cuts and restores a host's links
     machine    boots one host and cuts its power
     luns       shared disks, as loop devices
@@ -34,7 +35,7 @@ from pathlib import Path
 from fournines.errors import NinesError, PreflightError
 from fournines.events import Event, Observer
 from fournines.hosts import Power, PowerState
-from fournines.hosts.lab import bmc, image, layers, luns, network, preflight, weights, wiring
+from fournines.hosts.lab import bgp_router, bmc, image, layers, luns, network, preflight, weights, wiring
 from fournines.hosts.lab import packages as added_packages
 from fournines.hosts.lab.cgroups import LAB_RT_US, Group
 from fournines.hosts.lab.machine import Definition, DiskFile, Machine
@@ -84,6 +85,7 @@ def up(
     definitions = _definitions(cloud, names, lower)
     _refuse_changed(state, definitions)
     _timed(observer, "networks", lambda: network.ensure_fabric(names, *wiring.networks_of(cloud)))
+    bgp_router.ensure(cloud, state, root)
     raise_inotify(len(cloud.hosts), observer)
     key = ssh_key(state)
     state.vault().ca()
@@ -118,6 +120,7 @@ def extend(
         if conflicts := network.conflicts(names, *wiring.networks_of(cloud)):
             raise PreflightError("; ".join(conflicts), network.CONFLICT_REMEDY, code="LAB-UNSUPPORTED")
         network.ensure_fabric(names, *wiring.networks_of(cloud))
+        bgp_router.ensure(cloud, state, Path(on[0][2].lower[-1]))
     for host, machine, _ in on:
         _update_nics(machine, _nics(cloud, names, host), observer)
     if bmc.running(state):

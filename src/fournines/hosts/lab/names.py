@@ -103,6 +103,10 @@ class Names:
         return f"{self.scope}/bmc"
 
     @property
+    def bgp_group(self) -> str:
+        return f"{self.scope}/bgp"
+
+    @property
     def sparing_group(self) -> str:
         return f"{self.scope}/{SPARING}"
 

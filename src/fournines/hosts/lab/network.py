@@ -188,7 +188,7 @@ def _link_region(names: Names, network: Network, lab: str) -> None:
     near, far = names.wan(lab), names.wan(names.lab)
     if near not in _links(here):
         _batch(here, [f"link add name {near} type veth peer name {far} netns {there}"])
-    for netns, link, subnets in ((here, near, network.routed[lab]), (there, far, [it.cidr for it in network.subnets])):
+    for netns, link, subnets in ((here, near, network.routed[lab]), (there, far, network.prefixes)):
         routes = [f"route replace {cidr} via {lab_router(subnets[0])} dev {link} onlink" for cidr in subnets]
         _batch(netns, [f"link set dev {link} addrgenmode none up", *routes])
 

@@ -144,9 +144,8 @@ def plan(
         wiring.bridges[nic(network.name)] = network.mtu
         if network.name in _LOCAL_NETWORKS or network.vip or network.cidr6:
             local(network.name, network, _routes(network, network.subnets[0]))
-        for rack, subnet in (
-            {"": network.subnets[0], **network.racks}.items() if network.racks or network.routed else ()
-        ):
+        has_router = network.racks or network.routed or network.anycast
+        for rack, subnet in {"": network.subnets[0], **network.racks}.items() if has_router else ():
             segment = _segment(network.name, rack)
             bridge, port = nic(segment), names.port("_r", segment)
             address = f"{_router(network, subnet)}/{subnet.cidr.prefixlen}"
@@ -178,7 +177,9 @@ def _router(network: Network, subnet: Subnet) -> IPv4Address | None:
 
 
 def _routes(network: Network, own: Subnet) -> tuple[str, ...]:
-    return tuple(f"{other.cidr} via {_router(network, own)}" for other in network.subnets if other != own)
+    # ip(8) prints a host route without its prefix length.
+    others = (*(other.cidr for other in network.subnets if other != own), *network.anycast)
+    return tuple(f"{each} via {_router(network, own)}" for each in others)
 
 
 def _to_regions(network: Network, own: Subnet) -> tuple[str, ...]:

@@ -7,6 +7,7 @@ from ipaddress import IPv4Address, IPv4Network, IPv6Network
 from typing import get_args
 
 from fournines.model.networks import EXTERNAL, lab_router
+from fournines.model.spec import anycast
 from fournines.model.spec.document import Entry, Mapping, Node, at, entries, text, words
 from fournines.model.spec.fields import NetworkName
 from fournines.model.spec.problems import Mark, Problem, show
@@ -58,7 +59,7 @@ def _networks(root: Mapping, lab: bool) -> Iterator[Problem]:
         if where != "networks.external" and (floating := _given(node, "floating")):
             message = f"{where}.floating: only the external network has floating IPs"
             yield Problem(floating.key, message, code="FILE-MISPLACED-KEY")
-        for field in ("vip", "gateway", "floating"):
+        for field in ("gateway", "floating") if anycast.is_chosen(root) else ("vip", "gateway", "floating"):
             for word, mark in words(at(node, field)):
                 if address := ipv4(word):
                     yield from _inside(mark, f"{where}.{field}", address, label, cidr)
@@ -134,9 +135,12 @@ def _addresses(root: Mapping, lab: bool) -> Iterator[Problem]:
     networks_node = at(root, "networks")
     networks = entries(networks_node)
     taken: dict[IPv4Address, str] = {}
+    routed_vip = anycast.is_chosen(root)
     for _, label, (_, node) in _subnets(root):
         if lab and entries(at(node, "racks")) and (cidr := cidr_of(node)):
             taken[lab_router(cidr)] = "the lab's router to the racks"
+        elif lab and routed_vip and _given(node, "vip") and (cidr := cidr_of(node)):
+            taken[lab_router(cidr)] = "the lab's BGP router"
         if gateway := gateway_of(node, lab):
             taken[gateway] = f"the gateway of {label}"
         if vip := ipv4(text(at(node, "vip"))):
@@ -165,7 +169,7 @@ def _addresses(root: Mapping, lab: bool) -> Iterator[Problem]:
             for word, mark in words(value):
                 if (address := ipv4(word)) is None:
                     continue
-                yield from _in_own_subnet(mark, where, address, node, network, at(networks_node, network))
+                yield from _in_own_subnet(mark, where, address, node, network, at(networks_node, network), routed_vip)
                 if _in_floating_range(at(networks_node, network), address):
                     message = f"{where}: {address} is inside the floating IP range"
                     yield Problem(mark, message, code="FILE-ADDRESS-CONFLICT")
@@ -175,14 +179,15 @@ def _addresses(root: Mapping, lab: bool) -> Iterator[Problem]:
 
 
 def _in_own_subnet(
-    mark: Mark, where: str, address: IPv4Address, host: Node, name: str, network: Node | None
+    mark: Mark, where: str, address: IPv4Address, host: Node, name: str, network: Node | None, routed_vip: bool
 ) -> Iterator[Problem]:
-    """A host is in its rack's subnet, else in the main one. A controller is in that of the VIP."""
+    """A host is in its rack's subnet, else in the main one. A controller is in that of a floating VIP."""
     rack, own = text(at(host, "rack")), None if name in _UNROUTED else rack_subnet(network, host)
-    if own and "control" in _roles(host) and _given(network, "vip"):
+    if own and "control" in _roles(host) and _given(network, "vip") and not routed_vip:
         message = (
             f"{where}: the VIP moves between the controllers, so all must be in its subnet, networks.{name}.cidr, but "
-            f"rack {rack} has another; put the controller in a rack that is not under networks.{name}.racks"
+            f"rack {rack} has another; put the controller in a rack that is not under networks.{name}.racks, "
+            "or set services.haproxy.strategy to anycast"
         )
         yield Problem(mark, message, code="FILE-BAD-ADDRESS")
     elif cidr := cidr_of(own or network):

@@ -8,7 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from fournines.model.spec import addresses, bmc, cells, disks, identity, internal_name, provider_networks, public_vip
+from fournines.model.spec import (
+    addresses,
+    anycast,
+    bmc,
+    cells,
+    disks,
+    identity,
+    internal_name,
+    provider_networks,
+    public_vip,
+)
 from fournines.model.spec.document import Mapping, at, entries, text, words
 from fournines.model.spec.problems import Mark, Problem, show
 
@@ -20,7 +30,7 @@ def check(root: Mapping) -> Iterator[Problem]:
     yield from cells.check(root)
     yield from identity.check(root)
     yield from internal_name.check(root)
-    yield from public_vip.check(root, lab)
+    yield from anycast.check(root) if anycast.is_chosen(root) else public_vip.check(root, lab)
     for section in (addresses, provider_networks, bmc, disks):
         yield from section.check(root, lab)
 

@@ -15,7 +15,7 @@ from fournines.model.spec.ranges import RANGE
 
 NetworkName = Literal["management", "tunnel", "storage", "replication", "migration", "external", "public"]
 RoleName = Literal["control", "network", "compute", "storage", "cell"]
-StrategyName = Literal["active-active", "active-backup", "quorum", "external"]
+StrategyName = Literal["active-active", "active-backup", "quorum", "anycast", "external"]
 
 _DISK_NAME = "[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?"
 _CLOUD_NAME = "[a-z]([a-z0-9-]{0,14}[a-z0-9])?"

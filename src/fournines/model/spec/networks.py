@@ -33,7 +33,7 @@ class Network(Model):
     """The subnet, from /8 to /29, such as 10.71.0.0/24. Subnets must not overlap."""
     vip: IPv4Address | None = None
     """A virtual IP address of the APIs. On the management network, where it is required, the internal VIP. On one other
-    network, the public VIP: it serves only the public endpoints."""
+    network, the public VIP: it serves only the public endpoints. An anycast VIP is outside all subnets."""
     public_vip: IPv4Address | None = None
     """Management network only: a public VIP on this network, beside the internal one."""
     vip6: IPv6Address | None = None

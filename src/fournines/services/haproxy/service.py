@@ -1,8 +1,9 @@
 """The API load balancer: HAProxy on every controller, terminating TLS on the VIP.
 
 Every controller has the VIP on its loopback, so its daemons reach all APIs through their own HAProxy, wherever the VIP
-is and even in standby. External clients reach the HAProxy on the VIP's holder, which Pacemaker chooses. The same holds
-for the public VIPs (`public_vip.py`), on which HAProxy binds only the public endpoints.
+is and even in standby. External clients reach the HAProxy on the VIP's holder, which Pacemaker chooses; with anycast
+(`services/bgp/`), that of any fit controller. The same holds for the public VIPs (`public_vip.py`), on which HAProxy
+binds only the public endpoints.
 """
 
 from __future__ import annotations
@@ -14,12 +15,12 @@ from ipaddress import IPv4Network, IPv6Network
 
 from pydantic import Field
 
-from fournines.model.cloud import Cloud, Host, Needs, Placement, Public
+from fournines.model.cloud import Cloud, Host, Needs, Placement, Public, Strategy
 from fournines.model.ports import Exporter, LivenessProbe, Port
-from fournines.model.protocols import ConfigError, LoadBalanced, Validated
+from fournines.model.protocols import ConfigError, FailsOver, LoadBalanced, Validated
 from fournines.model.resources import Directory, File, Resource, Sysctl, Unit
 from fournines.model.steps import Check, Disruption, Http
-from fournines.model.strategies import ADDRESS
+from fournines.model.strategies import ADDRESS, ANYCAST
 from fournines.services import (
     Certificate,
     FactsByHost,
@@ -60,9 +61,9 @@ class HaproxyOptions(Options):
     """Subnets without that limit, such as a proxy in front of the VIP. The management network has none."""
 
 
-class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
+class Haproxy(FailsOver, Validated, Networked, Supervised, Monitored, Drainable):
     name = "haproxy"
-    strategies = (ADDRESS,)
+    strategies = (ADDRESS, ANYCAST)
     needs = (Needs("pacemaker", "majority"), Needs(backend_tls.NAME, soft=True, first=True, optional=True))
     packages = ("haproxy",)
     ports = (Port(HEALTH_PORT, reach="host"),)
@@ -76,10 +77,12 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
     letter = "B"
     exporter = _EXPORTER
 
+    def needs_for(self, strategy: Strategy, options: Mapping[str, object]) -> Iterable[Needs]:
+        return (*self.needs, Needs("bgp", "local")) if strategy == ANYCAST else self.needs
+
     def resources(self, cloud: Cloud, host: Host, vault: Vault) -> Iterable[Resource]:
         by_name = (PUBLIC_CERTIFICATE,) if _public_with_certificate(cloud) else ()
         placements = [_balanced(cloud, placement) for placement in cloud.services.values() if placement.endpoints]
-        management = (subnet.cidr for subnet in cloud.networks["management"].subnets)
         # Keep the loopback's VIP out of ARP: neither answer for it nor use it as a source address.
         yield Sysctl(key="net.ipv4.conf.all.arp_ignore", value="1")
         yield Sysctl(key="net.ipv4.conf.all.arp_announce", value="2")
@@ -102,7 +105,7 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
                 tls_check_port=_tls_port(cloud),
                 maxconn=_maxconn(cloud),
                 login_failures=self.settings.login_failures_per_minute,
-                login_exempt=(*management, *self.settings.login_limit_exempt),
+                login_exempt=(*cloud.networks["management"].prefixes, *self.settings.login_limit_exempt),
                 audited=("radosgw",) if logs.NAME in cloud.services else (),
                 metrics=f"{host.management}:{_EXPORTER.port}" if monitoring.NAME in cloud.services else "",
             ),
@@ -150,7 +153,9 @@ class Haproxy(Validated, Networked, Supervised, Monitored, Drainable):
             )
             return
         impact = "open consoles and long transfers are cut; API requests that this controller serves may fail"
-        yield Disruption(units=self.log_units, impact=impact, exclusive=True, before=(restart.move_vip(cloud, host),))
+        # An anycast route is withdrawn by the unit's own ExecStop.
+        before = () if cloud.anycast else (restart.move_vip(cloud, host),)
+        yield Disruption(units=self.log_units, impact=impact, exclusive=True, before=before)
 
     def health(self, cloud: Cloud, host: Host) -> Check:
         return Http(awaits="the API load balancer to respond", url=f"http://127.0.0.1:{HEALTH_PORT}/")

@@ -11,10 +11,11 @@ from collections.abc import Iterable, Mapping
 from xml.etree.ElementTree import Element, SubElement
 
 from fournines.model.cloud import Cloud, Host
-from fournines.model.managed import Managed, Primitive
+from fournines.model.managed import Managed, Operation, Primitive
 from fournines.model.networks import PublicVip
-from fournines.services import services_in
+from fournines.services import service_as, services_in
 from fournines.services.pacemaker import agents, ipmi, managed
+from fournines.services.protocols import Networked
 
 PROPERTY_SET = "fournines"
 VIP_AGENT = "/usr/lib/ocf/resource.d/fournines/vip"
@@ -88,7 +89,7 @@ def _meta(parent: Element, name: str, values: Mapping[str, str]) -> None:
         _nvpairs(SubElement(parent, "meta_attributes", id=f"{name}-meta"), f"{name}-meta", values)
 
 
-def _managed(resources: Element, constraints: Element, service: str, each: Managed) -> None:
+def _managed(resources: Element, constraints: Element, service: str, each: Managed, floating: bool) -> None:
     name = each.name
     parent = resources if each.kind == "primitive" else SubElement(resources, each.kind, id=name)
     _meta(parent, name, each.meta)
@@ -111,7 +112,8 @@ def _managed(resources: Element, constraints: Element, service: str, each: Manag
         _avoid_unfit(constraints, name)
         # One host is active at first. The score is below the stickiness, so nothing follows the VIP later.
         beside = {"id": f"{name}-with-vip", "rsc": name, "with-rsc": "vip", "score": "10"}
-        SubElement(constraints, "rsc_colocation", beside)
+        if floating:
+            SubElement(constraints, "rsc_colocation", beside)
 
 
 def _public_parameters(cloud: Cloud, vip: PublicVip) -> dict[str, str]:
@@ -124,6 +126,41 @@ def _public_parameters(cloud: Cloud, vip: PublicVip) -> dict[str, str]:
         "subnet": str(network.cidr),
         **({"gateway": str(gateway)} if gateway else {}),
     }
+
+
+def _floating_vips(resources: Element, constraints: Element, cloud: Cloud) -> None:
+    internal = {"ip": cloud.vip, "cidr_netmask": str(cloud.networks["management"].cidr.prefixlen)}
+    # Equal sums of priorities would delay neither host, so every other priority is even.
+    _vip(resources, cloud, "vip", internal, {"priority": "1"} if cloud.timers.fence_delay else {})
+    _avoid_unfit(constraints, "vip")
+    # Losing the DC with the VIP adds an election to the failover: 0.3 to 0.5 s. The score is below the stickiness, so
+    # this alone never moves it.
+    _location(constraints, "vip", "apart", "-10", attribute="#is_dc", operation="eq", value="true")
+    # Apart, a host's loss costs the VIP's failover or the writer's, and their reconnects do not add up.
+    for name, placement in sorted(cloud.services.items()):
+        proxy, members = service_as(cloud, name, Networked).proxy, placement.hosts
+        replicated = placement.strategy.reach == "proxy" and len(members) > 1
+        if proxy and proxy.one_writer and replicated and members[0] in cloud.services["pacemaker"].hosts:
+            # A bonus for the others: with a negative total, the VIP could not start on the last usable host.
+            others = {"attribute": "#uname", "operation": "ne", "value": members[0].name}
+            _location(constraints, "vip", f"apart-{name}", "20", **others)
+
+    # Colocated, but not a group: they start at the same time, and one that can run nowhere does not stop the others.
+    for public in cloud.public_vips:
+        name = "vip-public6" if public.address.version == 6 else "vip-public"
+        # A new one may start elsewhere before its constraint arrives, and must not pull the internal VIP there.
+        _vip(resources, cloud, name, _public_parameters(cloud, public), {"resource-stickiness": "0"})
+        together = {"id": f"{name}-with-vip", "rsc": name, "with-rsc": "vip", "score": "INFINITY"}
+        SubElement(constraints, "rsc_colocation", together)
+
+
+def _vip_permit(resources: Element) -> None:
+    """See `onhost/vip_permit.sh`. Like a floating VIP, it needs quorum but no fencing."""
+    operations = (Operation("monitor", 60, 30), Operation("start", 60), Operation("stop", 60))
+    permit = Primitive(name="vip-permit", agent="ocf:fournines:vip-permit", operations=operations)
+    clone = SubElement(resources, "clone", id="vip-permit-clone")
+    _meta(clone, "vip-permit-clone", {"requires": "quorum", "migration-threshold": "INFINITY"})
+    _member(clone, permit)
 
 
 def properties(cloud: Cloud, fenced: int, fence_action: str) -> dict[str, str]:
@@ -175,21 +212,10 @@ def configuration(
     resources = SubElement(root, "resources")
     constraints = SubElement(root, "constraints")
 
-    internal = {"ip": cloud.vip, "cidr_netmask": str(cloud.networks["management"].cidr.prefixlen)}
-    # Equal sums of priorities would delay neither host, so every other priority is even.
-    _vip(resources, cloud, "vip", internal, {"priority": "1"} if cloud.timers.fence_delay else {})
-    _avoid_unfit(constraints, "vip")
-    # Losing the DC with the VIP adds an election to the failover: 0.3 to 0.5 s. The score is below the stickiness, so
-    # this alone never moves it.
-    _location(constraints, "vip", "apart", "-10", attribute="#is_dc", operation="eq", value="true")
-
-    # Colocated, but not a group: they start at the same time, and one that can run nowhere does not stop the others.
-    for public in cloud.public_vips:
-        name = "vip-public6" if public.address.version == 6 else "vip-public"
-        # A new one may start elsewhere before its constraint arrives, and must not pull the internal VIP there.
-        _vip(resources, cloud, name, _public_parameters(cloud, public), {"resource-stickiness": "0"})
-        together = {"id": f"{name}-with-vip", "rsc": name, "with-rsc": "vip", "score": "INFINITY"}
-        SubElement(constraints, "rsc_colocation", together)
+    if cloud.anycast:
+        _vip_permit(resources)
+    else:
+        _floating_vips(resources, constraints, cloud)
 
     for unit in (name.removesuffix(".service") for name in moved):
         _member(resources, agents.primitive(unit))
@@ -197,7 +223,7 @@ def configuration(
 
     for service in sorted(cloud.services):
         for each in managed.resources(cloud, services_in(cloud)[service]):
-            _managed(resources, constraints, service, each)
+            _managed(resources, constraints, service, each, floating=not cloud.anycast)
 
     fenced = [(host, host.bmc) for host in (*hosts, *others) if host.bmc and hosts != (host,)]
     # Each monitor costs 0.3 CPU seconds: once a minute for a hundred hosts would be half a core.

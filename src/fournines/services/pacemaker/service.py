@@ -137,6 +137,8 @@ class Pacemaker(Validated, Provisioned, Supervised, Monitored, Replicated, Quoru
         yield from ipmi.resources(cloud)
         yield Directory(path=agents.FOLDER)
         yield File(path=cib.VIP_AGENT, content=on_host("vip.sh"), mode=0o755)
+        if cloud.anycast:
+            yield File(path=f"{cib.VIP_AGENT}-permit", content=on_host("vip_permit.sh"), mode=0o755)
         # These need no admission, so Pacemaker probes them before their services' stages.
         yield from (agents.file(Serving(unit.removesuffix(".service")), "") for unit in _managed_units(cloud))
         yield File(

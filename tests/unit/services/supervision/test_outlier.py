@@ -648,6 +648,7 @@ def test_only_cluster_and_supervision_services_survive_an_ejection() -> None:
     independent |= {"recovery"}  # an ejected host may be the DC
     independent |= {"monitoring"}  # it reports the ejection, and is outvoted if it is wrong
     independent |= {"keystone-replica"}  # it must still hear of a promotion
+    independent |= {"bgp"}  # its route is the last resort if all controllers are unfit
     stays = {name for name, service in catalogue().items() if service.roles == ("control",) and service.leaves == ()}
     assert (
         stays == {"corosync", "haproxy", "haproxy-local", "memcached", "outlier", "pacemaker", "watchdog"} | independent

@@ -11,6 +11,7 @@ from fournines.design.document.wording import bound, count, grouped, texts, wher
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Placement, Strategy
 from fournines.model.protocols import FailsOver, LoadBalanced, PerCell
+from fournines.model.strategies import ANYCAST
 from fournines.services import Service, catalogue, service_as, services_in
 from fournines.services.ceph import cluster as ceph
 from fournines.services.protocols import Replicated
@@ -22,6 +23,8 @@ def pattern(service: Service, strategy: Strategy) -> str:
         return "external"
     if strategy.disk:
         return "disk"
+    if strategy == ANYCAST:
+        return "anycast"
     if strategy.moves:
         return "singleton" if strategy.failover and strategy.failover.fenced else "address"
     if strategy.alive != "any":

@@ -136,6 +136,11 @@
           <expression id="vip-apart-is" attribute="#is_dc" operation="eq" value="true" />
         </rule>
       </rsc_location>
+      <rsc_location id="vip-apart-galera" rsc="vip">
+        <rule id="vip-apart-galera-rule" score="20">
+          <expression id="vip-apart-galera-is" attribute="#uname" operation="ne" value="c1" />
+        </rule>
+      </rsc_location>
       <rsc_location id="instance-ha-fit" rsc="instance-ha">
         <rule id="instance-ha-fit-rule" score="1000">
           <expression id="instance-ha-fit-is" attribute="unfit" operation="not_defined" />
