@@ -4,6 +4,8 @@ import json
 import socket
 import ssl
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPSConnection
 
@@ -36,9 +38,10 @@ def await_routes(lab, hosts):
 def connections(lab, count=30):
     """Yields a function that sends a request of several full packets on each. A reset fails it."""
     tls = ssl.create_default_context(cafile=lab.state.vault().ca_file)
-    with ExitStack() as stack:
+    port, lock, done = lab.cloud.endpoints["radosgw"].vip_port, threading.Lock(), threading.Event()
+    with ExitStack() as stack, ThreadPoolExecutor(1) as pool:
         vips = (lab.cloud.vip, lab.cloud.public_address) * (count // 2)
-        every = [stack.enter_context(closing(HTTPSConnection(vip, 8778, timeout=20, context=tls))) for vip in vips]
+        every = [stack.enter_context(closing(HTTPSConnection(vip, port, timeout=20, context=tls))) for vip in vips]
         for each in every:
             each.connect()
             each.auto_open = False
@@ -46,13 +49,23 @@ def connections(lab, count=30):
             each.sock.setsockopt(socket.SOL_SOCKET, SO_TXREHASH, 0)
 
         def use():
-            for each in every:
-                each.request("GET", "/", headers={"X-Padding": "x" * 3000})
-                with each.getresponse() as response:
-                    assert "versions" in json.load(response)
+            with lock:
+                for each in every:
+                    each.request("GET", "/", headers={"X-Padding": "x" * 3000})
+                    with each.getresponse() as response:
+                        assert b"ListAllMyBucketsResult" in response.read()
+
+        def keep_alive():
+            while not done.wait(1):
+                use()
 
         use()
-        yield use
+        kept = pool.submit(keep_alive)
+        try:
+            yield use
+        finally:
+            done.set()
+        kept.result()
 
 
 def test_all_controllers_announce_and_serve(lab):
@@ -95,10 +108,11 @@ def test_a_restart_breaks_no_connection(lab, unit):
 
 
 def test_a_stopped_haproxy_is_withdrawn_first(lab):
+    earlier = len(lab.unit_log("c1", "anycast"))
     lab.on("c1", "systemctl", "stop", "haproxy")
     try:
         assert routed_to(lab, lab.cloud.vip) == ["c2", "c3"]
-        assert lab.unit_log("c1", "anycast").count("withdrawn: HAProxy responds") == 1
+        assert lab.unit_log("c1", "anycast")[earlier] == "withdrawn: HAProxy responds"
     finally:
         lab.on("c1", "systemctl", "start", "haproxy")
     await_routes(lab, ALL)

@@ -30,6 +30,7 @@ PERMIT = Path("/run/fournines-vip-permit")
 STOPPING = Path("/run/fournines-haproxy-stopping")
 OUTLIER = Path("/run/fournines-outlier.json")
 _ROUND_S, _VERIFY_S, _CONVERGE_S = 0.2, 1.0, 1.0
+_STABLE_MS = 3000
 Settings = dict[str, Any]
 
 
@@ -138,13 +139,15 @@ def pause(settings: Settings) -> None:
 
 def facts(settings: Settings) -> None:
     try:
-        sessions = {peer: each["state"] for peer, each in _sessions().items()}
+        sessions = _sessions()
         bfd = {each["peer"]: each["status"] for each in frr_vty.show("bfdd", "bfd peers")}
         found = _announced(settings["vips"])[settings["vips"][0]]
     except (OSError, ValueError) as error:
         sys.exit(f"FRR does not respond: {error}")
-    print(json.dumps({"sessions": sessions, "bfd": bfd, "announcement": found}))
-    sys.exit("Established" not in sessions.values())
+    states = {peer: each["state"] for peer, each in sessions.items()}
+    print(json.dumps({"sessions": states, "bfd": bfd, "announcement": found}))
+    # Just after FRR's start, BFD may reset the first session. A rolling restart must not go on before that.
+    sys.exit(not any(it["state"] == "Established" and it["peerUptimeMsec"] >= _STABLE_MS for it in sessions.values()))
 
 
 if __name__ == "__main__":
