@@ -139,8 +139,9 @@ def _floating_vips(resources: Element, constraints: Element, cloud: Cloud) -> No
     # Apart, a host's loss costs the VIP's failover or the writer's, and their reconnects do not add up.
     for name, placement in sorted(cloud.services.items()):
         proxy, members = service_as(cloud, name, Networked).proxy, placement.hosts
-        replicated = placement.strategy.reach == "proxy" and len(members) > 1
-        if proxy and proxy.one_writer and replicated and members[0] in cloud.services["pacemaker"].hosts:
+        if len(members) < 2 or placement.strategy.reach != "proxy":
+            continue
+        if proxy and proxy.one_writer and members[0] in cloud.services["pacemaker"].hosts:
             # A bonus for the others: with a negative total, the VIP could not start on the last usable host.
             others = {"attribute": "#uname", "operation": "ne", "value": members[0].name}
             _location(constraints, "vip", f"apart-{name}", "20", **others)
