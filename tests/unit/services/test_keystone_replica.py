@@ -23,7 +23,7 @@ def copy_of(dump=b"rows", **header):
     return (
         json.dumps({"term": 0, "version": "2:27", "admin_project": "ab"} | header).encode()
         + b"\n"
-        + gzip.compress(dump)
+        + gzip.compress(dump, mtime=0)
     )
 
 
