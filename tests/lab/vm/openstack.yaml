@@ -59,6 +59,9 @@ services:
   ceph: {role: control, size: 2, min_size: 1}
   instance-ha: {power_on: true}
   keystone: {password_hash_rounds: 4, cache_seconds: 600}
+  # Under emulation, each resource audit takes 20 s, most of it for `ceph df`.
+  nova-compute: {config: {DEFAULT: {update_resources_interval: 1800}}}
+  neutron-openvswitch: {config: {agent: {polling_interval: 5}}}
 
 accept:
   CEPH-MIN-SIZE: a test of compute and network hosts
