@@ -121,8 +121,8 @@ class Phases:
                 self.emit("note", "steady", "timed out waiting for failover: healing", seconds=now - since)
                 return False
             if now >= next_event:
-                text = f"{now - last_bad:.0f} s without a bad request" if last_bad > since else "no request failed yet"
-                self.emit("wait", "steady", text, seconds=now - since)
+                seen = f"last failed request {now - last_bad:.0f} s ago" if last_bad > since else "no failed request"
+                self.emit("wait", "steady", f"a steady state; {seen}", seconds=now - since)
                 next_event = now + PROGRESS_EVERY_S
             time.sleep(_TICK_S)
 
