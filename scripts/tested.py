@@ -27,7 +27,7 @@ Result = Mapping[str, Any]
 def last_runs() -> dict[str, Result]:
     suites = runpy.run_path(str(REPOSITORY / "tests/lab/suites.py"))["SUITES"]
     files = (REPOSITORY / "tests/lab/last-runs").glob("*.json")
-    return dict.fromkeys(suites, {}) | {file.stem: json.loads(file.read_text()) for file in files}
+    return {suite: {} for suite in suites} | {file.stem: json.loads(file.read_text()) for file in files}
 
 
 def with_commits(row: str, results: Mapping[str, Result]) -> str:
