@@ -10,13 +10,13 @@ import time
 from datetime import UTC, datetime
 from pathlib import Path
 
-import pytest
+import suites
 
 FOLDER = "tests/lab/last-runs"
 
 
 def pytest_addoption(parser):
-    parser.addoption("--suite", required=True, help="the name under which the result is recorded")
+    parser.addoption("--suite", required=True, help="the suites to record, separated by commas")
 
 
 def pytest_configure(config):
@@ -33,41 +33,54 @@ def clean_commit(repository):
 
 
 class Recorder:
+    """Records each suite when its last test ends, so an interrupted run keeps the results of the finished suites."""
+
     def __init__(self, config):
         self.repository = config.rootpath
-        self.file = self.repository / FOLDER / f"{config.getoption('--suite')}.json"
         self.commit, self.start = clean_commit(self.repository), time.monotonic()
         labs = Path(os.environ["NINES_STATE"]).glob("*/lab")
         self.reused = "NINES_TEST_CLOUD" in os.environ or (config.getoption("--keep") and any(labs))
-        self.collected, self.outcomes = set(), {}
+        names = config.getoption("--suite").split(",")
+        self.suite_of = {file: name for name in names for file in suites.files(name)}
+        self.collected = {name: [] for name in names}
+        self.messages = dict.fromkeys(names, "result not recorded: only part of the suite ran")
+        self.outcomes, self.broken = {}, False
+
+    def pytest_collectreport(self, report):
+        self.broken |= report.failed
 
     def pytest_itemcollected(self, item):
-        self.collected.add(item.nodeid)
+        if suite := self.suite_of.get(item.path):
+            self.collected[suite].append(item.nodeid)
 
     def pytest_runtest_logreport(self, report):
         if report.when == "call" or not report.passed:
             self.outcomes[report.nodeid] = report.outcome
 
-    def why_unrecorded(self, exitstatus):
-        if exitstatus not in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED) or self.collected - set(self.outcomes):
-            return "only part of the suite ran"
-        if self.reused:
-            return "it ran on the hosts of an earlier run"
-        if self.commit is None or clean_commit(self.repository) != self.commit:
-            return "the code is not committed, or changed during the run"
-        return None
+    def pytest_runtest_logfinish(self, nodeid):
+        for suite, tests in self.collected.items():
+            if nodeid in tests and set(tests) <= set(self.outcomes) and not self.broken:
+                self.messages[suite] = self.record(suite, {test: self.outcomes[test] for test in tests})
+                self.start = time.monotonic()
 
-    def pytest_terminal_summary(self, terminalreporter, exitstatus):
-        if reason := self.why_unrecorded(exitstatus):
-            terminalreporter.write_line(f"result not recorded: {reason}")
-            return
+    def record(self, suite, outcomes):
+        """Write the result if it counts, and return the message for the summary."""
+        if self.reused:
+            return "result not recorded: it ran on the hosts of an earlier run"
+        if self.commit is None or clean_commit(self.repository) != self.commit:
+            return "result not recorded: the code is not committed, or changed during the run"
         result = {
             "commit": self.commit,
             "date": datetime.now(UTC).date().isoformat(),
             "minutes": round((time.monotonic() - self.start) / 60),
-            "tests": len(self.outcomes),
-            **{kind: [test for test, it in self.outcomes.items() if it == kind] for kind in ("failed", "skipped")},
+            "tests": len(outcomes),
+            **{kind: [test for test, it in outcomes.items() if it == kind] for kind in ("failed", "skipped")},
         }
-        self.file.parent.mkdir(parents=True, exist_ok=True)
-        self.file.write_text(json.dumps(result, indent=2) + "\n")
-        terminalreporter.write_line(f"result recorded in {FOLDER}/{self.file.name}; now run scripts/pages")
+        file = self.repository / FOLDER / f"{suite}.json"
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(json.dumps(result, indent=2) + "\n")
+        return f"result recorded in {FOLDER}/{file.name}; now run scripts/pages"
+
+    def pytest_terminal_summary(self, terminalreporter):
+        for suite, message in self.messages.items():
+            terminalreporter.write_line(f"{suite}: {message}")

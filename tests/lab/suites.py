@@ -1,4 +1,4 @@
-"""The named suites of lab tests. `python suites.py NAME` prints a suite's files; without a name it lists the suites.
+"""The named suites of lab tests. `python suites.py NAME[,NAME]` prints their files; without a name it lists them.
 
 Every test file is in exactly one suite. A suite builds one lab and should finish within 45 minutes.
 """
@@ -227,6 +227,6 @@ def files(suite):
 
 if __name__ == "__main__":
     listing = "\n".join(f"  {name:<15} {about}" for name, (about, _) in SUITES.items())
-    if len(sys.argv) != 2 or sys.argv[1] not in SUITES:
-        sys.exit(f"--suite takes one of:\n{listing}")
-    print(*files(sys.argv[1]), sep="\n")
+    if len(sys.argv) != 2 or not set(names := sys.argv[1].split(",")) <= set(SUITES):
+        sys.exit(f"--suite takes one or more of these, separated by commas:\n{listing}")
+    print(*(file for name in names for file in files(name)), sep="\n")

@@ -24,6 +24,10 @@ def test_passes(): pass
 def test_skips(): pytest.skip()
 def test_teardown_fails(broken_teardown): pass
 """
+SUITES = """
+import pathlib
+def files(suite): return [pathlib.Path(__file__).with_name({"one": "test_suite.py", "two": "test_two.py"}[suite])]
+"""
 
 
 def git(folder, *args):
@@ -33,6 +37,7 @@ def git(folder, *args):
 
 def commit(folder, suite):
     (folder / "test_suite.py").write_text(suite)
+    (folder / "suites.py").write_text(SUITES)
     (folder / ".gitignore").write_text("__pycache__\nstate\n")
     for args in (("init",), ("add", "."), ("commit", "-m", "A suite")):
         git(folder, *args)
@@ -75,6 +80,15 @@ def test_other_runs_are_not_recorded(tmp_path, args, more, reason):
     output, result = run(tmp_path, *args)
     assert result is None
     assert f"result not recorded: {reason}" in output
+
+
+def test_a_finished_suite_keeps_its_own_result_when_the_next_is_interrupted(tmp_path):
+    (tmp_path / "test_two.py").write_text("def test_passes(): pass\ndef test_interrupted(): raise KeyboardInterrupt")
+    commit(tmp_path, SUITE)
+    output, result = run(tmp_path, "--suite=one,two")
+    assert result["tests"] == 4
+    assert "two: result not recorded: only part of the suite ran" in output
+    assert not (tmp_path / "tests/lab/last-runs/two.json").exists()
 
 
 def test_the_page_shows_commits_failures_and_missing_runs():
