@@ -74,8 +74,8 @@ def second_client(api: Any) -> Generator[dict[str, list[Sample]]]:
             stop.set()
 
 
-def cores_by_unit(steps: Sequence[dict[str, Any]], start: float) -> Counter[str]:
-    chosen = [step for step in steps if start < step["time"] <= start + WINDOW_S]
+def cores_by_unit(steps: Sequence[dict[str, Any]], start: float, window_s: float = WINDOW_S) -> Counter[str]:
+    chosen = [step for step in steps if start < step["time"] <= start + window_s]
     seconds, used = sum(step["seconds"] for step in chosen), Counter[str]()
     for step in chosen:
         for name, share in {**step["busy"], "idle": step["idle"]}.items():
