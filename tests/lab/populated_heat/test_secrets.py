@@ -9,6 +9,7 @@ from ipaddress import IPv4Address
 
 import pytest
 import requests
+from cryptography import x509
 from everyday_support import connect
 from kills import kill_at, kill_at_random
 from population_support import activate, guests
@@ -97,11 +98,12 @@ def test_the_old_secrets_are_refused(site):
     assert {user for user in sessions if not user.endswith(label)} <= {"root", "system user", "mysql"}
     # Guests hold Cinder's key for their volumes, and Nova's for their other disks.
     assert {name for name in ceph_clients(site) if not name.endswith(label)} == {"cinder", "nova"}
-    authority = vault.ca()
-    assert authority.count("BEGIN") == 1
+    assert vault.ca().count("BEGIN") == 1
+    current = {each.subject.rfc4514_string() for each in x509.load_pem_x509_certificates(vault.node_cas().encode())}
+    assert sorted(name.rpartition(" ")[0] for name in current) == ["CN=fournines CA", "CN=fournines node CA"]
     for host in ("c1", "g1"):
         bundle = site.on(host, "openssl", "storeutl", "-noout", "-text", "/etc/ssl/certs/ca-certificates.crt")
-        assert sorted(re.findall(r"Subject:.*fournines (.*CA)", bundle)) == ["CA", "node CA"]
+        assert set(re.findall(r"Subject: (CN=fournines .*)", bundle)) == current
 
 
 def test_stacks_keep_their_trusts(site, admin):
