@@ -3,14 +3,16 @@ import queue
 import signal
 import subprocess
 import sys
+import threading
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
 
 from fournines.programs import on_host
 from fournines.services.openstack.common.onhost.work_markers import mark_requests
-from fournines.services.openstack.patches.onhost.in_flight import mark_balancer_requests
+from fournines.services.openstack.patches.onhost.in_flight import mark_balancer_requests, mark_nova_threads
 from fournines.services.recovery.onhost.recovery_agent import report
 
 ID = str(uuid.UUID(int=7))
@@ -49,6 +51,22 @@ def test_a_request_is_visible_until_it_ends_or_its_process_dies(tmp_path):
         finally:
             daemon.kill()
     assert report(tmp_path)["cinder"]["ids"] == []
+
+
+def test_a_task_of_nova_33_is_visible_while_it_waits_for_the_executor(tmp_path):
+    in_unit(tmp_path, os.getpid(), "nova-compute")
+    utils = SimpleNamespace(spawn_on=lambda executor, *call: executor.submit(*call))
+    mark_nova_threads(utils)
+    free, guest = threading.Event(), SimpleNamespace(_obj_uuid=ID)
+    with ThreadPoolExecutor(1) as executor:
+        executor.submit(free.wait)
+        build = utils.spawn_on(executor, lambda _: report(tmp_path)["nova"]["ids"], guest)
+        queued = report(tmp_path)["nova"]["ids"]
+        free.set()
+    assert (queued, build.result()) == ([ID], [ID])
+    with pytest.raises(RuntimeError, match="after shutdown"):
+        utils.spawn_on(executor, print, guest)
+    assert report(tmp_path)["nova"]["ids"] == []
 
 
 def test_a_load_balancer_change_is_visible_until_its_thread_asks_for_the_next(tmp_path):

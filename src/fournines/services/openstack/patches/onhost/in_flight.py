@@ -34,14 +34,17 @@ def mark_rpc(module: Any) -> None:
     mark(TRACKED)
 
 
-def marked(function: "Callable[..., Any]", *ids: object) -> "Callable[..., Any]":
-    """Marks `ids` and the versioned objects among the arguments."""
+def mark_call(arguments: Any, options: Any, *ids: object) -> int:
+    """Marks `ids` and the versioned objects among the arguments. Returns the descriptor to close."""
+    # The stored values, because reading a field may query the database.
+    fields = [getattr(each, "__dict__", {}) for each in (*arguments, *options.values())]
+    return mark(WORK, [*ids, *(each.get("_obj_uuid") or each.get("_obj_id") for each in fields)])
 
+
+def marked(function: "Callable[..., Any]", *ids: object) -> "Callable[..., Any]":
     @wraps(function)
     def run(*arguments: Any, **options: Any) -> Any:
-        # The stored values, because reading a field may query the database.
-        fields = [getattr(each, "__dict__", {}) for each in (*arguments, *options.values())]
-        marker = mark(WORK, [*ids, *(each.get("_obj_uuid") or each.get("_obj_id") for each in fields)])
+        marker = mark_call(arguments, options, *ids)
         try:
             return function(*arguments, **options)
         finally:
@@ -52,6 +55,8 @@ def marked(function: "Callable[..., Any]", *ids: object) -> "Callable[..., Any]"
 
 def mark_nova_threads(utils: Any) -> None:
     """A build waits for its turn in such a thread."""
+    if hasattr(utils, "spawn_on"):
+        mark_nova_tasks(utils)
 
     def marking(spawn: Any) -> Any:
         def start(func: Any, *arguments: Any, **options: Any) -> Any:
@@ -61,6 +66,23 @@ def mark_nova_threads(utils: Any) -> None:
 
     for name in (each for each in ("spawn", "spawn_n") if hasattr(utils, each)):
         setattr(utils, name, marking(getattr(utils, name)))
+
+
+def mark_nova_tasks(utils: Any) -> None:
+    """Nova 33 queues builds and snapshots in an executor, so they are marked from their submission on."""
+    submit = utils.spawn_on
+
+    def spawn_on(executor: Any, func: Any, *arguments: Any, **options: Any) -> Any:
+        marker = mark_call(arguments, options)
+        try:
+            future = submit(executor, func, *arguments, **options)
+        except BaseException:
+            os.close(marker)
+            raise
+        future.add_done_callback(lambda _: os.close(marker))
+        return future
+
+    utils.spawn_on = spawn_on
 
 
 def mark_backup_deletions(module: Any) -> None:
