@@ -134,7 +134,8 @@ def test_status_gives_the_recovery_point(members, codes):
     assert [(each.code, each.trouble) for each in lines] == [(code, code != "OFFSITE-AGE") for code in codes]
 
 
-def test_nova_removes_only_the_backups_snapshots(monkeypatch):
+@pytest.mark.parametrize(("module", "wrapper"), [("tpool", "Proxy"), ("utils", "tpool_wrap")], ids=["31", "33"])
+def test_nova_removes_only_the_backups_snapshots(monkeypatch, module, wrapper):
     class HasSnapshotsError(Exception):
         pass
 
@@ -153,7 +154,7 @@ def test_nova_removes_only_the_backups_snapshots(monkeypatch):
 
     rbd = SimpleNamespace(Image=lambda *_: Image(), ImageHasSnapshots=HasSnapshotsError, ImageNotFound=KeyError)
     proxy = type("RbdProxy", (), {"_rbd": SimpleNamespace(remove=remove)})
-    utils = SimpleNamespace(rbd=rbd, RbdProxy=proxy, tpool=SimpleNamespace(execute=lambda call, *args: call(*args)))
+    utils = SimpleNamespace(rbd=rbd, RbdProxy=proxy, **{module: SimpleNamespace(**{wrapper: lambda call: call})})
     monkeypatch.setattr(nova_snapshots, "import_module", lambda name: utils)
     nova_snapshots.remove_backup_snapshots()
     snapshots += [f"{nova_snapshots.PREFIX}1", "nova-resize"]

@@ -20,7 +20,9 @@ def remove_backup_snapshots() -> None:
         try:
             proxy._rbd.remove(ioctx, name)
         except utils.rbd.ImageHasSnapshots:
-            utils.tpool.execute(purge, utils.rbd, ioctx, name)
+            # Nova 33 can run without eventlet.
+            in_thread = utils.tpool.Proxy if hasattr(utils, "tpool") else utils.utils.tpool_wrap
+            in_thread(purge)(utils.rbd, ioctx, name)
             proxy._rbd.remove(ioctx, name)
 
     utils.RbdProxy.remove = remove
