@@ -25,7 +25,7 @@ def one_cell(file, lab_state, tmp_path, request):
     yaml.dump(spec, tmp_path / "one.yaml")
     lab = RunningLab(tmp_path / "one.yaml")
     if not keep:
-        RunningLab(file).nines("down")
+        RunningLab(file).purge()
     try:
         lab.nines("up", timeout=1800)
         yield lab

@@ -90,7 +90,7 @@ def test_mixed_package_versions(lab: RunningLab):
     """Edits dpkg's database to simulate an upgrade that stopped halfway."""
     script = (
         "import re; p = '/var/lib/dpkg/status'; t = open(p).read(); "
-        "n = re.sub(r'(?m)(^Package: memcached\\n(?:.+\\n)*?Version: .*)$', r'\\1+other', t); "
+        "n = re.sub(r'(?m)(^Package: memcached\\n(?:.+\\n)*?Version: ).*$', r'\\g<1>0.1+other', t); "
         "assert n != t; open(p, 'w').write(n)"
     )
     lab.on("c1", "cp", "-a", "/var/lib/dpkg/status", "/var/lib/dpkg/status.kept")

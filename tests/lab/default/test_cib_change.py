@@ -17,7 +17,7 @@ from running_lab import RunningLab
 from fournines import hosts
 from fournines.model.steps import Command
 from fournines.programs import on_host
-from fournines.services import catalogue
+from fournines.services import services_in
 from fournines.services.pacemaker import cib, restart
 from fournines.services.pacemaker.onhost.cib import merged
 from fournines.services.pacemaker.onhost.cib_transition import GUARD_S, guarded, is_guarded, parse
@@ -38,7 +38,7 @@ def holder(lab: RunningLab, resource: str) -> str:
 
 
 def desired(lab: RunningLab) -> Element:
-    return catalogue()["pacemaker"]._configuration(lab.cloud)
+    return services_in(lab.cloud)["pacemaker"]._configuration(lab.cloud)
 
 
 def changed(configuration: Element, resource: str, how: str = "changed") -> Element:

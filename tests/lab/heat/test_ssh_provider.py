@@ -40,13 +40,14 @@ def by_ssh(lab: RunningLab, tmp_path: Path) -> Path:
     )
 
 
+@pytest.mark.timeout(3900)
 def test_a_change_rolls_through_hosts_driven_by_ssh(lab: RunningLab, by_ssh: Path):
-    """The timers differ from the lab's, so applying the file and reverting it each cause a rolling restart."""
+    """Timers and internal TLS differ from the lab's, so applying the file and reverting it each restart all daemons."""
     plan = lab.nines("plan", file=by_ssh).stdout
     assert "corosync" in plan
     assert "galera" in plan
     for file in (by_ssh, lab.file):
-        lab.nines("apply", file=file)
+        lab.nines("apply", file=file, timeout=1500)
         settled = lab.nines("plan", "--json", file=file).stdout
         assert json.loads(settled)["changes"] == []
         lab.wait_healthy()

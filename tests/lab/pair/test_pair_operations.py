@@ -134,7 +134,8 @@ def test_maintenance_moves_everything_and_the_agents_pass_ocf_tester(lab, tmp_pa
     assert (runs(lab, host), writer(lab)) == (set(), other)
     lab.nines("agents", "--out", str(tmp_path))
     # In standby Pacemaker does not watch the units. The database and the broker would need their disks.
-    for name in daemons(lab, "galera", "rabbitmq", "cinder"):
+    # `nines agents` writes none for instance HA.
+    for name in daemons(lab, "galera", "rabbitmq", "cinder", "instance-ha"):
         path = f"/usr/local/bin/ocf-{name}"
         lab.on(host, "sh", "-c", 'cat > "$0" && chmod +x "$0"', path, stdin=(tmp_path / name).read_text())
         assert f"{path} passed all tests" in lab.on(host, "ocf-tester", "-n", name, path)

@@ -13,13 +13,17 @@ from running_lab import error_codes
 from fournines.clients.demo.ask import ask
 from fournines.drills import fences
 
-pytestmark = [pytest.mark.lab, pytest.mark.usefixtures("populated"), pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.lab, pytest.mark.usefixtures("populated", "began"), pytest.mark.timeout(3600)]
 
 # The population's guests have no operating system that could shut down.
 SHUTDOWN = ("shutdown", "--yes", "--guest-timeout", "20")
 KEYSTONE, NOVA, S3 = 5000, 8774, 8080
-BEGAN = time.strftime("%F %T", time.gmtime())
-"""A kept lab has the evacuations of earlier suites."""
+
+
+@pytest.fixture(scope="module")
+def began():
+    """A shared lab has the evacuations of earlier suites."""
+    return time.strftime("%F %T", time.gmtime())
 
 
 def accepts(lab, port):
@@ -38,7 +42,7 @@ def ceph_flags(lab):
     return json.loads(lab.on("s1", "ceph", "osd", "dump", "--format=json"))["flags_set"]
 
 
-def assert_undamaged(lab, populated):
+def assert_undamaged(lab, populated, began):
     """No fence, no SST, no evacuation. Only the paused guest has changed."""
     lab.wait_healthy()
     assert fences.verdict(lab.cloud, lab.fleet).verdict == "ok"
@@ -46,7 +50,7 @@ def assert_undamaged(lab, populated):
         log = lab.on(host.name, "journalctl", "--boot", "--unit=mariadb.service", "--output=cat")
         assert "ready for connections" in log
         assert "Proceeding with SST" not in log
-    evacuations = f"SELECT id FROM nova.migrations WHERE migration_type = 'evacuation' AND created_at >= '{BEGAN}'"
+    evacuations = f"SELECT id FROM nova.migrations WHERE migration_type = 'evacuation' AND created_at >= '{began}'"
     assert lab.on("c1", "mariadb", "-NBe", evacuations) == ""
     assert "noout" not in ceph_flags(lab)
     differences = lab.json("demo", "--audit", exits=(0, 1))["differences"]
@@ -69,7 +73,7 @@ def test_customers_are_shut_out_until_up(lab):
     lab.assert_audit_ok()
 
 
-def test_the_guests_that_ran_return_also_after_kills(lab, populated):
+def test_the_guests_that_ran_return_also_after_kills(lab, populated, began):
     demo, before = lab.json("demo"), processes(lab)
     boot = ask(IPv4Address(demo["address"]), timeout=30).boot_id
     first = lab.nines(*SHUTDOWN[:1], exits=(1,)).stderr
@@ -85,10 +89,10 @@ def test_the_guests_that_ran_return_also_after_kills(lab, populated):
     lab.nines("up", timeout=2400)
     assert processes(lab) == before
     assert ask(IPv4Address(demo["address"]), timeout=30).boot_id != boot
-    assert_undamaged(lab, populated)
+    assert_undamaged(lab, populated, began)
 
 
-def test_up_goes_back_from_half_a_shutdown(lab, populated):
+def test_up_goes_back_from_half_a_shutdown(lab, populated, began):
     lab.on("s1", "ceph", "osd", "set", "noout")
     demo, before = lab.json("demo"), processes(lab)
     kill_at(lab, "galera +stopped", *SHUTDOWN)
@@ -97,4 +101,4 @@ def test_up_goes_back_from_half_a_shutdown(lab, populated):
     assert processes(lab) == before
     assert "noout" in ceph_flags(lab), "the operator's own flag stays"
     lab.on("s1", "ceph", "osd", "unset", "noout")
-    assert_undamaged(lab, populated)
+    assert_undamaged(lab, populated, began)

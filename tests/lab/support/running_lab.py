@@ -120,7 +120,8 @@ class RunningLab:
     def purge(self) -> None:
         """Take the lab down and delete its state, so that no test inherits a rotated vault or a population."""
         self.nines("down")
-        shutil.rmtree(self.state.folder, ignore_errors=True)
+        for name in (self.cloud.name, *self.cloud.regions.values()):
+            shutil.rmtree(State(name).folder, ignore_errors=True)
 
     def wait_healthy(self, within_s: float = 300) -> dict[str, Any]:
         """Wait until the status is ok, and return it. On busy cores Ceph often reports a slow op for a minute."""
