@@ -28,7 +28,7 @@ from fournines.services.recovery.findings import Scan
 
 TIMEOUT_S = 420.0
 """For each wait. Nova waits 300 s for a lost port event before it fails a build."""
-_POLL_S, _STAGE = 5.0, "workload"
+_POLL_S, _MEMBERS_POLL_S, _STAGE = 2.0, 0.5, "workload"
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,7 +128,7 @@ class WorkloadRun:
 
     def _await_members(self) -> bool:
         """Returns whether it timed out."""
-        for passed in attempts(TIMEOUT_S, _POLL_S):
+        for passed in attempts(TIMEOUT_S, _MEMBERS_POLL_S):
             if not self.members.busy():
                 return False
             running = ", ".join(each.operation for each in self._history.entries("running"))

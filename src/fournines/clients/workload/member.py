@@ -32,6 +32,8 @@ class Member:
     give_up: threading.Event
     reported: dict[Resource, Item] = field(default_factory=dict[Resource, Item])
     """What must still be true of each resource. Empty: only that it exists."""
+    poll_s: float | None = None
+    """In place of POLL_S."""
 
     def create(self, kind: Kind, state: str, body: Item) -> Resource:
         entry = self.history.begin(self.name, f"create {kind.name}")
@@ -72,7 +74,7 @@ class Member:
     def _await(self, entry: Entry, resource: Resource, wanted: Item, problem: str = "") -> None:
         found: Item = {"state": "unreadable"}
         result: Result = "stuck"
-        while result == "stuck" and not self.give_up.wait(POLL_S):
+        while result == "stuck" and not self.give_up.wait(self.poll_s or POLL_S):
             with suppress(*failures()):
                 found = resource.read(self.api)
             if found["state"] in (*resource.kind.stable, GONE):

@@ -65,6 +65,7 @@ class Project:
 
     def prepare_servers(self, member: Member) -> Item:
         """Creates an image, a network and a private flavor. Returns them as fields of a server."""
+        member.poll_s = 0.2  # Each of these ends with its response.
         ensure_flavor(self.admin, self.name, 32, {self.owner.project})
         image = member.create(IMAGE, "queued", IMAGE_PROPERTIES)
         member.upload(image, BOOT_SECTOR.ljust(64 * 1024, b"\0"))
