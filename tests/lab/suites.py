@@ -58,6 +58,10 @@ SUITES = {
         "customers' operations in drills of each kind of host",
         ("workload",),
     ),
+    "soak": (
+        "50 drills with customers' operations on the populated cloud",
+        ("soak",),
+    ),
     "everyday": (
         "a customer's operations; encrypted volumes; MFA",
         ("everyday", "client_defaults", "encrypted_volumes", "mfa", "password_policy", "pagination"),

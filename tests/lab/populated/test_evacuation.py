@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 from instance_ha_support import guest_processes
-from population_support import guests
+from population_support import EVACUATED_AS, guests
 
 from fournines.clients.populate import Guest, Volume, layout
 from fournines.clients.populate.access import Access
@@ -13,7 +13,6 @@ from fournines.clients.populate.access import Access
 pytestmark = [pytest.mark.lab, pytest.mark.usefixtures("populated"), pytest.mark.timeout(5400)]
 
 HOST = "OS-EXT-SRV-ATTR:host"
-RETURNS_AS = {"VERIFY_RESIZE": "ACTIVE"} | dict.fromkeys(("PAUSED", "SUSPENDED", "RESCUE", "ERROR"), "SHUTOFF")
 
 
 @pytest.fixture
@@ -32,7 +31,7 @@ def wait_empty(find, timeout=900):
 def evacuate(lab, populated, admin, host, victims):
     """Cut the power, and wait until the audit finds every guest in its expected state elsewhere."""
     for name, guest in victims.items():
-        status = RETURNS_AS.get(guest["status"], guest["status"])
+        status = EVACUATED_AS.get(guest["status"], guest["status"])
         populated.expect(f"guest/{name}", status=status, domains=["running"] * (status == "ACTIVE"))
     began = time.monotonic()
     lab.power(host).power_off()

@@ -5,6 +5,8 @@ from fournines.clients.populate import Guest
 BLOCKING = ("RESCUE", "VERIFY_RESIZE")
 """Statuses in which a guest runs, and Nova cannot migrate it."""
 IMMOVABLE = (*BLOCKING, "SUSPENDED", "ERROR")
+EVACUATED_AS = {"VERIFY_RESIZE": "ACTIVE"} | dict.fromkeys(("PAUSED", "SUSPENDED", "RESCUE", "ERROR"), "SHUTOFF")
+"""The statuses that an evacuation changes."""
 
 
 def guests(population, host=None):
