@@ -79,7 +79,11 @@ def mark_nova_tasks(utils: Any) -> None:
         except BaseException:
             os.close(marker)
             raise
-        future.add_done_callback(lambda _: os.close(marker))
+
+        def unmark(_: Any) -> None:
+            os.close(marker)
+
+        future.add_done_callback(unmark)
         return future
 
     utils.spawn_on = spawn_on
