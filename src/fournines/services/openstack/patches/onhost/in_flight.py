@@ -56,7 +56,8 @@ def marked(function: "Callable[..., Any]", *ids: object) -> "Callable[..., Any]"
 def mark_nova_threads(utils: Any) -> None:
     """A build waits for its turn in such a thread."""
     if hasattr(utils, "spawn_on"):
-        mark_nova_tasks(utils)
+        mark_nova_tasks(utils)  # `spawn` calls it too.
+        return
 
     def marking(spawn: Any) -> Any:
         def start(func: Any, *arguments: Any, **options: Any) -> Any:
