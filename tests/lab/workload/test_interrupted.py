@@ -146,6 +146,25 @@ def test_lost_restores_and_backup_deletions_end(lab, member):
     wait_states(api, {kept: "available", volume: "error_restoring", doomed: GONE})
 
 
+def test_deletions_that_could_not_reserve_free_their_quota(lab, project, member):
+    api, volume = member.api, member.create(VOLUME, "available", {"size": 1})
+    doomed = [member.create(kind, "available", {"volume_id": volume.id}) for kind in (BACKUP, SNAPSHOT)]
+    member.create(VOLUME, "available", {"size": 2})
+    # As when the daemon loses its database connection at that statement.
+    trigger = "CREATE TRIGGER refuse BEFORE INSERT ON reservations FOR EACH ROW SIGNAL SQLSTATE '45000'"
+    with stopped(lab, "fournines-recovery"):
+        lab.on("c1", "mariadb", "cinder", "-e", trigger)
+        try:
+            for each in (*doomed, volume):
+                api.call("DELETE", "cinder", each.path)
+                wait_states(api, {each: GONE})
+        finally:
+            lab.on("c1", "mariadb", "cinder", "-e", "DROP TRIGGER refuse")
+        assert {project.usage()[f"cinder {name} in_use"] for name in ("backups", "snapshots")} == {1}
+    totals = {"volumes": 1, "gigabytes": 2, "snapshots": None, "backups": None, "backup_gigabytes": None}
+    wait_for(lambda: {name: project.usage().get(f"cinder {name} in_use") for name in totals}, totals)
+
+
 def test_lost_server_operations_end(lab, project, member):
     api, boot = member.api, project.prepare_servers(member)
     running, doomed, idle = (member.create(SERVER, "ACTIVE", {"name": "test", **boot}) for _ in range(3))

@@ -19,8 +19,8 @@ from fournines.services.openstack.common import oslo
 from fournines.services.protocols import Monitored, Supervised
 from fournines.services.recovery.findings import Scan
 from fournines.services.recovery.onhost.recovery import CONFIG, STATE
-from fournines.services.recovery.onhost.recovery_cinder import QUOTA_SYNC
 from fournines.services.recovery.onhost.recovery_nova import FAIL_BUILD
+from fournines.services.recovery.onhost.recovery_quotas import QUOTA_SYNC
 from fournines.services.render import restart_after, unit
 from fournines.state import Vault
 

@@ -11,7 +11,6 @@ from functools import partial
 from fournines.services.recovery.onhost.recovery_access import Access, Row
 from fournines.services.recovery.onhost.recovery_rule import Operation, Queue
 
-QUOTA_SYNC = "/usr/local/lib/fournines/cinder_quota_sync.py"
 _Remedy = tuple[str, Callable[[], object] | None]
 _ATTACHED = (
     "EXISTS (SELECT 1 FROM volume_attachment a"
@@ -120,27 +119,6 @@ def _end_backup(access: Access, row: Row) -> None:
     access.update("cinder", "backups", _unchanged(row), {"status": "error", "fail_reason": reason})
     if row["status"] == "deleting":
         access.request("cinder", "DELETE", f"/backups/{row['id']}")
-
-
-def reservations(access: Access) -> Iterator[Operation]:
-    """They would count against the quota for a day. Whether they were used is unknown, so the usage is recounted."""
-    query = (
-        "SELECT project_id, MAX(id) last FROM reservations WHERE deleted = 0 AND project_id NOT IN"
-        " (SELECT project_id FROM volumes WHERE deleted = 0 AND status IN ('extending', 'retyping'))"
-        " GROUP BY project_id"
-    )
-    for row in access.rows("cinder", query):
-        project, action = row["project_id"], partial(_recount, access, row)
-        remedy = "release it, and recount the usage"
-        yield Operation(("cinder",), "quota", project, "reserved", str(row["last"]), remedy, action, project=project)
-
-
-def _recount(access: Access, row: Row) -> None:
-    """The emptied rows stay until the recount has succeeded."""
-    rows, values = "deleted = 0 AND project_id = %s AND id <= %s", (row["project_id"], row["last"])
-    access.rows("cinder", f"UPDATE reservations SET delta = 0 WHERE {rows}", *values)
-    access.manage("cinder", "python3", QUOTA_SYNC, row["project_id"])
-    access.rows("cinder", f"UPDATE reservations SET deleted = 1, deleted_at = UTC_TIMESTAMP() WHERE {rows}", *values)
 
 
 def _operation(kind: str, row: Row, remedy: _Remedy, related: tuple[str, ...], *queues: Queue) -> Operation:

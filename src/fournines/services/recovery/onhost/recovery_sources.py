@@ -12,11 +12,12 @@ from fournines.services.recovery.onhost import (
     recovery_leaks,
     recovery_nova,
     recovery_octavia,
+    recovery_quotas,
 )
 from fournines.services.recovery.onhost.recovery_access import Access
 from fournines.services.recovery.onhost.recovery_rule import Operation
 
-_LEAKS_S = 300.0
+_LEAKS_S, _USAGE_S = 300.0, 60.0
 
 
 class Source(NamedTuple):
@@ -32,7 +33,8 @@ def sources(config: dict[str, Any]) -> list[Source]:
         Source("volumes", ("cinder",), recovery_cinder.volumes),
         Source("snapshots", ("cinder",), recovery_cinder.snapshots),
         Source("backups", ("cinder",), recovery_cinder.backups),
-        Source("quota reservations", ("cinder",), recovery_cinder.reservations),
+        Source("quota reservations", ("cinder",), recovery_quotas.reservations),
+        Source("quota usage", ("cinder",), recovery_quotas.usages, _USAGE_S),
         Source("images", ("glance",), recovery_glance.images),
         Source("build requests", ("nova",), recovery_nova.build_requests),
         Source("stacks", ("heat",), recovery_heat.stacks),
