@@ -146,6 +146,19 @@ def test_lost_restores_and_backup_deletions_end(lab, member):
     wait_states(api, {kept: "available", volume: "error_restoring", doomed: GONE})
 
 
+def test_backups_go_to_daemons_that_are_up(lab, member):
+    volume = member.create(VOLUME, "available", {"size": 1})
+    with stopped(lab, "cinder-backup", ("c1", "c2")):
+        time.sleep(lab.cloud.timers.service_down + 2)
+        for _ in range(3):
+            backup = begin(member.api, BACKUP, volume_id=volume.id)
+            wait_states(member.api, {backup: "available", volume: "available"})
+    # Each reports "not ready" as it starts.
+    parallel(lambda host: lab.on(host, "systemctl", "restart", "cinder-backup"), CONTROLLERS)
+    lab.wait_healthy()
+    member.create(BACKUP, "available", {"volume_id": volume.id})
+
+
 def test_deletions_that_could_not_reserve_free_their_quota(lab, project, member):
     api, volume = member.api, member.create(VOLUME, "available", {"size": 1})
     doomed = [member.create(kind, "available", {"volume_id": volume.id}) for kind in (BACKUP, SNAPSHOT)]

@@ -99,6 +99,7 @@ def symbols(*names):
                 "in_flight for Heat",
                 "nova_fail_build",
                 "designate_pool",
+                "cinder_backup_hosts",
                 "cinder_quota_sync",
                 "keep_queues",
                 "broker_failover",

@@ -1,5 +1,11 @@
 """The start-up patches that correctness requires. Importing a patch installs it."""
 
-from fournines.services.openstack.patches.onhost import broker_failover, in_flight, keep_queues, plugins
+from fournines.services.openstack.patches.onhost import (
+    broker_failover,
+    cinder_backup_hosts,
+    in_flight,
+    keep_queues,
+    plugins,
+)
 
-CORRECTNESS_PATCHES = (broker_failover, in_flight, keep_queues, plugins)
+CORRECTNESS_PATCHES = (broker_failover, cinder_backup_hosts, in_flight, keep_queues, plugins)
