@@ -16,6 +16,7 @@ from fournines.clients.probes import Api, ProbeError, Session
 from fournines.services.openstack.nova.service import PAUSED
 
 _PAGE, _CONCURRENCY = 500, 8
+_SHUTDOWN = 4
 _ENDED = frozenset({"completed", "confirmed", "reverted", "done", "failed", "error", "cancelled"})
 """Final migration states, which hold no allocation."""
 
@@ -31,6 +32,8 @@ class Server:
     """Nova's current task state."""
     paused: bool
     """The hypervisor's power state, as Nova knows it. A guest paused through the API also has the status PAUSED."""
+    off: bool = False
+    """Likewise."""
     host: str | None
     """None: not on any host."""
     node: str | None
@@ -89,6 +92,7 @@ async def _servers(session: Session) -> tuple[Server, ...]:
             status=each["status"],
             task=each["OS-EXT-STS:task_state"],
             paused=each["OS-EXT-STS:power_state"] == PAUSED,
+            off=each["OS-EXT-STS:power_state"] == _SHUTDOWN,
             host=each["OS-EXT-SRV-ATTR:host"],
             node=each["OS-EXT-SRV-ATTR:hypervisor_hostname"],
         )

@@ -34,7 +34,7 @@ def server(server: Server) -> dict[str, Any]:
         "name": server.name,
         "status": server.status,
         "OS-EXT-STS:task_state": server.task,
-        "OS-EXT-STS:power_state": 3 if server.paused else 1,
+        "OS-EXT-STS:power_state": 3 if server.paused else 4 if server.off else 1,
         "OS-EXT-SRV-ATTR:host": server.host,
         "OS-EXT-SRV-ATTR:hypervisor_hostname": server.node,
     }
@@ -72,6 +72,21 @@ def test_inventory_is_read_from_the_apis(nova: FakeCloud) -> None:
 def test_inventory_detects_a_guest_paused_by_its_hypervisor(nova: FakeCloud) -> None:
     nova.lists["/v2.1/servers/detail"] = [server(replace(ON_G1, paused=True))]
     assert inventory.take(nova.api()).servers == (replace(ON_G1, paused=True),)
+
+
+@pytest.mark.parametrize(
+    ("status", "off", "processes", "expected"),
+    [
+        ("VERIFY_RESIZE", True, [], "ok"),
+        ("RESCUE", True, [], "ok"),
+        ("RESCUE", True, ["a"], "fail"),
+        ("RESCUE", False, [], "fail"),
+        ("ACTIVE", True, [], "fail"),
+    ],
+)
+def test_only_a_resized_or_rescued_guest_may_be_off(nova, status, off, processes, expected):
+    nova.lists["/v2.1/servers/detail"][0] = server(replace(ON_G1, status=status, off=off))
+    assert guests_agree.judge(inventory.take(nova.api()), {"g1": processes, "g2": []}, ())[0] == expected
 
 
 def test_unknown_consumers_may_be_migrations(nova: FakeCloud) -> None:

@@ -15,6 +15,8 @@ from fournines.ops.facts import AGENT
 
 _RUNNING = frozenset({"ACTIVE", "PAUSED", "RESCUE", "PASSWORD", "VERIFY_RESIZE"})
 _STOPPED = frozenset({"SHUTOFF", "SUSPENDED", "SHELVED", "SHELVED_OFFLOADED", "SOFT_DELETED"})
+_KEPT_WHEN_OFF = frozenset({"RESCUE", "VERIFY_RESIZE"})
+"""Only the power state tells whether such a guest runs: a stopped guest can be resized, and a rescue system halted."""
 _FAILED = "ERROR"
 """A guest in this state may or may not have a process."""
 
@@ -51,7 +53,8 @@ def _mismatches(server: Server, inventory: Inventory, running: Running, unreacha
     """The points on which libvirt, Placement or Neutron contradict Nova."""
     found: list[str] = []
     process_hosts = [host for host, ids in running.items() if server.id in ids]
-    wanted = [server.host] if server.status in _RUNNING else []
+    runs = server.status in _RUNNING and not (server.off and server.status in _KEPT_WHEN_OFF)
+    wanted = [server.host] if runs else []
     text = f"{server.status} on {server.host}" if server.host else f"{server.status} on no host"
     hidden = not process_hosts and server.host in unreachable
     if server.status != _FAILED and process_hosts != wanted and not hidden:
