@@ -21,9 +21,12 @@ def test_no_audit_fails_and_the_customers_lose_nothing(lab, populated):
     assert [drill for drill in campaign["drills"] if set(drill["audits"]) != {"ok"}] == []
     assert (results.total(), campaign["ended"]) == (DRILLS, True), campaign["why"]
 
+    killed = any(drill["fault"] == "instance-kill" for drill in campaign["drills"])
     for name, guest in guests(populated).items():
         if guest["status"] == EVACUATED_AS.get(before[name]["status"]):
             populated.expect(
                 f"guest/{name}", status=guest["status"], domains=["running"] * (guest["status"] == "ACTIVE")
             )
+        elif killed and (guest["status"], guest["domains"]) == ("RESCUE", []):
+            populated.expect(f"guest/{name}", domains=[])
     lab.assert_audit_ok(180)

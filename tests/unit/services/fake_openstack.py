@@ -10,6 +10,7 @@ from urllib.parse import parse_qs, urlparse
 
 G1 = {"name": "g1", "uuid": "u1", "failover_segment_id": "s", "on_maintenance": False}
 LONG_AGO = "2026-01-01T00:00:00Z"
+NOVAS_STOP = "Nova stops a guest whose process has ended"
 GUEST = {
     "id": "a",
     "OS-EXT-SRV-ATTR:host": "g1",
@@ -86,7 +87,11 @@ class There(http.server.ThreadingHTTPServer):
                 page = there[start : start + limit]
                 return {"servers": page, "servers_links": [{"rel": "next"}] * (len(page) == limit)}
             case ["servers", _, "os-instance-actions"]:
-                return {"instanceActions": [{"action": each} for each in self.actions]}
+                automatic = {"action": "stop", "user_id": None}
+                logged = [
+                    automatic if each == NOVAS_STOP else {"action": each, "user_id": "u"} for each in self.actions
+                ]
+                return {"instanceActions": logged}
             case ["servers", _, "migrations"]:
                 return {"migrations": [{"dest_compute": each} for each in self.migrating_to]}
             case ["servers", name]:

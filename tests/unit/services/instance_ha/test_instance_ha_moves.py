@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from fake_openstack import GUEST, There
+from fake_openstack import GUEST, NOVAS_STOP, There
 
 from fournines.model import Cloud
 from fournines.model.resources import File
@@ -367,6 +367,31 @@ class TestAHostInMaintenance:
 
     def test_is_fenced_if_it_fails_before_it_is_drained(self, there: There, scenario: Scenario):
         assert [(each.verb, each.host) for each in decide(list(scenario.observe().values()), 2)] == [("fence", "g1")]
+
+
+@pytest.mark.parametrize(
+    ("state", "task", "actions", "expected"),
+    [
+        ("active", None, [], ["reboot"]),
+        ("active", "powering-off", [], []),
+        ("stopped", None, [NOVAS_STOP], ["os-start"]),
+        ("stopped", None, ["stop"], []),
+        ("paused", None, ["pause"], []),
+        ("stopped", None, [NOVAS_STOP, "pause"], []),
+        ("stopped", None, [NOVAS_STOP, "unpause", "pause"], ["os-start"]),
+        ("rescued", None, ["rescue"], []),
+        ("resized", None, ["resize"], ["confirmResize"]),
+        ("stopped", None, ["confirmResize", "resize"], ["os-start"]),
+        ("error", None, ["resize"], ["reboot"]),
+        ("error", None, ["resetState", "stop"], []),
+    ],
+)
+def test_a_crashed_guest_restarts_if_its_owner_had_it_running(there, scenario, state, task, actions, expected):
+    there.guests, there.actions = [guest(task, state) | {"OS-EXT-SRV-ATTR:host": "g2"}], [*actions, "create"]
+    program = scenario.program
+    program.hosts["g2"].report |= {"crashed": ["a"]}
+    program.crashes.restart(program.nova, program.hosts)
+    assert [name for _, _, body in there.writes for name in body] == expected
 
 
 def test_restarts_of_a_crashing_guest_back_off(there: There, scenario: Scenario, monkeypatch: pytest.MonkeyPatch):

@@ -92,10 +92,11 @@ class Nova(OpenStackClient):
         """Hosts that the guest is being live-migrated to."""
         return [each["dest_compute"] for each in self.request("GET", f"/servers/{guest}/migrations")["migrations"]]
 
-    def action_log(self, guest: str) -> list[str]:
+    def action_log(self, guest: str, users_only: bool = False) -> list[str]:
         """The guest's instance actions, newest first: `create`, `stop`, `evacuate`... Omits a failed pause or
-        suspend, which leaves the guest running."""
+        suspend, which leaves the guest running. `users_only` omits Nova's own stop of a guest whose process ended."""
         found = self.request("GET", f"/servers/{guest}/os-instance-actions")["instanceActions"]
+        found = [each for each in found if not users_only or each["user_id"]]
         return [
             each["action"] for each in found if not (each.get("message") and each["action"] in ("pause", "suspend"))
         ]

@@ -7,12 +7,14 @@ from dataclasses import dataclass, field
 from fournines.services.instance_ha.onhost.instance_ha_apis import Nova
 from fournines.services.instance_ha.onhost.instance_ha_evacuation import log
 from fournines.services.instance_ha.onhost.instance_ha_hosts import Watch
+from fournines.services.instance_ha.onhost.instance_ha_policy import after_crash
 from fournines.services.openstack.common.onhost.openstack_client import ApiError
 
 RETRY_S, MAX_RETRY_S = 20.0, 1280.0
 """Initial and maximum delay of the exponential backoff between restarts of a crashing guest."""
 STABLE_S = 60.0
 """The backoff resets once a guest has run for this long plus twice its last delay."""
+_REQUESTS = {"reboot": {"reboot": {"type": "HARD"}}, "start": {"os-start": None}, "confirm": {"confirmResize": None}}
 
 
 @dataclass
@@ -36,17 +38,15 @@ class CrashedGuests:
 
 
 def _start(nova: Nova, host: str, guest: str) -> bool:
-    """Restart the guest if Nova still has it on that host with no task. Returns whether it was restarted."""
+    """Take the next step if Nova still has the guest on that host. Returns whether it was restarted."""
     try:
         server = nova.request("GET", f"/servers/{guest}")["server"]
-        if server["OS-EXT-SRV-ATTR:host"] != host or server["OS-EXT-STS:task_state"]:
+        if server["OS-EXT-SRV-ATTR:host"] != host:
             return False
-        if server["OS-EXT-STS:vm_state"] == "active":
-            nova.act(guest, {"reboot": {"type": "HARD"}})
-        else:
-            nova.act(guest, {"os-start": None})
-        log(f"{host}: guest {guest} crashed; restarting it")
-        return True
+        if step := after_crash(server, nova.action_log(guest, users_only=True)):
+            nova.act(guest, _REQUESTS[step])
+            log(f"{host}: guest {guest} crashed; {'confirming its resize' if step == 'confirm' else 'restarting it'}")
+        return step in ("reboot", "start")
     except ApiError as error:
         if error.status != 404:
             log(f"{host}: guest {guest} crashed, and restarting it failed: {error}")

@@ -1,4 +1,4 @@
-"""Which guests of a failed host are evacuated, in which order, and in which power state. Pure.
+"""Which guests of a failed host are evacuated, in which order, and in which power state; which crashed ones restart.
 
 Nova evacuates only guests that are active, stopped or in ERROR. The others are reset to ERROR first, after which only
 the action log shows what their owner wanted.
@@ -57,6 +57,21 @@ def next_step(guest: Guest) -> Literal["delete", "reset", "confirm", "evacuate"]
     if not task and state == "resized":
         return "confirm"
     return "reset" if task or state not in MOVABLE else "evacuate"
+
+
+def after_crash(guest: Guest, actions: Iterable[str]) -> Literal["reboot", "start", "confirm"] | None:
+    """The next step for a guest whose process has crashed. `actions`: those of users, newest first.
+
+    Nova neither starts nor reboots a guest in an unconfirmed resize or in rescue. The latter waits for its owner.
+    """
+    state = guest["OS-EXT-STS:vm_state"]
+    if guest["OS-EXT-STS:task_state"]:
+        return None
+    if state == "active":
+        return "reboot"
+    if state not in ("stopped", "error", "resized") or stopped_by_owner(actions):
+        return None
+    return "confirm" if state == "resized" else "start" if state == "stopped" else "reboot"
 
 
 def failed_to_build(guest: Guest) -> bool:
