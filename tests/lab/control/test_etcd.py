@@ -70,3 +70,26 @@ def test_writes_resume_after_a_kill_or_power_loss_of_the_leader(lab: RunningLab)
         assert leader(lab) != powered_off
     finally:
         lab.power(powered_off).power_on()
+
+
+FAILED_RELEASE = """
+import contextlib, socket, sys
+from tooz import coordination
+owner, waiter = (coordination.get_coordinator(sys.argv[1], name) for name in (b"owner", b"waiter"))
+owner.start(start_heart=True)
+waiter.start()
+with socket.socket() as closed:
+    closed.bind(("127.0.0.1", 0))
+    port = owner.client.port
+    with contextlib.suppress(coordination.ToozError), owner.get_lock(b"test"):
+        owner.client.port = closed.getsockname()[1]
+    owner.client.port = port
+lock = waiter.get_lock(b"test")
+print(lock.acquire(blocking=False), lock.acquire(blocking=45))
+"""
+
+
+def test_a_lock_expires_after_a_failed_release(lab: RunningLab) -> None:
+    lab.wait_healthy()
+    taken = lab.on("c1", "python3", "-c", FAILED_RELEASE, etcd.tooz_url(lab.cloud))
+    assert taken.split() == ["False", "True"]

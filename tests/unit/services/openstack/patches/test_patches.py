@@ -100,6 +100,7 @@ def symbols(*names):
                 "nova_fail_build",
                 "designate_pool",
                 "cinder_backup_hosts",
+                "etcd_locks",
                 "cinder_quota_sync",
                 "keep_queues",
                 "broker_failover",

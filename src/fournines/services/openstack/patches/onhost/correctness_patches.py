@@ -3,9 +3,10 @@
 from fournines.services.openstack.patches.onhost import (
     broker_failover,
     cinder_backup_hosts,
+    etcd_locks,
     in_flight,
     keep_queues,
     plugins,
 )
 
-CORRECTNESS_PATCHES = (broker_failover, cinder_backup_hosts, in_flight, keep_queues, plugins)
+CORRECTNESS_PATCHES = (broker_failover, cinder_backup_hosts, etcd_locks, in_flight, keep_queues, plugins)
