@@ -266,3 +266,44 @@ def test_a_queue_that_lost_a_member_gets_it_back(lab: RunningLab):
         f"for i in $(seq 60); do {' '.join(listed)} | grep -q '{queue}.*rabbit@c3' && exit; sleep 1.5; done; exit 1"
     )
     lab.on("c1", "sh", "-c", script)
+
+
+TWO_CONNECTIONS = """
+import sys
+if sys.argv[1] == "eventlet":
+    import eventlet
+    eventlet.monkey_patch()
+import socket, ssl, threading
+
+def connect():
+    ends = {}
+    def wrap(end, protocol):
+        context = ssl.SSLContext(protocol)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.set_ciphers("AECDH:@SECLEVEL=0")
+        ends[protocol] = context.wrap_socket(end, server_side=protocol == ssl.PROTOCOL_TLS_SERVER)
+        ends[protocol].do_handshake()
+    client, server = socket.socketpair()
+    accepting = threading.Thread(target=wrap, args=(server, ssl.PROTOCOL_TLS_SERVER))
+    accepting.start()
+    wrap(client, ssl.PROTOCOL_TLS_CLIENT)
+    accepting.join()
+    return ends[ssl.PROTOCOL_TLS_CLIENT], ends[ssl.PROTOCOL_TLS_SERVER]
+
+(broken, gone), (idle, silent) = connect(), connect()
+gone.close()
+idle.settimeout(0.1)
+for send in (broken.write, broken.sendall):
+    for call in (lambda: send(b"x"), lambda: idle.recv(1)):
+        try:
+            call()
+        except OSError as error:
+            print(type(error).__name__)
+"""
+
+
+@pytest.mark.parametrize("threads", ["native", "eventlet"])
+def test_a_broken_connection_does_not_fail_another(lab: RunningLab, threads: str):
+    raised = lab.on("c1", "python3", "-c", TWO_CONNECTIONS, threads).split()
+    assert (raised[0], raised[1::2]) == ("BrokenPipeError", ["TimeoutError"] * 2)

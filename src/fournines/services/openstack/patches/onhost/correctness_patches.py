@@ -7,6 +7,7 @@ from fournines.services.openstack.patches.onhost import (
     in_flight,
     keep_queues,
     plugins,
+    tls_errors,
 )
 
-CORRECTNESS_PATCHES = (broker_failover, cinder_backup_hosts, etcd_locks, in_flight, keep_queues, plugins)
+CORRECTNESS_PATCHES = (broker_failover, cinder_backup_hosts, etcd_locks, in_flight, keep_queues, plugins, tls_errors)
