@@ -122,6 +122,10 @@ class Profile:
     rbd_writeback: bool
     """Guests' disks use librbd's writeback cache, which also reads ahead."""
     radosgw_threads: int
+    mon_warn_free_percent: int = 10
+    """`mon_data_avail_warn`. A lab's monitors see this machine's whole disk, of which they need very little."""
+    mon_stop_free_percent: int = 3
+    """`mon_data_avail_crit`, at which a monitor shuts down."""
 
 
 LAB = Profile(
@@ -164,6 +168,8 @@ LAB = Profile(
     slow_ops_warning_seconds=60,
     rbd_writeback=True,
     radosgw_threads=64,
+    mon_warn_free_percent=2,
+    mon_stop_free_percent=1,
 )
 
 METAL = Profile(

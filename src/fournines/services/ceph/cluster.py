@@ -241,8 +241,8 @@ def host_conf(cloud: Cloud, host: Host, vault: Vault) -> str:
                 "mgr_initial_modules": "",
                 # Otherwise the monitor logs its cache sizes every other second.
                 "debug_mon": "0/5",
-                "mon_data_avail_warn": 10,
-                "mon_data_avail_crit": 3,
+                "mon_data_avail_warn": profile.mon_warn_free_percent,
+                "mon_data_avail_crit": profile.mon_stop_free_percent,
             },
             "mgr": {
                 **log,
