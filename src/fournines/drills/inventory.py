@@ -33,7 +33,7 @@ class Server:
     paused: bool
     """The hypervisor's power state, as Nova knows it. A guest paused through the API also has the status PAUSED."""
     off: bool = False
-    """Likewise."""
+    """Nova's power state is SHUTDOWN."""
     host: str | None
     """None: not on any host."""
     node: str | None
