@@ -9,6 +9,7 @@ from fournines.model.cloud import Cloud
 from fournines.ops.facts import Views, health_problems, summarize_problems
 
 _LOOK_EVERY_S = 2.0
+_LONGEST_PAUSE_S = 20.0
 
 
 def await_healthy(
@@ -54,5 +55,6 @@ def await_healthy(
         unhealthy = {each.host for each in found}
         hosts = [name for name in all_hosts if name in unhealthy] or all_hosts
         if unhealthy:
-            # Inspection competes with recovery for CPU, so it runs at most half of the time.
-            time.sleep(max(_LOOK_EVERY_S, time.monotonic() - poll_began))
+            # Inspection competes with recovery for CPU, so it runs about half of the time. The pause is capped
+            # because it counts towards the reported recovery time.
+            time.sleep(min(max(_LOOK_EVERY_S, time.monotonic() - poll_began), _LONGEST_PAUSE_S))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from itertools import count
+from types import SimpleNamespace
 
 import pytest
 from views import cloud, healthy_views, host, member
@@ -58,3 +60,12 @@ def test_without_suspects_all_hosts_are_polled() -> None:
 def test_a_timeout_reports_only_inspected_hosts() -> None:
     assert awaited(["c2"], {"c3": 9}, limit=0) == ([["c2"], ALL], ["galera on c3: Joining"])
     assert awaited(["c2"], {"c2": 9}, limit=0) == ([["c2"]], ["galera on c2: Joining"])
+
+
+@pytest.mark.parametrize(("inspection_s", "pause_s"), [(5, 5), (182, 20)])
+def test_the_pause_follows_the_inspection_time_up_to_a_cap(monkeypatch, inspection_s, pause_s) -> None:
+    pauses: list[float] = []
+    clock = SimpleNamespace(monotonic=count(step=inspection_s / 2).__next__, sleep=pauses.append)
+    monkeypatch.setattr(healthy, "time", clock)
+    assert awaited([], {"c2": 1}, limit=3600) == ([ALL, ["c2"], ALL], [])
+    assert pauses == [pause_s]
