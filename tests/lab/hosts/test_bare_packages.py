@@ -4,7 +4,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from bare_hosts import BareHost, Rack
+from bare_hosts import PROXY_PORT, BareHost, Rack
 from running_lab import wait_until
 
 from fournines.deploy.agent.packages import LOG
@@ -28,7 +28,11 @@ def host(lab_state):
     RACK.remove()
     try:
         RACK.install()
-        yield Nspawn(RACK.machine("h1"))
+        host = Nspawn(RACK.machine("h1"))
+        # There is no cloud file here, whose `site.proxy` would write this.
+        proxy = f'Acquire::http::Proxy "http://{RACK.gateway}:{PROXY_PORT}";'
+        run(host, ["sh", "-c", 'echo "$1" > /etc/apt/apt.conf.d/proxy', "sh", proxy])
+        yield host
     finally:
         RACK.remove()
 
@@ -41,7 +45,12 @@ def test_an_installation_is_finished_after_a_power_loss(host):
     log = host.machine.folder / "upper" / LOG.lstrip("/")
     with ThreadPoolExecutor(1) as pool:
         interrupted = pool.submit(install, host, "polkitd", "memcached")
-        wait_until(lambda: log.exists() and log.read_text().count("Unpacking ") > 2, "dpkg to unpack", 600)
+
+        def unpacking():
+            assert not interrupted.done(), f"ended before the power loss: {interrupted.result()}"
+            return log.exists() and log.read_text().count("Unpacking ") > 2
+
+        wait_until(unpacking, "dpkg to unpack", 600)
         host.power_off()
         assert isinstance(interrupted.exception(), HostError)
     host.power_on()
