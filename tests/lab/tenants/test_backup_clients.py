@@ -76,6 +76,7 @@ def test_uploads_survive_the_power_loss_of_a_storage_host(lab, member, tmp_path)
             cleanup.callback(each.kill)
         wait_until(lambda: has_objects("rclone-s3") and has_objects("rclone-swift"), "the first files", 120, 1)
         lab.power("s2").power_off()
+        cleanup.callback(lab.wait_healthy, 600)
         cleanup.callback(lab.nines, "power", "on", "s2", timeout=900)
         assert [each.poll() for each in uploads] == [None] * 4, "an upload ended before the fault"
         for each in uploads:
