@@ -40,6 +40,21 @@ class SharedLab:
         assert self.built, "the lab's build failed in an earlier test"
         return self.lab
 
+    def repair(self, lab: RunningLab, test: str) -> None:
+        """Runs `nines up` if the lab is unhealthy. The guest is not repaired."""
+        if self.unrecoverable_since:
+            pytest.fail(f"the lab is unrecoverable since {self.unrecoverable_since}", pytrace=False)
+        if (status := lab.nines("status", exits=(0, 1))).returncode:
+            print(status.stdout)
+            self.unrecoverable_since = test
+            diagnostics = f"state before `up`:\n{status.stdout}\n{lab.diagnostics()}"
+            try:
+                lab.nines("up", "--no-guest", timeout=1500)
+            except AssertionError as error:
+                error.add_note(diagnostics)
+                raise
+            self.unrecoverable_since = ""
+
     def down(self) -> None:
         if self.lab:
             self.lab.nines("down")
@@ -66,25 +81,18 @@ def file(lab_state: None, cloud_file: Path) -> Path:
 
 
 @pytest.fixture(scope="module")
-def built_lab(shared_lab: SharedLab, file: Path) -> RunningLab:
-    return shared_lab.use(file)
+def built_lab(shared_lab: SharedLab, file: Path, request: pytest.FixtureRequest) -> RunningLab:
+    """The lab, healthy at the start of the module, whatever the previous module left."""
+    previous = shared_lab.lab
+    if (lab := shared_lab.use(file)) is previous:
+        shared_lab.repair(lab, request.node.nodeid)
+    return lab
 
 
 @pytest.fixture
 def lab(built_lab: RunningLab, shared_lab: SharedLab, request: pytest.FixtureRequest) -> RunningLab:
-    """The healthy lab, repaired if the previous test left it broken. The guest is not repaired."""
-    if shared_lab.unrecoverable_since:
-        pytest.fail(f"the lab is unrecoverable since {shared_lab.unrecoverable_since}", pytrace=False)
-    if (status := built_lab.nines("status", exits=(0, 1))).returncode:
-        print(status.stdout)
-        shared_lab.unrecoverable_since = request.node.nodeid
-        diagnostics = f"state before `up`:\n{status.stdout}\n{built_lab.diagnostics()}"
-        try:
-            built_lab.nines("up", "--no-guest", timeout=1500)
-        except AssertionError as error:
-            error.add_note(diagnostics)
-            raise
-        shared_lab.unrecoverable_since = ""
+    """The lab, healthy at the start of the test, whatever the previous test left."""
+    shared_lab.repair(built_lab, request.node.nodeid)
     return built_lab
 
 
