@@ -194,3 +194,23 @@ def test_a_slow_api_serves_a_request_when_the_fast_ones_fail(lab: RunningLab) ->
             point_to(host, port)
             lab.haproxy(holder, f"enable health placement-prompt/{host.name}")
     lab.wait_healthy()
+
+
+_VALIDATE_DURING_PACKET_LOSS = """
+import subprocess, sys, threading
+from keystonemiddleware.auth_token import AuthProtocol
+
+api = AuthProtocol(None, {"oslo_config_project": "placement", "oslo_config_file": "/etc/placement/placement.conf"})
+token = api._session.get_token(api._auth)
+api._identity_server.verify_token(token)  # version discovery has its own error handling
+api._auth.invalidate()
+subprocess.run(["nft", "add table ip silent; add chain ip silent out { type filter hook output priority 0; };"
+    f"add rule ip silent out meta skuid 0 ip daddr {sys.argv[1]} tcp dport 5000 drop"], check=True)
+threading.Timer(api._conf.get("http_connect_timeout") + 1, subprocess.run, [["nft", "delete table ip silent"]]).start()
+print(api._identity_server.verify_token(token)["token"]["project"]["name"])
+"""
+
+
+def test_an_api_retries_its_own_login_after_a_timeout(lab: RunningLab) -> None:
+    host = next(name for name in ("c3", "c2") if name != lab.vip_holder())
+    assert lab.on(host, "python3", "-c", _VALIDATE_DURING_PACKET_LOSS, str(lab.cloud.vip)).strip() == "service"

@@ -101,6 +101,7 @@ def symbols(*names):
                 "designate_pool",
                 "cinder_backup_hosts",
                 "etcd_locks",
+                "login_retries",
                 "cinder_quota_sync",
                 "keep_queues",
                 "broker_failover",

@@ -6,8 +6,18 @@ from fournines.services.openstack.patches.onhost import (
     etcd_locks,
     in_flight,
     keep_queues,
+    login_retries,
     plugins,
     tls_errors,
 )
 
-CORRECTNESS_PATCHES = (broker_failover, cinder_backup_hosts, etcd_locks, in_flight, keep_queues, plugins, tls_errors)
+CORRECTNESS_PATCHES = (
+    broker_failover,
+    cinder_backup_hosts,
+    etcd_locks,
+    in_flight,
+    keep_queues,
+    login_retries,
+    plugins,
+    tls_errors,
+)
