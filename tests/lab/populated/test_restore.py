@@ -31,6 +31,8 @@ GUEST_GAP_S = 10.0
 """Only an outage is this long, even on saturated cores."""
 STATIC = ("keystone.project", "nova_api.flavors", "neutron.networks", "neutron.ports", "glance.images")
 """Tables that no daemon changes by itself. Their rows are compared by ID."""
+REPLACING = "the database .* to (be dropped|load)"
+"""Progress is sampled, so no single database is sure to appear in it."""
 
 
 @pytest.fixture(scope="module")
@@ -131,10 +133,11 @@ def test_a_dropped_table_is_restored_also_after_kills(site, admin, key):
     with guest_untouched(site):
         site.on(first, "mariadb", "-e", "SET foreign_key_checks = 0; DROP TABLE nova_api.flavors")
         assert site.json(*command, "--dry-run")["lost"] == {"volumes": 1}
-        kill_at(site, "the database n.* to load", *command)
+        kill_at(site, REPLACING, *command)
         host, _, path = site.on(first, "cat", MARKER).partition(":")
         assert status_lines(site.json("status", exits=(1,)), "RESTORE-UNFINISHED")
         assert error_codes(site.nines("apply", exits=(1,)).stderr) == {"PREFLIGHT-BLOCKED"}
+        kill_at_random(site, 25, *command, after=[REPLACING])
         kill_at_random(site, 25, *command)
         done = site.json(*command, timeout=1800)
 
