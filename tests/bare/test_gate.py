@@ -134,6 +134,13 @@ def test_status_is_healthy_and_all_patches_match_the_installed_code(site):
     assert len(status_lines(status, "KVM-EMULATED")) == 2
 
 
+def test_the_migrations_leave_the_same_collations_on_all_members(site):
+    query = "SELECT table_schema, table_name, table_collation FROM information_schema.tables ORDER BY 1, 2"
+    first, *others = (site.on(host.name, "mariadb", "-NBe", query) for host in site.cloud.having("control"))
+    assert "cinder\tquota_usages" in first
+    assert others == [first, first]
+
+
 def test_a_second_apply_changes_nothing(site):
     applied = site.json("apply")
     assert (applied["changes"], applied["moved"], applied["steps"]) == ([], [], [])

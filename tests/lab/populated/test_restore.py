@@ -81,6 +81,23 @@ def guest_untouched(site):
     assert responses.longest_gap < GUEST_GAP_S
 
 
+def collations(site, host):
+    query = "SELECT DISTINCT table_collation FROM information_schema.tables WHERE table_schema = 'cinder'"
+    return {*site.on(host, "mariadb", "-NBe", f"SET wsrep_sync_wait = 15; {query}").split()}
+
+
+def mix_collations(site, collate=""):
+    """Without `collate`, the statement of Cinder's migration. A lab with a cached schema has never run it."""
+    site.on(controllers(site)[0], "mariadb", "-e", f"ALTER TABLE cinder.quota_usages CONVERT TO CHARSET utf8 {collate}")
+
+
+def test_apply_gives_all_members_the_same_collations(site):
+    mix_collations(site)
+    wait_until(lambda: [len(collations(site, host)) for host in controllers(site)] == [1, 2, 2], "the mismatch")
+    site.nines("apply", timeout=1500)
+    assert [collations(site, host) for host in controllers(site)] == [{"utf8mb3_uca1400_ai_ci"}] * 3
+
+
 def test_a_backup_is_verified_and_copied_also_after_kills(site, key, tmp_path):
     command = ("backup", "--verify", "--to", str(tmp_path))
     kill_at_random(site, 15, *command)
@@ -211,7 +228,9 @@ def test_customers_keep_their_later_changes_while_a_compute_host_is_dead(site, p
         project, growing, moving = bank.api.project, bank.volume(Volume("growing")), bank.volume(Volume("moving"))
         deleted = bank.guest(Guest("deleted", "bank", volumes=("moving",)))
         keeper = bank.guest(Guest("keeper", "bank", "SHELVED_OFFLOADED"))
+        mix_collations(site, "COLLATE utf8mb3_general_ci")
         taken = site.json("backup")
+        site.nines("apply", timeout=1500)
         bank.volume(Volume("growing", gigabytes=4))
         bank.snapshot("recovered", growing)
         delete_guest(deleted)

@@ -38,7 +38,7 @@ from fournines.services.backup import options as backup_options
 from fournines.services.backup import service as backup
 from fournines.services.backup.onhost.database_backup import DUMP, cell_dump
 from fournines.services.backup.onhost.database_restore import MARKER
-from fournines.services.openstack.common import cell_access, database
+from fournines.services.openstack.common import cell_access, collations, database
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.pacemaker import managed
 from fournines.services.pacemaker.managed import moved_units
@@ -147,8 +147,8 @@ def restore(
     site.observer(Event("start", _STAGE, f"loading {len(archive.manifest.databases)} databases", first))
     _load(site, first, archive.dump, archive.manifest.sha256[DUMP], archive.manifest.databases)
     for each in databases:
-        if each.after_restore and {*each.schemas} <= {*archive.manifest.databases}:
-            sql.select(site, first, each.after_restore)
+        if {*each.schemas} <= {*archive.manifest.databases}:
+            _after_load(site, first, each)
     for cell in found.removed_cells if "nova" in archive.manifest.databases else ():
         sql.select(site, first, cells.unmap(cell))
     for cell, dump in archive.cells.items():
@@ -182,6 +182,15 @@ def _load(site: Site, host: str, dump: IO[bytes], digest: str, databases: Sequen
     dump.seek(0)
     command = ("python3", "-ISc", on_host("database_restore.py"), digest, *databases)
     site.stream(_STAGE, host, command, backup.TIMEOUT_S, code="RESTORE-FAILED", remedy=_AGAIN, stdin=dump)
+
+
+def _after_load(site: Site, host: str, loaded: database.Database) -> None:
+    schema = loaded.schemas[0]
+    # Before the repairs, which join these tables.
+    if loaded.converted and (rows := sql.select(site, host, collations.mismatched(schema, loaded.converted))):
+        sql.select(site, host, collations.convert(schema, (table for (table,) in rows)))
+    if loaded.after_restore:
+        sql.select(site, host, loaded.after_restore)
 
 
 def _shell(site: Site, host: str, script: str, *words: str) -> str:

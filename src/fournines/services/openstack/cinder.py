@@ -93,6 +93,11 @@ class Cinder(OpenStack, FailsOver, Validated, Upgradable, Monitored):
         migrate="cinder-manage db sync",
         purge=f"cinder-manage db purge {RETENTION_DAYS}",
         after_restore=cinder_jobs.ENABLE_BACKUPS,
+        # The migration converts more, but MariaDB refuses to change a text column that is part of a foreign key.
+        converted=(
+            *("quotas", "quota_classes", "quota_usages", "reservations"),
+            *("encryption", "driver_initiator_data", "image_volume_cache_entries"),
+        ),
     )
     upgrade = Upgrade(
         packages=("cinder-",),

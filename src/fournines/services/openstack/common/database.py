@@ -12,6 +12,7 @@ from fournines.model.steps import CachedResult, Command, PreflightCheck, Step
 from fournines.services import catalogue
 from fournines.services.external import is_external
 from fournines.services.galera.options import GaleraOptions
+from fournines.services.openstack.common import collations
 from fournines.services.tls import authority_file
 from fournines.state import Vault
 
@@ -49,6 +50,8 @@ class Database:
     ago. OpenStack itself never removes them."""
     after_restore: str | None = None
     """SQL that runs after a backup was loaded, before the daemons start."""
+    converted: tuple[str, ...] = ()
+    """Tables of the first schema whose migrations leave the members with different collations; see `collations`."""
 
     @classmethod
     def of(cls, service: str, package: str = "", **fields: Any) -> Database:
@@ -134,6 +137,20 @@ def steps(cloud: Cloud, vault: Vault, database: Database) -> Iterable[Step]:
     yield from (create(cloud, vault, database, user) for user in vault.generations("database").valid(database.service))
     yield from drop_retired(cloud, vault, database.service)
     yield migrate(cloud, database)
+    if database.converted:
+        yield from (_align_collations(database, host) for host in hosts(cloud))
+
+
+def _align_collations(database: Database, member: Host) -> Step:
+    schema, tables = database.schemas[0], database.converted
+    query = f"SELECT count(*) FROM ({collations.mismatched(schema, tables)}) mismatched"
+    return Step(
+        name=f"align the collations of {schema} on {member.name}",
+        host=member.name,
+        when="before",
+        done=sql(f"the tables of {schema} to have its collation", query, "0"),
+        run=replace(write(collations.convert(schema, tables)), timeout=3600),
+    )
 
 
 def drop_retired(cloud: Cloud, vault: Vault, service: str) -> Iterable[Step]:

@@ -73,6 +73,7 @@ class Designate(OpenStack, Scheduled, FailsOver, Upgradable, Networked, Predicte
         migrate='env "OS_STORAGE:SQLALCHEMY__CONNECTION=$OS_DATABASE__CONNECTION" designate-manage database sync',
         # The name servers ignore a zone whose serial is not above the one that they have.
         after_restore="UPDATE designate.zones SET increment_serial = 1 WHERE deleted = '0' AND type != 'SECONDARY'",
+        converted=("service_statuses",),
     )
     tempest_package, tempest_area = "designate_tempest_plugin", "dns"
     upgrade = Upgrade(
