@@ -38,6 +38,7 @@ from fournines.services.backup import options as backup_options
 from fournines.services.backup import service as backup
 from fournines.services.backup.onhost.database_backup import DUMP, cell_dump
 from fournines.services.backup.onhost.database_restore import MARKER
+from fournines.services.galera.base import UNFINISHED_RESTORE
 from fournines.services.openstack.common import cell_access, collations, database
 from fournines.services.openstack.neutron.backend import uses_ovn
 from fournines.services.pacemaker import managed
@@ -53,7 +54,7 @@ _AGAIN = "correct the cause, then run nines restore again; the APIs stay down un
 @dataclass(frozen=True, slots=True)
 class Situation:
     stages: tuple[Stage, ...]
-    """Without the obstacle that an interrupted restore is."""
+    """Without the preflight check for an unfinished restore."""
     new_hosts: tuple[str, ...]
     database_up: bool
     lost: dict[str, int]
@@ -88,7 +89,7 @@ def examine(
     skip_hosts.require_skippable(cloud, without)
     site.observer(Event("start", "look"))
     stages = skip_hosts.stages_without(deploy.stages(replace(cloud, away=frozenset(without)), site.vault), without)
-    stages = tuple(replace(each, preflight_checks=()) if each.name == backup_options.NAME else each for each in stages)
+    stages = tuple(map(resumable, stages))
     states, _ = preflight(stages, site.fleet)
     new = tuple(name for name, state in states.items() if not state.deployed)
     if members(cloud, MON) and {*members(cloud, MON)} <= {*new} and not {*members(cloud, OSD)} <= {*new}:
@@ -113,6 +114,12 @@ def examine(
     return Situation(
         stages, new, all_up, dict(lost), without, removed_cells, uses_ovn(cloud), [*cloud.regions.values()]
     )
+
+
+def resumable(stage: Stage) -> Stage:
+    """Without the preflight check that an unfinished restore fails."""
+    checks = tuple(each for each in stage.preflight_checks if each.found != UNFINISHED_RESTORE)
+    return replace(stage, preflight_checks=checks)
 
 
 def deploy_services(site: Site, found: Situation, journal: Path, *services: str) -> None:

@@ -14,13 +14,13 @@ from typing import Any
 from fournines.model.cloud import Cloud, Host, Needs
 from fournines.model.protocols import ConfigError, Scheduled, Validated
 from fournines.model.resources import Absent, File, Resource
-from fournines.model.steps import Command, PreflightCheck, Step
+from fournines.model.steps import Command, Step
 from fournines.model.strategies import LOCAL
 from fournines.programs import on_host
 from fournines.services import FactsByHost, StatusLine
-from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.backup.options import NAME, BackupOptions, Bucket, options, recipients
 from fournines.services.external import read_authority, read_password
+from fournines.services.galera.base import RESTORING
 from fournines.services.openstack.common import cell_access, database
 from fournines.services.protocols import Monitored, Provisioned, Supervised
 from fournines.services.rabbitmq.service import disk_reserve
@@ -39,7 +39,6 @@ STALE_S = 26 * 3600
 _STAGGER_MINUTES = 10
 _MARGIN = 256 << 20
 """Bytes that stay free above the level at which a controller ejects itself, for what others write meanwhile."""
-_RESTORING = "a restore is running or was interrupted"
 
 
 class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
@@ -93,7 +92,7 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         if any(member.get("restoring") for member in facts[self.name].values()):
-            yield StatusLine(f"{_RESTORING}: the APIs stay down until it ends", trouble=True, code="RESTORE-UNFINISHED")
+            yield StatusLine(f"{RESTORING}: the APIs stay down until it ends", trouble=True, code="RESTORE-UNFINISHED")
         ages = {host: member["age"] for host, member in facts[self.name].items() if "age" in member}
         for host, age in ages.items():
             if age is None or age > STALE_S:
@@ -101,12 +100,6 @@ class Backup(Scheduled, Validated, Provisioned, Supervised, Monitored):
                 yield StatusLine(f"backups on {host}: {found}", trouble=True, code="BACKUP-STALE")
         if taken := [age for age in ages.values() if age is not None]:
             yield StatusLine(f"the newest backup is {min(taken) / 3600:.1f} h old", code="BACKUP-AGE")
-
-    def preflight_checks(self, cloud: Cloud, vault: Vault) -> Iterable[PreflightCheck]:
-        """Schema migrations must not run on half-loaded databases."""
-        found = Command.shell('test -e "$1" && echo "$2"', "sh", MARKER, _RESTORING)
-        for host in cloud.services[self.name].hosts:
-            yield PreflightCheck(host=host.name, found=found, remedy="run nines restore again")
 
     def last_steps(self, cloud: Cloud, vault: Vault) -> Iterable[Step]:
         """Last, when all databases exist. A wrong key, folder or bucket shows now, not at night."""

@@ -8,9 +8,10 @@ from fournines.model.cloud import Cloud, Failover, Host, Needs, Placement
 from fournines.model.columns import Letter
 from fournines.model.ports import Exporter, Port, Proxy
 from fournines.model.protocols import ConfigError
-from fournines.model.steps import PreflightCheck
+from fournines.model.steps import Command, PreflightCheck
 from fournines.model.strategies import EXTERNAL, QUORUM_PROXIED, SHARED_DISK
 from fournines.services import FactsByHost, StatusLine
+from fournines.services.backup.onhost.database_restore import MARKER
 from fournines.services.external import stray_options, switch_obstacles
 from fournines.services.facts import Facts
 from fournines.services.failover import group
@@ -18,6 +19,7 @@ from fournines.services.failover import options as disk_options
 from fournines.services.failover.service import Stateful
 from fournines.services.galera import connections
 from fournines.services.galera.options import GaleraOptions
+from fournines.services.openstack.common import database
 from fournines.services.sizing import sizes
 from fournines.state import Vault
 
@@ -29,6 +31,9 @@ EXTERNAL_ADMIN_CNF = "/etc/mysql/conf.d/fournines-external.cnf"
 """Not /root/.my.cnf: systemd units have no HOME. Clients of other users skip the file, which they cannot read."""
 _EXPORTER_CNF = "/etc/mysql/fournines-exporter.cnf"
 RESTART_OUTAGE = "outage: API requests fail until the database is back"
+RESTORING = "a restore is running or was interrupted"
+UNFINISHED_RESTORE = Command.shell('test -e "$1" && echo "$2"', "sh", MARKER, RESTORING)
+"""A preflight check: schema migrations must not run on half-loaded databases. A restore needs no `services.backup`."""
 
 
 class DatabaseFacts(Facts):
@@ -90,6 +95,8 @@ class MariaDB(Stateful):
             return
         yield from switch_obstacles(cloud, self.name, own=CNF, external=EXTERNAL_ADMIN_CNF)
         yield from group.preflight_checks(cloud, vault, self.name, CNF, "^datadir")
+        for host in database.hosts(cloud):
+            yield PreflightCheck(host=host.name, found=UNFINISHED_RESTORE, remedy="run nines restore again")
 
     def status_lines(self, cloud: Cloud, facts: Mapping[str, FactsByHost]) -> Iterable[StatusLine]:
         for host, member in DatabaseFacts.by_host(facts[self.name]).items():
