@@ -51,7 +51,7 @@ def await_healthy(
             problems = [str(each) for each in found]
             emit("fail" if problems else "done", stage, "; ".join(problems), seconds=passed)
             return views, problems
-        emit("wait", stage, summarize_problems(found) or "checking all hosts", seconds=passed)
+        emit("wait", stage, summarize_problems(found) or "a health check of all hosts", seconds=passed)
         unhealthy = {each.host for each in found}
         hosts = [name for name in all_hosts if name in unhealthy] or all_hosts
         if unhealthy:
