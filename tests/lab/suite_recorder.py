@@ -38,13 +38,24 @@ class Recorder:
     def __init__(self, config):
         self.repository = config.rootpath
         self.commit, self.start = clean_commit(self.repository), time.monotonic()
-        labs = Path(os.environ["NINES_STATE"]).glob("*/lab")
-        self.reused = "NINES_TEST_CLOUD" in os.environ or (config.getoption("--keep") and any(labs))
+        hosts = Path(os.environ["NINES_STATE"]).glob("*/lab/hosts")
+        self.reused = "NINES_TEST_CLOUD" in os.environ or (config.getoption("--keep") and any(hosts))
         names = config.getoption("--suite").split(",")
         self.suite_of = {file: name for name in names for file in suites.files(name)}
         self.collected = {name: [] for name in names}
         self.messages = dict.fromkeys(names, "result not recorded: only part of the suite ran")
         self.outcomes, self.broken = {}, False
+
+    def obstacle(self):
+        """Why a result would not count; None if it would."""
+        if self.reused:
+            return "the hosts are those of an earlier run"
+        if self.commit is None or clean_commit(self.repository) != self.commit:
+            return "the code is not committed, or changed during the run"
+        return None
+
+    def pytest_report_header(self):
+        return [f"no result will be recorded: {reason}"] if (reason := self.obstacle()) else []
 
     def pytest_collectreport(self, report):
         self.broken |= report.failed
@@ -65,10 +76,8 @@ class Recorder:
 
     def record(self, suite, outcomes):
         """Write the result if it counts, and return the message for the summary."""
-        if self.reused:
-            return "result not recorded: it ran on the hosts of an earlier run"
-        if self.commit is None or clean_commit(self.repository) != self.commit:
-            return "result not recorded: the code is not committed, or changed during the run"
+        if reason := self.obstacle():
+            return f"result not recorded: {reason}"
         result = {
             "commit": self.commit,
             "date": datetime.now(UTC).date().isoformat(),

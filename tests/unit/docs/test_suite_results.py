@@ -56,7 +56,9 @@ def run(folder, *args):
 
 def test_a_whole_run_is_recorded_with_its_commit_and_failures(tmp_path):
     commit(tmp_path, SUITE)
-    _, result = run(tmp_path, "--keep")
+    (tmp_path / "state/test/lab/ssh").mkdir(parents=True)  # outlives `nines down`
+    output, result = run(tmp_path, "--keep")
+    assert "no result will be recorded" not in output
     assert (result["commit"], result["tests"]) == (git(tmp_path, "rev-parse", "HEAD")[:8], 4)
     assert result["failed"] == ["test_suite.py::test_fails", "test_suite.py::test_teardown_fails"]
     assert result["skipped"] == ["test_suite.py::test_skips"]
@@ -69,17 +71,24 @@ def test_a_whole_run_is_recorded_with_its_commit_and_failures(tmp_path):
         (("-k", "passes"), "", "only part of the suite ran"),
         (("-x",), "", "only part of the suite ran"),
         ((), "def test_interrupted(): raise KeyboardInterrupt", "only part of the suite ran"),
-        (("--keep",), "", "it ran on the hosts of an earlier run"),
+        (("--keep",), "", "the hosts are those of an earlier run"),
         ((), "def test_edits(): pathlib.Path('fix.py').touch()", "the code is not committed, or changed"),
     ],
     ids=["selected", "exitfirst", "interrupted", "reused", "edited"],
 )
 def test_other_runs_are_not_recorded(tmp_path, args, more, reason):
     commit(tmp_path, SUITE + more)
-    (tmp_path / "state/test/lab").mkdir(parents=True)
+    (tmp_path / "state/test/lab/hosts").mkdir(parents=True)
     output, result = run(tmp_path, *args)
     assert result is None
     assert f"result not recorded: {reason}" in output
+
+
+def test_a_run_that_cannot_count_says_so_before_its_first_test(tmp_path):
+    commit(tmp_path, SUITE)
+    (tmp_path / "fix.py").touch()
+    header = run(tmp_path)[0].partition("collected")[0]
+    assert "no result will be recorded: the code is not committed" in header
 
 
 def test_a_finished_suite_keeps_its_own_result_when_the_next_is_interrupted(tmp_path):
