@@ -16,6 +16,8 @@ from running_lab import RunningLab
 
 from fournines.clients.populate import Population
 
+UP_TIMEOUT_S = 1500
+
 
 @dataclass
 class SharedLab:
@@ -35,7 +37,7 @@ class SharedLab:
             if not self.keep:
                 self.lab.purge()
             if not (self.keep and "NINES_TEST_CLOUD" in os.environ):
-                self.lab.nines("up", timeout=1500)
+                self.lab.nines("up", timeout=UP_TIMEOUT_S)
             self.built = True
         assert self.built, "the lab's build failed in an earlier test"
         return self.lab
@@ -49,7 +51,7 @@ class SharedLab:
             self.unrecoverable_since = test
             diagnostics = f"state before `up`:\n{status.stdout}\n{lab.diagnostics()}"
             try:
-                lab.nines("up", "--no-guest", timeout=1500)
+                lab.nines("up", "--no-guest", timeout=UP_TIMEOUT_S)
             except AssertionError as error:
                 error.add_note(diagnostics)
                 raise
@@ -112,6 +114,15 @@ def populated(built_lab: RunningLab, shared_lab: SharedLab) -> Population:
         built_lab.nines("demo", "--populate", timeout=1900)
         shared_lab.populated = True
     return Population(built_lab.cloud, built_lab.state)
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """A test's timeout includes its fixtures, and any test may be the one that builds or repairs the lab."""
+    default = float(config.getini("timeout"))
+    for item in items:
+        own = item.get_closest_marker("timeout")
+        if "built_lab" in getattr(item, "fixturenames", ()) and (own.args[0] if own else default) < UP_TIMEOUT_S:
+            item.add_marker(pytest.mark.timeout(UP_TIMEOUT_S + default), append=False)
 
 
 @pytest.hookimpl(wrapper=True)
