@@ -21,6 +21,7 @@ from fournines.drills import workload
 from fournines.events import silent
 from fournines.ops.maintain.site import Site
 from fournines.parallel import parallel
+from fournines.services.recovery.onhost.recovery import RESCAN
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1500)]
 
@@ -269,6 +270,38 @@ def test_the_upload_and_stack_of_killed_daemons_end(lab, member):
     lab.wait_healthy()
     wait_states(api, {image: "queued", stack: "CREATE_FAILED"})
     member.upload(image, BOOT_SECTOR * 100)
+
+
+def unregister(lab, image, assignments):
+    """Leaves an uploaded image as Glance does when it loses the database after the last byte."""
+    lab.on(
+        *("c1", "mariadb", "glance", "-e"),
+        f"BEGIN; UPDATE image_locations SET deleted = 1, status = 'deleted' WHERE image_id = '{image.id}';"
+        f" UPDATE images SET checksum = NULL, os_hash_value = NULL, {assignments} WHERE id = '{image.id}'; COMMIT",
+    )
+
+
+def test_an_unregistered_upload_is_discarded_unless_its_row_was_restored(lab, member):
+    images = failed, deleted, restored = [member.create(IMAGE, "queued", IMAGE_PROPERTIES) for _ in range(3)]
+    for image in images:
+        member.upload(image, BOOT_SECTOR * 100)
+    unregister(lab, failed, "status = 'saving'")
+    unregister(lab, deleted, "status = 'deleted', deleted = 1")
+    unregister(lab, restored, "status = 'saving', created_at = '2020-01-01'")
+    wait_states(member.api, {failed: "queued", restored: "queued"})
+    member.upload(failed, BOOT_SECTOR * 200)
+
+    # Otherwise the next search for leaks is up to 5 minutes away.
+    parallel(lambda host: lab.on(host, "touch", RESCAN), CONTROLLERS)
+    wait_until(lambda: deleted.id in lab.on("s1", "rbd", "trash", "ls", "images"), "the deleted image's data", 300, 5)
+    trash = json.loads(lab.on("s1", "rbd", "trash", "ls", "--format=json", "images"))
+    trashed = {each["name"]: each["id"] for each in trash}
+    for image in (failed, deleted):
+        # This fails, as the daily purge would, if a snapshot is left.
+        lab.on("s1", "rbd", "trash", "rm", "--force", f"images/{trashed[image.id]}")
+    assert "snap" in lab.on("s1", "rbd", "snap", "ls", f"images/{restored.id}")
+    assert [each["id"] for each in lab.json("repair", "--yes")["repaired"]] == [f"images/{restored.id}"]
+    member.upload(restored, BOOT_SECTOR * 200)
 
 
 def test_leaks_are_repaired_only_when_confirmed(lab):

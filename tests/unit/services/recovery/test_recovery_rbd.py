@@ -1,4 +1,4 @@
-"""RBD images whose creation a power cut interrupted. The errors are those of rbd 18."""
+"""RBD images of interrupted uploads. The errors are those of rbd 18."""
 
 from configparser import ConfigParser
 from types import SimpleNamespace
@@ -9,30 +9,53 @@ from fournines.services.recovery.onhost import recovery_glance, recovery_leaks
 
 NAME = "b2eafa2b-6727-4e23-bc0c-1311535e1adf"
 HEADLESS = f"rbd: rbd: error opening image {NAME}: (2) No such file or directory"
+SAVING = {"'saving'": [{"id": NAME, "status": "saving", "owner": "p", "updated_at": ""}]}
 
 
-def access(error, rows=()):
+def access(error, rows=None):
+    """`rows`: a part of a query -> its result."""
     options, calls = ConfigParser(), []
     options["ceph"] = {"rbd_store_user": "glance", "rbd_store_pool": "images"}
 
     def rbd(_, verb, *argv):
-        calls.append(verb)
+        calls.append(f"{verb} {argv[0]}" if verb in ("snap", "trash") else verb)
         if error and verb not in ("ls", "rm"):
             raise RuntimeError(error)
-        return {"ls": NAME, "snap": '[{"name": "snap"}]'}.get(verb, "{}")
+        return {"ls": NAME, "snap": '[{"name": "snap", "protected": "true"}]'}.get(verb, '{"watchers": []}')
 
     def select(_, query, *words, cell=""):
-        return rows if "'saving'" in query else []
+        return next((found for part, found in (rows or {}).items() if part in query), [])
 
     update = lambda *_: calls.append("update")  # noqa: E731
     return SimpleNamespace(options=lambda _: options, rbd=rbd, rows=select, update=update, calls=calls)
 
 
 def test_an_upload_without_a_header_is_requeued():
-    cloud = access(HEADLESS, [{"id": NAME, "status": "saving", "owner": "p", "updated_at": ""}])
+    cloud = access(HEADLESS, SAVING)
     (upload,) = recovery_glance.images(cloud)
     upload.action()
     assert cloud.calls[-2:] == ["rm", "update"]
+
+
+def test_a_complete_upload_that_was_never_registered_goes_to_the_trash_without_its_snapshot():
+    cloud = access("", SAVING | {"create_time": [{"id": NAME}]})
+    (upload,) = recovery_glance.images(cloud)
+    upload.action()
+    assert cloud.calls[-4:] == ["snap unprotect", "snap purge", "trash mv", "update"]
+
+
+def test_a_complete_upload_of_a_restored_row_is_kept():
+    cloud = access("", SAVING)
+    (upload,) = recovery_glance.images(cloud)
+    upload.action()
+    assert cloud.calls == ["ls", "info", "snap ls", "update"]
+
+
+def test_a_complete_upload_of_a_deleted_image_needs_no_confirmation():
+    cloud = access("", {"checksum IS NULL": [{"id": NAME}]})
+    (leak,) = recovery_leaks.image_data(cloud)
+    leak.action()
+    assert (leak.automatic, cloud.calls[-1]) == (True, "trash mv")
 
 
 @pytest.mark.parametrize(("error", "automatic"), [(HEADLESS, True), ("", False)])

@@ -1,11 +1,11 @@
 """Glance's interrupted uploads and imports. No API changes an image's status."""
 
 import json
-import re
 from collections.abc import Iterator
 from functools import partial
 
 from fournines.services.recovery.onhost.recovery_access import Access, Row
+from fournines.services.recovery.onhost.recovery_rbd import is_headless, remove, trash
 from fournines.services.recovery.onhost.recovery_rule import Operation
 
 STAGED_HOURS = 6
@@ -26,7 +26,7 @@ def images(access: Access) -> Iterator[Operation]:
     for row in access.rows("glance", query, "os_glance_stage_host"):
         yield Operation(
             *(("glance",), "image", row["id"], row["status"], str(row["updated_at"])),
-            remedy="delete the partial data, and set it to queued",
+            remedy="discard its data, and set it to queued",
             action=partial(_requeue, access, row),
             project=row["owner"] or "",
         )
@@ -36,9 +36,10 @@ def _requeue(access: Access, row: Row) -> None:
     if access.options("glance").has_section("ceph"):
         store = access.options("glance")["ceph"]
         user, pool = store["rbd_store_user"], store["rbd_store_pool"]
-        if row["id"] in access.rbd(user, "ls", pool).split() and is_partial(access, user, f"{pool}/{row['id']}"):
-            # Fails while a client has the image open. Ceph forgets a dead one after 30 s.
-            access.rbd(user, "rm", "--no-progress", f"{pool}/{row['id']}")
+        image, stored = f"{pool}/{row['id']}", row["id"] in access.rbd(user, "ls", pool).split()
+        # Glance refuses an upload while an RBD image has its name.
+        if stored and (_is_partial(access, user, image) or _never_registered(access, row["id"])):
+            discard_upload(access, user, image)
     access.update("glance", "images", row, {"status": "queued", "size": None, "virtual_size": None})
     # The task's lock would refuse another import for an hour.
     query = "SELECT id, value FROM image_properties WHERE deleted = 0 AND image_id = %s AND name IN %s"
@@ -46,20 +47,28 @@ def _requeue(access: Access, row: Row) -> None:
         access.update("glance", "image_properties", each, {"deleted": 1})
 
 
-def is_partial(access: Access, user: str, image: str) -> bool:
-    """Glance snapshots a complete upload. That may have been acknowledged before the database was restored."""
+def discard_upload(access: Access, user: str, image: str) -> None:
+    """A complete one stays in the trash until Glance's daily purge finds it expired."""
+    if _is_partial(access, user, image):
+        remove(access, user, image)
+    else:
+        trash(access, user, image, keep_snapshots=False)
+
+
+def _never_registered(access: Access, image_id: str) -> bool:
+    """A restore can undo the registration of an acknowledged upload. It also recreates the table, so a row that is
+    newer than its table was never restored."""
+    table_created = (
+        "SELECT CONVERT_TZ(create_time, @@time_zone, '+00:00') FROM information_schema.tables"
+        " WHERE table_schema = DATABASE() AND table_name = 'images'"
+    )
+    located = "SELECT 1 FROM image_locations l WHERE l.image_id = i.id AND l.deleted = 0"
+    query = f"SELECT id FROM images i WHERE id = %s AND created_at > ({table_created}) AND NOT EXISTS ({located})"
+    return bool(access.rows("glance", query, image_id))
+
+
+def _is_partial(access: Access, user: str, image: str) -> bool:
+    """Glance snapshots a complete upload, and then registers it in the database."""
     return is_headless(access, user, image) or not json.loads(
         access.rbd(user, "snap", "ls", "--all", "--format=json", image)
     )
-
-
-def is_headless(access: Access, user: str, image: str) -> bool:
-    """Whether a listed RBD image does not open. librbd lists an image before it writes the header, and removes the
-    header first, so a client that dies in between leaves a name without data. Only `rbd rm` works on it."""
-    try:
-        access.rbd(user, "info", "--format=json", image)
-    except RuntimeError as error:
-        if re.search(r"error opening image \S+: \(2\) ", str(error)):
-            return True
-        raise
-    return False

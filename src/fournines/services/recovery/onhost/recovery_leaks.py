@@ -4,19 +4,17 @@ After a restore these are customers' newest data, so an operator must confirm, a
 listing precedes its query, because a row is created before what it describes.
 """
 
-import json
 import re
-import time
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 
 from fournines.services.recovery.onhost.recovery_access import Access
-from fournines.services.recovery.onhost.recovery_glance import is_headless, is_partial
+from fournines.services.recovery.onhost.recovery_glance import discard_upload
+from fournines.services.recovery.onhost.recovery_rbd import is_headless, remove, trash
 from fournines.services.recovery.onhost.recovery_rule import Operation
 
 LEAKED = "leaked"
-TRASH_DAYS = 7
 _UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 
 
@@ -35,15 +33,20 @@ def volume_data(access: Access) -> Iterator[Operation]:
 
 def image_data(access: Access) -> Iterator[Operation]:
     store = access.options("glance")["ceph"]
-    user = store["rbd_store_user"]
-    found = _listing(access, "glance", user, store["rbd_store_pool"], f"({_UUID})")
+    user, pool = store["rbd_store_user"], store["rbd_store_pool"]
+    found = _listing(access, "glance", user, pool, f"({_UUID})")
+    # A queued image has no data, unless Nova is cloning a server's disk for it.
+    of_server = "SELECT image_id FROM image_properties WHERE name = 'instance_uuid'"
     # A location can name an RBD image other than the image's own.
-    query = "SELECT id FROM images WHERE status <> 'deleted' UNION SELECT value FROM image_locations WHERE deleted = 0"
+    query = (
+        f"SELECT id FROM images WHERE status <> 'deleted' AND (status <> 'queued' OR id IN ({of_server}))"
+        " UNION SELECT value FROM image_locations WHERE deleted = 0"
+    )
     for each in _unknown(access, user, found, set(re.findall(_UUID, " ".join(_ids(access, "glance", query))))):
         query = "SELECT id FROM images WHERE id = %s AND status = 'deleted' AND checksum IS NULL"
-        if access.rows("glance", query, each.related[0]) and is_partial(access, user, each.id):
-            action = partial(access.rbd, user, "rm", "--no-progress", each.id)
-            yield replace(each, remedy="delete this partial upload of a deleted image", action=action, automatic=True)
+        if access.rows("glance", query, each.related[0]):
+            action = partial(discard_upload, access, user, each.id)
+            yield replace(each, remedy="discard this failed upload of a deleted image", action=action, automatic=True)
         else:
             yield each
 
@@ -76,7 +79,7 @@ def _listing(access: Access, service: str, user: str, pool: str, pattern: str) -
     return [
         Operation(
             *((service,), "RBD image", f"{pool}/{name}", LEAKED, "", "move it to Ceph's trash"),
-            action=partial(_trash, access, user, f"{pool}/{name}"),
+            action=partial(trash, access, user, f"{pool}/{name}"),
             automatic=False,
             related=(match[1],),
         )
@@ -88,14 +91,7 @@ def _listing(access: Access, service: str, user: str, pool: str, pattern: str) -
 def _unknown(access: Access, user: str, found: list[Operation], known: set[str]) -> Iterator[Operation]:
     for each in (it for it in found if it.related[0] not in known):
         if is_headless(access, user, each.id):
-            action = partial(access.rbd, user, "rm", "--no-progress", each.id)
+            action = partial(remove, access, user, each.id)
             yield replace(each, remedy="delete this name without data", action=action, automatic=True)
         else:
             yield each
-
-
-def _trash(access: Access, user: str, image: str) -> None:
-    if json.loads(access.rbd(user, "status", "--format=json", image))["watchers"]:
-        raise RuntimeError("a client has it open")
-    expiry = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() + TRASH_DAYS * 86400))
-    access.rbd(user, "trash", "mv", "--expires-at", expiry, image)
