@@ -44,6 +44,27 @@ def test_a_complete_upload_that_was_never_registered_goes_to_the_trash_without_i
     assert cloud.calls[-4:] == ["snap unprotect", "snap purge", "trash mv", "update"]
 
 
+@pytest.mark.parametrize("failing", ["image-meta set", "snap unprotect", "snap purge", "trash mv"])
+def test_a_complete_upload_reaches_the_trash_when_a_step_is_retried(failing):
+    cloud, failures, done = access(""), [failing], {}
+    respond = cloud.rbd
+
+    def rbd(user, *argv):
+        step = " ".join(argv[:2])
+        if step in failures:
+            raise RuntimeError(f"{failures.pop()} timed out")
+        done[step] = argv
+        if step == "snap ls" and "snap purge" in done:
+            return "[]"
+        return " ".join(done.get("image-meta set", ())[3:]) if step == "image-meta list" else respond(user, *argv)
+
+    cloud.rbd = rbd
+    with pytest.raises(RuntimeError):
+        recovery_glance.discard_upload(cloud, "glance", NAME)
+    recovery_glance.discard_upload(cloud, "glance", NAME)
+    assert (cloud.calls[-1], "rm" in cloud.calls) == ("trash mv", False)
+
+
 def test_a_complete_upload_of_a_restored_row_is_kept():
     cloud = access("", SAVING)
     (upload,) = recovery_glance.images(cloud)

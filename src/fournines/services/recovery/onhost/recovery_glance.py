@@ -11,6 +11,7 @@ from fournines.services.recovery.onhost.recovery_rule import Operation
 STAGED_HOURS = 6
 """Staged data that is not imported expires after this time."""
 _IMPORT_PROPERTIES = ("os_glance_stage_host", "os_glance_import_task", "os_glance_importing_to_stores")
+_COMPLETE = "fournines.complete"
 
 
 def images(access: Access) -> Iterator[Operation]:
@@ -52,6 +53,8 @@ def discard_upload(access: Access, user: str, image: str) -> None:
     if _is_partial(access, user, image):
         remove(access, user, image)
     else:
+        # If the move fails after the snapshot is gone, the retry must not take the upload for a partial one.
+        access.rbd(user, "image-meta", "set", image, _COMPLETE, "true")
         trash(access, user, image, keep_snapshots=False)
 
 
@@ -69,6 +72,7 @@ def _never_registered(access: Access, image_id: str) -> bool:
 
 def _is_partial(access: Access, user: str, image: str) -> bool:
     """Glance snapshots a complete upload, and then registers it in the database."""
-    return is_headless(access, user, image) or not json.loads(
-        access.rbd(user, "snap", "ls", "--all", "--format=json", image)
-    )
+    if is_headless(access, user, image):
+        return True
+    snapshots = json.loads(access.rbd(user, "snap", "ls", "--all", "--format=json", image))
+    return not snapshots and _COMPLETE not in access.rbd(user, "image-meta", "list", image)
