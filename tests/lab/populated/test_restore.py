@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import uuid
 from contextlib import closing, contextmanager
+from hashlib import sha256
 from ipaddress import IPv4Address
 
 import botocore.session
@@ -18,6 +19,7 @@ from running_lab import NINES, RunningLab, error_codes, status_lines, wait_avail
 
 from fournines.clients.demo.ask import ask
 from fournines.clients.populate import Guest, Volume
+from fournines.clients.populate.build import BOOT_SECTOR, IMAGE_PROPERTIES
 from fournines.clients.prober.selection import admin_of
 from fournines.deploy import stages
 from fournines.events import silent
@@ -33,6 +35,7 @@ STATIC = ("keystone.project", "nova_api.flavors", "neutron.networks", "neutron.p
 """Tables that no daemon changes by itself. Their rows are compared by ID."""
 REPLACING = "the database .* to (be dropped|load)"
 """Progress is sampled, so no single database is sure to appear in it."""
+IMAGE_DATA = BOOT_SECTOR * 100
 
 
 @pytest.fixture(scope="module")
@@ -207,6 +210,24 @@ def test_the_drill_keeps_every_row_from_before_its_backup(site):
     assert errors["guest-http"] == 0
 
 
+def upload(admin, image):
+    binary = {"Content-Type": "application/octet-stream"}
+    admin.image.put(f"/images/{image}/file", data=IMAGE_DATA, headers=binary, raise_exc=True)
+
+
+def assert_upload_is_kept_until_repair(site, admin, image):
+    """`image` was uploaded after the backup. Its row becomes that of a backup taken during the upload."""
+    site.on(controllers(site)[0], "mariadb", "-e", f"UPDATE glance.images SET status = 'saving' WHERE id = '{image}'")
+    wait_until(lambda: admin.image.get_image(image).status == "queued", "recovery to requeue the image", 300)
+    exported = site.on(site.cloud.having("storage")[0].name, "sh", "-c", f"rbd export images/{image} - | sha256sum")
+    assert exported.split()[0] == sha256(IMAGE_DATA).hexdigest()
+    repaired = site.json("repair", f"images/{image}", "--yes", exits=(0, 1))["repaired"]
+    assert [each["id"] for each in repaired] == [f"images/{image}"]
+    upload(admin, image)
+    assert admin.image.get_image(image).status == "active"
+    admin.image.delete_image(image)
+
+
 @pytest.mark.timeout(5400)
 def test_customers_keep_their_later_changes_while_a_compute_host_is_dead(site, populated, admin, key):
     def wait_for(get, resource, status):
@@ -229,8 +250,10 @@ def test_customers_keep_their_later_changes_while_a_compute_host_is_dead(site, p
         deleted = bank.guest(Guest("deleted", "bank", volumes=("moving",)))
         keeper = bank.guest(Guest("keeper", "bank", "SHELVED_OFFLOADED"))
         mix_collations(site, "COLLATE utf8mb3_general_ci")
+        late = admin.image.post("/images", json={"name": "late", **IMAGE_PROPERTIES}, raise_exc=True).json()["id"]
         taken = site.json("backup")
         site.nines("apply", timeout=1500)
+        upload(admin, late)
         bank.volume(Volume("growing", gigabytes=4))
         bank.snapshot("recovered", growing)
         delete_guest(deleted)
@@ -273,6 +296,8 @@ def test_customers_keep_their_later_changes_while_a_compute_host_is_dead(site, p
             admin.block_storage.reset_volume_status(moving, "available")
             attach(bank.sdk)
         assert admin.placement.get(f"/allocations/{keeper}").json()["allocations"]
+        assert ("image", late, True) in {(each["kind"], each["id"], each["exists"]) for each in done["differences"]}
+        assert_upload_is_kept_until_repair(site, admin, late)
         assert [each for each in populated.audit() if each.resource not in by_power_loss] == []
     finally:
         site.nines("power", "on", dead, timeout=900)
