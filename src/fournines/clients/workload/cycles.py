@@ -28,7 +28,8 @@ def backup(member: Member) -> Iterator[object]:
     yield (own := member.create(VOLUME, "available", {"size": 1}))
     yield (saved := member.create(BACKUP, "available", {"volume_id": own.id}))
     restore = partial(member.api.call, "POST", "cinder", f"{saved.path}/restore", {"restore": {"volume_id": own.id}})
-    yield member.change("restore", own, restore, state="available")
+    # Cinder writes the whole volume, zeros included. No later step needs that, so the warm-up leaves it out.
+    yield None if member.warming_up else member.change("restore", own, restore, state="available")
     for each in (saved, own):
         yield member.delete(each)
 

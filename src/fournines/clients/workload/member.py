@@ -34,6 +34,8 @@ class Member:
     """What must still be true of each resource. Empty: only that it exists."""
     poll_s: float | None = None
     """In place of POLL_S."""
+    warming_up: bool = False
+    """Advancing to its first step under the fault."""
 
     def create(self, kind: Kind, state: str, body: Item) -> Resource:
         entry = self.history.begin(self.name, f"create {kind.name}")

@@ -38,7 +38,7 @@ class Members:
     def advance(self, cycles: Mapping[str, Cycle]) -> None:
         for name, cycle in cycles.items():
             for member in (self.add(f"{name}-{number + 1}") for number in range(_MEMBERS_PER_CYCLE)):
-                steps = cycle(member)
+                member.warming_up, steps = True, cycle(member)
                 self._paused.append((member, cycle, steps))
                 head = islice(steps, member.random.randint(0, _MAX_HEAD_START))
                 self._futures.append(self._pool.submit(list[object], head))
@@ -62,6 +62,7 @@ class Members:
         self._pool.shutdown(wait)
 
     def _work(self, member: Member, cycle: Cycle, steps: Iterator[object]) -> object:
+        member.warming_up = False
         while not self._stop.is_set():
             with suppress(OperationError):
                 for _ in steps:
