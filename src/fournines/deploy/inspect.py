@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import threading
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -101,7 +102,8 @@ def check_health(
     Hosts that share cores are checked one at a time. In a lab, all ten at once stalled Keystone for 4 s. The slowest
     API response took 2.4 and 2.9 s with two at a time, and 0.8 and 1.0 s with one.
     """
-    tasks = {host.name: partial(_health_view, cloud, host, fleet) for host in cloud.hosts if host.name in hosts}
+    starved = threading.Event()
+    tasks = {it.name: partial(_health_view, cloud, it, fleet, starved) for it in cloud.hosts if it.name in hosts}
     return _run_with_progress(tasks, 1 if cloud.has_containers else AT_ONCE, observer)
 
 
@@ -147,14 +149,21 @@ def _run_with_progress(
     return views
 
 
-def _health_view(cloud: Cloud, host: Host, fleet: Fleet) -> HostView:
-    """On shared cores, try with the lowest CPU weight first; if that starves, retry with the host's own weight."""
-    if isinstance(reached := fleet.get(host.name), Sharing):
-        began = time.monotonic()
-        view = _view(cloud, host, {host.name: reached.sparing()}, thorough=False)
-        if view.healthy or time.monotonic() - began < _STARVED_S:
-            return view
-    return _view(cloud, host, fleet, thorough=False)
+def _health_view(cloud: Cloud, host: Host, fleet: Fleet, starved: threading.Event) -> HostView:
+    """On shared cores, try with the lowest CPU weight first; if that starves, retry with the host's own weight.
+
+    `starved` is set once a retry finds a host healthy. The remaining hosts then skip the first attempt: each would lose
+    up to BOUND seconds to it, which a drill reports as recovery time.
+    """
+    if starved.is_set() or not isinstance(reached := fleet.get(host.name), Sharing):
+        return _view(cloud, host, fleet, thorough=False)
+    began = time.monotonic()
+    view = _view(cloud, host, {host.name: reached.sparing()}, thorough=False)
+    if view.healthy or time.monotonic() - began < _STARVED_S:
+        return view
+    if (view := _view(cloud, host, fleet, thorough=False)).healthy:
+        starved.set()
+    return view
 
 
 def _view(cloud: Cloud, host: Host, fleet: Fleet, thorough: bool, retry: bool = False) -> HostView:

@@ -329,6 +329,32 @@ def test_a_health_check_retries_at_normal_priority_only_if_starved(
     assert {name: view.reachable for name, view in views.items()} == {plain.name: reached}
 
 
+@pytest.mark.parametrize(
+    ("broken", "attempts"),
+    [("", "low c1 c2 c3"), ("c1", "low c1 low c2 c3"), ("c1 c2 c3", "low c1 low c2 low c3")],
+)
+def test_after_one_starved_health_check_the_rest_run_at_normal_priority(lab, monkeypatch, broken, attempts):
+    class Shared(LocalHost):
+        def give_way_while(self, path, after):
+            raise AssertionError("a health check must not change a host's CPU weight")
+
+        def sparing(self):
+            return LocalHost("low", NOWHERE, NOWHERE)
+
+    def view(cloud, host, fleet, thorough):
+        made.append(name := fleet[host.name].name)
+        return HostView(name not in ("low", *broken.split()), "", {})
+
+    monkeypatch.setattr(inspect_module, "_STARVED_S", 0)
+    monkeypatch.setattr(inspect_module, "_view", view)
+    fleet = {name: Shared(name, NOWHERE, NOWHERE) for name in ("c1", "c2", "c3")}
+    for _ in range(2):
+        made = []
+        views = check_health(lab, fleet, fleet)
+        assert made == attempts.split()
+        assert [name for name, each in views.items() if not each.healthy] == broken.split()
+
+
 @pytest.mark.parametrize(("late", "named"), [(("c2", "s1"), "c2, s1"), (("c", "n", "s", "g"), "c1 and 9 more")])
 def test_a_slow_inspection_names_the_pending_hosts(
     lab: Cloud, monkeypatch: pytest.MonkeyPatch, late: tuple[str, ...], named: str
