@@ -18,10 +18,14 @@ RETIRED = {"UPGRADE-CELLS", "UPGRADE-SUPERVISED"}
 """Released codes that nothing raises any more. `nines explain` must still know them."""
 
 
-def nodes(folder):
+def modules(folder):
     for path in sorted(folder.rglob("*.py")):
-        for node in ast.walk(ast.parse(path.read_text())):
-            yield f"{path.relative_to(SOURCE)}:{getattr(node, 'lineno', 0)}", node
+        yield path.relative_to(SOURCE), ast.parse(path.read_text())
+
+
+def calls(folder):
+    for path, module in modules(folder):
+        yield from ((f"{path}:{node.lineno}", node) for node in ast.walk(module) if isinstance(node, ast.Call))
 
 
 def literals(node):
@@ -30,19 +34,18 @@ def literals(node):
 
 @pytest.mark.parametrize("package", PACKAGES)
 def test_errors_and_status_lines_have_a_known_code(package):
-    uncoded, unknown = [], []
-    for place, node in nodes(SOURCE / package):
-        if isinstance(node, ast.Call):
-            given = [keyword.value for keyword in node.keywords if keyword.arg == "code"]
-            if getattr(node.func, "id", "") in CODED and not given:
-                uncoded.append(place)
-            named = {text for value in given for text in literals(value) if SHAPE.fullmatch(text)}
-            unknown += [(place, code) for code in named - {*codes.catalogue(), *checks.codes()}]
+    known, uncoded, unknown = {*codes.catalogue(), *checks.codes()}, [], []
+    for place, node in calls(SOURCE / package):
+        given = [keyword.value for keyword in node.keywords if keyword.arg == "code"]
+        if getattr(node.func, "id", "") in CODED and not given:
+            uncoded.append(place)
+        named = {text for value in given for text in literals(value) if SHAPE.fullmatch(text)}
+        unknown += [(place, code) for code in named - known]
     assert (uncoded, unknown) == ([], [])
 
 
 def test_every_code_is_used():
-    used = {text for _, node in nodes(SOURCE) if isinstance(node, ast.Module) for text in literals(node)}
+    used = {text for _, module in modules(SOURCE) for text in literals(module)}
     assert set(codes.catalogue()) - used == RETIRED
 
 
