@@ -7,11 +7,13 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import loopback_only
 import pytest
 from cli_result import CliResult, Nines
 from fake_cloud import FakeCloud
 
 from fournines.cli import app
+from fournines.hosts.ssh import SshHost
 from fournines.state import Vault, masking
 
 
@@ -50,8 +52,28 @@ def keystone(tmp_path):
         yield server
 
 
+@pytest.fixture
+def ssh_down(monkeypatch):
+    """Every SSH host is unreachable, without a connection attempt."""
+    monkeypatch.setattr(SshHost, "argv", lambda self, command: ["sh", "-c", "exit 255"])
+
+
 @pytest.fixture(autouse=True)
 def _own_secrets():
     """One test's BMC password must not be masked in another test's messages."""
     yield
     masking.forget()
+
+
+@pytest.fixture(scope="session")
+def refused_log(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patch:
+        yield loopback_only.install(patch, tmp_path_factory.mktemp("loopback"))
+
+
+@pytest.fixture(autouse=True)
+def _loopback_only(refused_log):
+    yield
+    if refused := sorted({*refused_log.read_text().splitlines()}):
+        refused_log.write_text("")
+        pytest.fail(f"unit tests must stay on loopback, but this one tried: {', '.join(refused)}", pytrace=False)

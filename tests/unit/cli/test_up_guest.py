@@ -48,7 +48,7 @@ class FakeBuild:
 
 
 @pytest.fixture
-def fake(monkeypatch: pytest.MonkeyPatch) -> FakeBuild:
+def fake(monkeypatch: pytest.MonkeyPatch, ssh_down: None) -> FakeBuild:
     steps = FakeBuild()
     monkeypatch.setattr(bring_up.lab, "up", steps.up)
     monkeypatch.setattr(bring_up.lab, "running", lambda state: steps.off)  # pyright: ignore[reportUnknownLambdaType, reportUnknownArgumentType]

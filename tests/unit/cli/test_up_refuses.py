@@ -17,7 +17,7 @@ GOOD = Path(__file__).parents[2] / "support/good.yaml"
 
 
 @pytest.fixture
-def built(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+def built(monkeypatch: pytest.MonkeyPatch, ssh_down: None) -> list[str]:
     """The cloud names and accepted problems that reached the faked build. No host or BMC is contacted."""
     seen: list[str] = []
 

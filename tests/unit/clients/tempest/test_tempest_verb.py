@@ -26,7 +26,7 @@ LAB, METAL = str(CLOUDS / "lab.yaml"), str(CLOUDS / "metal-example.yaml")
 
 
 @pytest.fixture
-def world(nines, monkeypatch, tmp_path):
+def world(nines, monkeypatch, tmp_path, ssh_down):
     """`act` gives each test's result. `confs`, `environments` and `during` are what the workers saw."""
     world = SimpleNamespace(rest=FakeRest(cloud_file()), confs=[], environments=[], files={})
     world.act = lambda test_id: Result(test_id, "passed")
