@@ -53,11 +53,11 @@ def lab_file(hosts: str = "cnsg") -> Generator[Path]:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "bench.yaml")
         file.write_text(text.replace("name: lab\n", "name: bench\n").replace("10.71.", "10.76."))
-        nines("down", str(file))
+        nines("down", str(file), "--yes")
         try:
             yield file
         finally:
-            nines("down", str(file))
+            nines("down", str(file), "--yes")
 
 
 def timed(work: Callable[[], object]) -> tuple[float, float]:
@@ -136,7 +136,7 @@ def main() -> None:
 def measure(file: Path, up: str, reapply: str, memory: str) -> None:
     """`up`, `reapply` and `memory` are the targets from `TARGETS`."""
     nines("up", str(file))  # Ensures that the image is cached.
-    nines("down", str(file))
+    nines("down", str(file), "--yes")
     wall, own = timed(lambda: nines("up", str(file)))
     hosts = [host for host in fleet(load(file, catalogue()), State("bench")).values() if isinstance(host, Nspawn)]
     cpu = own + sum(host.usage().cpu_seconds for host in hosts)
@@ -159,7 +159,7 @@ def measure(file: Path, up: str, reapply: str, memory: str) -> None:
     for _ in range(3):
         power_loss(run_drill(file, "power-loss", "--target", "vip"))
     blackout(file, hosts)
-    row("down", "-", f"{timed(lambda: nines('down', str(file)))[0]:.1f} s")
+    row("down", "-", f"{timed(lambda: nines('down', str(file), '--yes'))[0]:.1f} s")
 
 
 if __name__ == "__main__":

@@ -33,13 +33,13 @@ def lab_of(commit: str) -> Generator[str]:
         subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
         file, text = Path(folder, "bench.yaml"), Path(folder, "clouds/lab.yaml").read_text()
         file.write_text(text.replace("name: lab\n", "name: bench\n").replace("10.71.", "10.76."))
-        with mock.patch.dict(os.environ, PYTHONPATH=f"{folder}/src"):
-            nines("down", str(file))
-            shutil.rmtree(State("bench").folder, ignore_errors=True)
-            try:
+        nines("down", str(file), "--yes")
+        shutil.rmtree(State("bench").folder, ignore_errors=True)
+        try:
+            with mock.patch.dict(os.environ, PYTHONPATH=f"{folder}/src"):
                 yield str(file)
-            finally:
-                nines("down", str(file))
+        finally:
+            nines("down", str(file), "--yes")
 
 
 def returning_controller(file: str) -> float:

@@ -69,7 +69,7 @@ def run_drill(site, *args):
     (exit 7). If late baseline requests prevented the fault, the drill is repeated at a lower rate.
     """
     for speed in ("0.1", "0.1", "0.05", "0.05"):
-        done = site.nines("drill", *args, "--speed", speed, "--json", timeout=3000, exits=(0, 1, 7))
+        done = site.nines("drill", *args, "--speed", speed, "--yes", "--json", timeout=3000, exits=(0, 1, 7))
         if done.stdout or not TOO_SLOW.search(done.stderr):
             break
     assert done.stdout, done.stderr

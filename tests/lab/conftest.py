@@ -59,7 +59,7 @@ class SharedLab:
 
     def down(self) -> None:
         if self.lab:
-            self.lab.nines("down")
+            self.lab.nines("down", "--yes")
         self.lab, self.built, self.populated, self.unrecoverable_since = None, False, False, ""
 
 

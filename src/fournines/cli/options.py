@@ -40,6 +40,9 @@ AcceptProblemOption = Annotated[
     list[str] | None,
     typer.Option("--accept", metavar="CODE[:SUBJECT]", help="Go on despite this new problem. Repeatable."),
 ]
+YesOption = Annotated[
+    bool, typer.Option("--yes", help="Do not ask for confirmation. Needed if there is no terminal to ask on.")
+]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print one JSON document; progress goes to standard error.")]
 
 ConnectionsOption = Annotated[

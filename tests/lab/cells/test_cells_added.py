@@ -31,7 +31,7 @@ def one_cell(file, lab_state, tmp_path, request):
         yield lab
     finally:
         if not keep:
-            RunningLab(file).nines("down")
+            RunningLab(file).nines("down", "--yes")
 
 
 def test_a_cell_is_added_and_then_keeps_its_id_and_its_hosts(one_cell, file, tmp_path):

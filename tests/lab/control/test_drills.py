@@ -90,10 +90,10 @@ def test_up_converges_after_kill_at_any_moment(lab: RunningLab):
     seed = int(os.environ.get("NINES_SEED", time.time_ns() % 100_000))
     print(f"NINES_SEED={seed}")
     rng = random.Random(seed)
-    lab.nines("down")
+    lab.nines("down", "--yes")
     for point in range(10):
         if point == 5:
-            lab.nines("down")
+            lab.nines("down", "--yes")
         after = rng.uniform(0.3, 20)
         up = subprocess.Popen(
             [NINES, "up", "--cloud", str(lab.file)],

@@ -69,7 +69,7 @@ def test_only_the_operator_gives_up_a_controller_after_a_blackout(restored_lab: 
         wait_until(
             lambda name=host: status(restored_lab, name).endswith("no response from c3"), f"{host} to wait for c3", 300
         )
-    restored_lab.nines("lost", "c3", timeout=900)
+    restored_lab.nines("lost", "c3", "--yes", timeout=900)
     wait_synced(restored_lab, "c1", "c2")
     restored_lab.power("c3").power_on()
     wait_synced(restored_lab, "c3")

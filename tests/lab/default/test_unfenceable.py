@@ -36,7 +36,7 @@ def host_state(lab: RunningLab, host: str) -> dict[str, Any]:
 
 
 def assert_lost_is_refused(lab: RunningLab, host: str) -> None:
-    refusal = lab.nines("lost", host, exits=(1,)).stderr
+    refusal = lab.nines("lost", host, "--yes", exits=(1,)).stderr
     assert error_codes(refusal) & {"LOST-HOST-REACHABLE", "LOST-HOST-POWERED-ON"}, refusal
     assert f"{host} is on" in refusal
 
@@ -62,7 +62,7 @@ def test_the_guest_is_evacuated_after_a_confirmation_valid_for_one_outage(lab: R
     try:
         await_failed_fence(lab, name)
         assert not guest_processes(lab), "the guest was started elsewhere without a fence"
-        assert lab.json("lost", name)["lost"] == [name]
+        assert lab.json("lost", name, "--yes")["lost"] == [name]
         wait_until(lambda: host_state(lab, name).get("confirmed", False), "instance HA to receive the confirmation", 60)
         after = wait_for_reboot(address, before)
         assert disk_counter(after) >= disk_counter(before), "the guest lost its disk"

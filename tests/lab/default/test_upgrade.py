@@ -55,7 +55,7 @@ def released(file, lab_state, tmp_path_factory, request):
         yield lab
     finally:
         if not request.config.getoption("--keep"):
-            lab.nines("down")
+            lab.nines("down", "--yes")
 
 
 def client(lab):

@@ -49,9 +49,9 @@ def external_lab(lab_state: None, tmp_path_factory: pytest.TempPathFactory) -> G
     folder, root = tmp_path_factory.mktemp("external"), default_image()
     lab = RunningLab(folder / "test.yaml")
     lab.file.write_text(CLOUD)
-    lab.nines("down")
+    lab.nines("down", "--yes")
     with ExitStack() as stack:
-        stack.callback(lab.nines, "down")
+        stack.callback(lab.nines, "down", "--yes")
         # The servers' address exists only once the hosts are up. The hosts keep this image in `nines up`.
         with lab.state.lock("test"):
             lab_hosts.up(lab.cloud, stages.packages(default_lab()), stages.masked(default_lab()), lab.state, silent)

@@ -119,7 +119,7 @@ class RunningLab:
 
     def purge(self) -> None:
         """Take the lab down and delete its state, so that no test inherits a rotated vault or a population."""
-        self.nines("down")
+        self.nines("down", "--yes")
         for name in (self.cloud.name, *self.cloud.regions.values()):
             shutil.rmtree(State(name).folder, ignore_errors=True)
 

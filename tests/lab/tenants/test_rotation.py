@@ -69,7 +69,7 @@ def test_retiring_ends_only_the_tokens_of_the_old_secret(built_lab, member, old_
     lab = built_lab
     member.session.invalidate()
     new_token = member.auth_token
-    done = lab.json("secrets", "retire", "fernet", timeout=1500)
+    done = lab.json("secrets", "retire", "fernet", "--yes", timeout=1500)
     print(done)
     assert (done["old_tokens_until"], done["requests"]["error"]) == (None, 0)
     wait_until(lambda: not accepted(lab, old_token), "the old token to leave Keystone's cache", 65, 2)

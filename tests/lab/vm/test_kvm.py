@@ -50,7 +50,7 @@ def boots(site, host):
 
 def assert_audits_ok(site, *drill):
     for _ in range(3):
-        done = site.nines("drill", *drill, "--speed", "0.1", "--json", timeout=3000, exits=(0, 1, 7))
+        done = site.nines("drill", *drill, "--speed", "0.1", "--yes", "--json", timeout=3000, exits=(0, 1, 7))
         if done.stdout or not TOO_SLOW.search(done.stderr):
             break
     assert done.stdout, done.stderr

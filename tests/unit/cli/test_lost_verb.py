@@ -72,15 +72,16 @@ def test_yes_skips_the_prompt(nines: Nines, type_in, declared: list[str]) -> Non
     assert "c1, c2" in result.out
 
 
-@pytest.mark.parametrize("stdin", [io.StringIO("n\n"), None], ids=["pipe", "closed"])
-def test_without_a_terminal_there_is_a_warning_but_no_prompt(
+@pytest.mark.parametrize("stdin", [io.StringIO("y\n"), None], ids=["pipe", "closed"])
+def test_without_a_terminal_it_needs_yes(
     nines: Nines, monkeypatch: pytest.MonkeyPatch, declared: list[str], stdin: io.StringIO | None
 ) -> None:
     monkeypatch.setattr(sys, "stdin", stdin)
     result = nines("lost", "c3")
-    assert (result.code, declared) == (0, ["c3"])
+    assert (result.code, result.codes, declared) == (1, ["LOST-NOT-CONFIRMED"], [])
     assert "Committed writes" in result.err
     assert PROMPT not in result.err
+    assert (nines("lost", "c3", "--yes").code, declared) == (0, ["c3"])
 
 
 def test_the_help_warns_of_lost_writes(nines: Nines) -> None:

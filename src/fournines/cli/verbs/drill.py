@@ -17,6 +17,7 @@ from fournines.cli.options import (
     JsonOption,
     ProbeOption,
     WorkloadOption,
+    YesOption,
     speed_option,
 )
 
@@ -66,13 +67,17 @@ def drill(
     alerts: Annotated[
         bool, typer.Option("--alerts", help="Hold the fault until its alert reaches a receiver, and audit that.")
     ] = False,
+    yes: YesOption = False,
 ) -> None:
     """Inject a fault under load, heal it, and measure the outage.
+
+    On real hosts it asks first, since customers see the same outage.
 
     Exit 0: every audit is ok. 1: an audit failed or was inconclusive, or a budget was missed with
     --fail-over-budget. 7: the drill is void or could not run.
     """
     from fournines.cli.clouds import connect
+    from fournines.cli.confirm import confirm
     from fournines.cli.progress import watch
     from fournines.drills import faults
     from fournines.drills.drill import drill as run
@@ -96,6 +101,9 @@ def drill(
     elif also_target:
         raise typer.BadParameter("only with --also", param_hint="--also-target")
     resolved, state, fleet = connect(cloud)
+    if resolved.profile.operator_hosts and fault != "null":
+        question = f"Inject {fault} into {resolved.name}? Its customers will see any outage."
+        confirm(question, yes=yes, code="DRILL-UNCONFIRMED")
     with watch(f"drill {fault} on {resolved.name}") as observer:
         report = run(
             *(resolved, fleet, state, chosen, target or NO_TARGET, observer),

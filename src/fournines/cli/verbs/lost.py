@@ -1,13 +1,12 @@
 from __future__ import annotations
 
 import json
-import sys
 from typing import Annotated
 
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption, lower_case
+from fournines.cli.options import CloudOption, JsonOption, YesOption, lower_case
 
 TASK = "Recover"
 
@@ -22,7 +21,7 @@ def lost(
             callback=lower_case,
         ),
     ],
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation on a terminal.")] = False,
+    yes: YesOption = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -35,14 +34,13 @@ def lost(
     For a compute host that cannot be fenced: confirms that it is off, so that its guests are evacuated. If it still
     runs, their disks may be corrupted. The confirmation ends when the host responds again.
 
-    Asks for confirmation if standard input is a terminal. Refused (exit 1) while the host responds or its BMC reports
-    On. Idempotent.
+    Asks first. Refused (exit 1) while the host responds or its BMC reports On. Idempotent.
     """
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
+    from fournines.cli.confirm import confirm
     from fournines.cli.progress import watch
     from fournines.deploy.lock import recovery_lock
-    from fournines.errors import NinesError
     from fournines.ops.maintain.confirm_off import confirmation_warning, declare_lost, protected
     from fournines.ops.maintain.lost import voters
     from fournines.ops.maintain.site import Site
@@ -60,11 +58,9 @@ def lost(
         )
     if computes:
         typer.echo(confirmation_warning(computes), err=True)
-    # sys.stdin is None if it is closed.
-    if (controllers or computes) and not yes and sys.stdin and sys.stdin.isatty():
+    if controllers or computes:
         question = f"Confirm that {listed} {'is' if len(names) == 1 else 'are'} powered off, and continue?"
-        if not typer.confirm(question, err=True):
-            raise NinesError("not confirmed: nothing was changed", code="LOST-NOT-CONFIRMED")
+        confirm(question, yes=yes, code="LOST-NOT-CONFIRMED")
     with recovery_lock(resolved, state, fleet, f"lost {listed}", names), watch(f"lost {listed}") as observer:
         left = declare_lost(Site(resolved, fleet, state.vault(), observer), names)
     if as_json:

@@ -1,19 +1,17 @@
 from __future__ import annotations
 
 import json
-import sys
 from dataclasses import asdict
-from typing import Annotated
 
 import typer
 
-from fournines.cli.options import AcceptProblemOption, CloudOption, JsonOption, WithoutOption
+from fournines.cli.options import AcceptProblemOption, CloudOption, JsonOption, WithoutOption, YesOption
 
 TASK = "Recover"
 
 
 def promote(
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    yes: YesOption = False,
     without: WithoutOption = None,
     accept: AcceptProblemOption = None,
     cloud: CloudOption = None,
@@ -28,6 +26,7 @@ def promote(
     """
     from fournines.cli.build import build
     from fournines.cli.clouds import connect
+    from fournines.cli.confirm import confirm
     from fournines.cli.progress import watch
     from fournines.deploy.lock import cloud_lock
     from fournines.errors import NinesError
@@ -35,12 +34,9 @@ def promote(
     from fournines.ops import regions
     from fournines.ops.maintain.site import Site
 
-    def confirm(*lines: str) -> None:
+    def ask(*lines: str) -> None:
         typer.echo("\n".join(lines), err=True)
-        # sys.stdin is None if it is closed.
-        if not yes and not (sys.stdin and sys.stdin.isatty() and typer.confirm("Promote?", err=True)):
-            message = "not confirmed: nothing was changed"
-            raise NinesError(message, "confirm, or add --yes", code="PROMOTE-UNCONFIRMED")
+        confirm("Promote?", yes=yes, code="PROMOTE-UNCONFIRMED")
 
     resolved, state, fleet = connect(cloud)
     pair, title, done = promotion.pair_of(resolved), f"promote {resolved.name}", None
@@ -52,11 +48,11 @@ def promote(
             host, taken = promotion.newest_copy(pair, found)
             promotion.require_loadable(site, host, found[host].version)
             promotion.require_database(site)
-            confirm(*promotion.impact(resolved, taken))
+            ask(*promotion.impact(resolved, taken))
             with watch(title) as observer:
                 done = promotion.take_over(Site(site.cloud, fleet, site.vault, observer))
         elif waiting := promotion.waiting(pair, found):
-            confirm(
+            ask(
                 f"{resolved.name} is the primary, unless {pair.standby.cloud} was promoted meanwhile.",
                 "Go on only if nobody did that: there would be two primaries.",
             )

@@ -16,6 +16,7 @@ from fournines.cli.options import (
     JsonOption,
     ProbeOption,
     WorkloadOption,
+    YesOption,
 )
 
 TASK = "Prove"
@@ -66,16 +67,20 @@ def prove(
     cloud: CloudOption = None,
     as_json: JsonOption = False,
     workload: WorkloadOption = False,
+    yes: YesOption = False,
 ) -> None:
     """Run a campaign of random drills and save the evidence.
 
     The seed determines each drill's fault, target, timing and load. Every drill waits for a healthy cloud. The first
     violation ends the campaign and leaves the cloud untouched for inspection. Ctrl-C heals; --resume continues.
 
+    On real hosts it asks first, since customers see the same outages.
+
     Exit 0: success. 1: a violation, an inconclusive audit, stopped early, or a missed budget with --fail-over-budget.
     7: no drill was conclusive.
     """
     from fournines.cli.clouds import connect
+    from fournines.cli.confirm import confirm
     from fournines.cli.ticker import ticker
     from fournines.drills.campaign import text
     from fournines.drills.campaign.outcome import Outcome
@@ -90,6 +95,9 @@ def prove(
     if not resume and not (time or drills):
         raise typer.BadParameter("a limit is required, such as --for 8h or --drills 300", param_hint="--for")
     resolved, state, fleet = connect(cloud)
+    if resolved.profile.operator_hosts:
+        question = f"Inject random faults into {resolved.name}? Its customers will see any outage."
+        confirm(question, yes=yes, code="DRILL-UNCONFIRMED")
     file = find_cloud(cloud)
     spec = without_url_passwords(file.read_text(encoding="utf-8"))
     out = sys.stderr if as_json else sys.stdout

@@ -1,20 +1,19 @@
 from __future__ import annotations
 
 import json
-import sys
 from typing import Annotated
 
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption, lower_case
+from fournines.cli.options import CloudOption, JsonOption, YesOption, lower_case
 
 TASK = "Operate"
 
 
 def remove(
     host: Annotated[str, typer.Argument(help="The host.", autocompletion=completion.hosts, callback=lower_case)],
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    yes: YesOption = False,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -25,17 +24,13 @@ def remove(
     """
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
+    from fournines.cli.confirm import confirm
     from fournines.cli.progress import watch
-    from fournines.errors import NinesError
     from fournines.ops.maintain import decommission as procedure
 
     resolved, _, fleet = connect(cloud)
     name = find_host(fleet, host).name
-    # sys.stdin is None if it is closed.
-    if not yes and not (
-        sys.stdin and sys.stdin.isatty() and typer.confirm(f"Empty {name} and shut it down?", err=True)
-    ):
-        raise NinesError("not confirmed: nothing was changed", "confirm, or add --yes", code="DECOMMISSION-UNCONFIRMED")
+    confirm(f"Empty {name} and shut it down?", yes=yes, code="DECOMMISSION-UNCONFIRMED")
     with watch(f"remove {name}") as observer:
         procedure.remove(name, lambda: connect(cloud), observer)
     text = f"{name} is empty and off. Remove it from the cloud file, and run nines apply."

@@ -32,7 +32,10 @@ def secrets(
             "retire fernet rejects the tokens of old Fernet secrets at once.",
         ),
     ] = None,
-    yes: Annotated[bool, typer.Option("--yes", help="Do not pause until clients trust the new CA.")] = False,
+    yes: Annotated[
+        bool,
+        typer.Option("--yes", help="rotate: do not pause until clients trust the new CA. retire fernet: do not ask."),
+    ] = False,
     tolerate: TolerateOption = 0,
     cloud: CloudOption = None,
     as_json: JsonOption = False,
@@ -46,6 +49,7 @@ def secrets(
     from fournines.cli import regions
     from fournines.cli.build import build
     from fournines.cli.clouds import connect, load
+    from fournines.cli.confirm import confirm
     from fournines.cli.progress import watch
     from fournines.deploy.lock import cloud_lock
     from fournines.errors import NinesError
@@ -61,6 +65,9 @@ def secrets(
         message = f"{min(unknown)}: rotate takes {', '.join(KINDS)}; retire takes only fernet"
         raise typer.BadParameter(message, param_hint="KIND")
     chosen: list[Kind] = [kind for kind in KINDS if kind in (kinds or ())]
+    if action is Action.RETIRE and "fernet" in chosen:
+        question = "Reject all tokens from before the rotation? Jobs that users started with one may fail."
+        confirm(question, yes=yes, code="SECRETS-RETIRE-UNCONFIRMED")
     resolved, state, fleet = connect(cloud, gather=action is not None)
     vault, done = state.vault(), None
     if action:

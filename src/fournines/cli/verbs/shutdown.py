@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import json
-import sys
 import time
 from dataclasses import asdict
 from typing import Annotated
@@ -9,13 +8,13 @@ from typing import Annotated
 import typer
 
 from fournines.cli import completion
-from fournines.cli.options import CloudOption, JsonOption, lower_case
+from fournines.cli.options import CloudOption, JsonOption, YesOption, lower_case
 
 TASK = "Operate"
 
 
 def shutdown(
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    yes: YesOption = False,
     job_timeout: Annotated[
         int, typer.Option(min=0, metavar="SECONDS", help="How long running operations may take to finish.")
     ] = 900,
@@ -44,9 +43,9 @@ def shutdown(
     """
     from fournines.cli.clouds import connect
     from fournines.cli.clouds import host as find_host
+    from fournines.cli.confirm import confirm
     from fournines.cli.progress import watch
     from fournines.deploy.lock import cloud_lock
-    from fournines.errors import NinesError
     from fournines.ops.maintain.site import Site
     from fournines.ops.shutdown import run, summary
 
@@ -58,10 +57,7 @@ def shutdown(
             site = run.reachable(Site(resolved, fleet, state.vault(), observer), skipped)
         if hosts := run.live_hosts(site):
             typer.echo("\n".join(summary.impact(site)), err=True)
-            # sys.stdin is None if it is closed.
-            if not yes and not (sys.stdin and sys.stdin.isatty() and typer.confirm("Shut down?", err=True)):
-                message = "not confirmed: nothing was changed"
-                raise NinesError(message, "confirm, or add --yes", code="SHUTDOWN-UNCONFIRMED")
+            confirm("Shut down?", yes=yes, code="SHUTDOWN-UNCONFIRMED")
         began = time.monotonic()
         with watch(title) as observer:
             site = Site(site.cloud, fleet, site.vault, observer)
