@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fournines.deploy import connectivity, firewall, kernel, package_source
+from fournines.deploy import connectivity, firewall, kernel, package_source, sshd_access
 from fournines.model import regions
 from fournines.model.cloud import Cloud, Host
 from fournines.model.resources import Directory, File, Identity, Package, Resource, Sysctl
@@ -58,6 +58,10 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
     )
     # A container uses its machine's clock.
     own_clock = [host for host in cloud.hosts if cloud.profile.operator_hosts and not host.container]
+    clock_checks = [
+        PreflightCheck(host=host.name, found=_clock(cloud, "obstacle"), remedy=_NTP, advisory=True)
+        for host in own_clock
+    ]
     return Stage(
         name=NAME,
         after=(),
@@ -77,10 +81,7 @@ def stage(cloud: Cloud, vault: Vault) -> Stage:
             *(kernel.keep_vips(host) for host in own_clock if "control" in host.roles),
             *(connectivity.steps(cloud) if cloud.profile.operator_hosts else ()),
         ),
-        preflight_checks=tuple(
-            PreflightCheck(host=host.name, found=_clock(cloud, "obstacle"), remedy=_NTP, advisory=True)
-            for host in own_clock
-        ),
+        preflight_checks=(*clock_checks, *sshd_access.preflight_checks(cloud)),
     )
 
 

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network, collapse_addresses
 
+from fournines.deploy import sshd_access
 from fournines.errors import NinesError
 from fournines.model import cells
 from fournines.model.cloud import Cloud, Host
@@ -25,7 +26,6 @@ from fournines.services import service_as
 from fournines.services.failover.disk import disks_of
 from fournines.services.haproxy import public_vip
 from fournines.services.haproxy.service import internal_clients
-from fournines.services.openstack.neutron.openvswitch import EXTERNAL, EXTERNAL_BRIDGE, has_external_bridge
 from fournines.services.protocols import Networked
 
 PACKAGES = ("nftables",)
@@ -34,8 +34,6 @@ _RULES = "/etc/fournines/firewall.nft"
 _UNIT = f"/etc/systemd/system/{UNIT}"
 _NFTABLES_DROP_INS = "/etc/systemd/system/nftables.service.d"
 _TABLE = "inet fournines"
-_EXPOSED = (EXTERNAL, "public")
-"""The networks that guests and the Internet reach."""
 _CONNTRACK_SYSCTL = "/proc/sys/net/netfilter/nf_conntrack_max"
 _CONNTRACK_MAX = 1 << 20
 """Size of the conntrack table, which guests share; 300 MB when full. A few busy guests can fill the default 262,144
@@ -105,27 +103,11 @@ def _hosts(cloud: Cloud, service: str) -> tuple[Host, ...]:
 
 
 def _ssh(cloud: Cloud, host: Host) -> tuple[Port, ...]:
-    """The operator's SSH ports, open on every network; see `_block_external_ssh` for the exception."""
+    """The operator's SSH ports, open to all whom `sshd_access` does not refuse."""
     if host.ssh is None:
         return (Port(22, reach="management"),)
     # Port 22 too: the operator's port may be translated on the way.
     return tuple(Port(number, reach="everybody") for number in sorted({22, host.ssh.port}))
-
-
-def _block_external_ssh(host: Host, ports: Iterable[Port]) -> list[str]:
-    """Drop SSH on the external and public networks.
-
-    Only if the operator connects to another of the host's addresses: an unknown one may be translated to any of them.
-    """
-    used = [name for name, address in host.addresses.items() if host.ssh and host.ssh.address == str(address)]
-    numbers = _set({(port.number, port.number) for port in ports if port.reach == "everybody"})
-    rules: list[str] = []
-    for name in _EXPOSED:
-        if used and name in host.addresses and name not in used:
-            bridged = name == EXTERNAL and has_external_bridge(host)
-            match = f'iifname "{EXTERNAL_BRIDGE}"' if bridged else f"ip daddr {host.addresses[name]}"
-            rules.append(f"    {match} tcp dport {{ {numbers} }} counter drop")
-    return rules
 
 
 def _public_vips(cloud: Cloud, host: Host, ports: Sequence[Port]) -> list[str]:
@@ -145,7 +127,7 @@ def _internal_sources(cloud: Cloud) -> str:
     if (listed := internal_clients(cloud)) is not None:
         return f"ip saddr {_subnets([*_cidrs(cloud, 'management'), *listed])} "
     # The operator's machine may be routed from anywhere. Only neighbours on these networks can bypass the routers.
-    names = {*_EXPOSED, cloud.public_vips[0].network} - {"management"}
+    names = {*sshd_access.EXPOSED, cloud.public_vips[0].network} - {"management"}
     customers = [cidr for name in names for cidr in _cidrs(cloud, name)]
     customers += [each.cidr for each in cloud.provider_networks.values()]
     return f"ip saddr != {_subnets(customers)} " if customers else ""
@@ -264,7 +246,7 @@ def _rules(cloud: Cloud, host: Host) -> list[str]:
         "    ct state established,related accept",
         "    meta l4proto { icmp, ipv6-icmp } accept",
         *_public_vips(cloud, host, ports),
-        *_block_external_ssh(host, _ssh(cloud, host)),
+        *sshd_access.nft_rules(cloud, host, _set((port.number, port.number) for port in _ssh(cloud, host))),
         *_accepted(ports, "everybody", ""),
         "    # Accept the management address only on its own interface, whatever the source address.",
         f"    ip daddr {own} fib daddr . iif type != local counter drop",

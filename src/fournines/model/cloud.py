@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import Any, Literal
 
@@ -252,6 +252,8 @@ class Cloud:
     """The profile's timers with the operator's overrides; None without overrides."""
     open_ports: tuple[Port, ...] = ()
     """Ports that the firewall opens on every host for the operator's own programs."""
+    ssh_sources: tuple[IPv4Network, ...] = field(default=(), kw_only=True)
+    """The only subnets besides the management network that reach sshd; if empty, all but the customers'."""
     public: Public | None = None
     """None: external clients use the VIP's address."""
     ntp: tuple[str, ...] = ()

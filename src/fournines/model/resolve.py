@@ -107,6 +107,7 @@ def resolve(spec: Spec, offers: Catalogue) -> Cloud:
         budgets={LETTERS[name]: dict(seconds) for name, seconds in spec.budgets.items()},
         own_timers=_timers(spec, services.get("corosync")),
         open_ports=_open_ports(spec),
+        ssh_sources=spec.provider.sources if isinstance(spec.provider, SshProvider) else (),
         public=_public(spec),
         internal_name=spec.internal.name if spec.internal else None,
         internal_tls=internal_tls(spec),

@@ -121,7 +121,7 @@ def test_rules_without_controllers_have_no_empty_set(lab: Cloud) -> None:
     assert not re.search(r"{\s*}", rules)
 
 
-def test_the_operators_ssh_port_is_open_from_everywhere() -> None:
+def test_the_operators_ssh_port_is_open() -> None:
     metal = load(CLOUDS / "metal-example.yaml", catalogue())
     assert accepted(firewall.ruleset(metal, metal.host("ctl1")), "") == {"tcp 22"}
     assert accepted(firewall.ruleset(metal, metal.host("cmp04")), "") == {"tcp 22", "tcp 2222"}
@@ -136,23 +136,6 @@ def test_the_operators_extra_ports_stay_open() -> None:
     with pytest.raises(NinesError, match=r"ctl1: provider.open and galera .* tcp 3306") as caught:
         firewall.refuse_port_conflicts(replace(metal, open_ports=(Port(3306, reach="routed"),)))
     assert caught.value.code == "DEPLOY-PORT-CONFLICT"
-
-
-@pytest.mark.parametrize(
-    ("address", "closed"), [("10.20.0.11", True), ("203.0.113.11", False), ("ctl1.example.net", False)]
-)
-def test_guests_and_the_internet_reach_no_sshd(address: str, closed: bool) -> None:
-    """Unless the operator may be connecting through the external network."""
-    metal = load(CLOUDS / "metal-example.yaml", catalogue())
-    host = metal.host("ctl1")
-    assert host.ssh
-    rules = firewall.ruleset(metal, replace(host, ssh=replace(host.ssh, address=address)))
-    refused = '    iifname "br-external" tcp dport { 22 } counter drop\n'
-    assert (refused in rules) is closed
-    assert not closed or rules.index(refused) < rules.index("    tcp dport { 22 } accept\n")
-    alone = replace(host, roles=frozenset({"control"}), ssh=replace(host.ssh, address=address))
-    assert ("    ip daddr 203.0.113.11 tcp dport { 22 } counter drop\n" in firewall.ruleset(metal, alone)) is closed
-    assert "br-external" not in firewall.ruleset(metal, metal.host("cmp01")), "it has no external address"
 
 
 def test_one_port_for_two_services(lab: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:

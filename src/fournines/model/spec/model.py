@@ -7,7 +7,7 @@ Cross-field validation (an address inside its network, a declared rack) is in `c
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 from typing import Annotated, Any, Literal, cast
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Discriminator, Field
@@ -74,6 +74,9 @@ class SshProvider(Model):
     """SSH port."""
     key: Path | None = None
     """SSH private key file on this machine. By default ssh uses its own configuration and agent."""
+    sources: tuple[IPv4Network, ...] = ()
+    """The only subnets besides the management network from which sshd is reachable, on any of a host's addresses.
+    By default it is reachable from all but the external, public and provider networks, and not on those."""
     open: OpenPorts = OpenPorts()
     """Extra ports that the firewall opens to any source on every host's management address. All other ports that the
     cloud does not need are closed."""
