@@ -10,8 +10,9 @@ from typing import Any
 
 import typer
 
-from fournines.cli.clouds import Places
+from fournines.cli.clouds import Places, load_located
 from fournines.design.checks import Design, Finding, explain, run
+from fournines.design.checks.exposure import PASSWORD, passwords_in_clear
 from fournines.design.checks.finding import SEVERITIES
 from fournines.errors import NinesError, SpecError
 from fournines.model import Cloud
@@ -68,6 +69,18 @@ def refuse(cloud: Cloud, places: Places, accept: Collection[str]) -> None:
             if unsupported
             else f"see nines check; to build anyway: {options}, or `accept:` in the cloud file",
             code="DESIGN-UNSUPPORTED" if unsupported else "DESIGN-REJECTED",
+        )
+
+
+def refuse_passwords_in_clear(cloud: Cloud, given: str | None) -> None:
+    """Raise NinesError unless the cloud file accepts them: once sent, a password cannot be taken back."""
+    found = [] if PASSWORD.code in cloud.accept else list(passwords_in_clear(cloud))
+    if found:
+        _, places = load_located(given)
+        raise NinesError(
+            "\n".join(f"{places.of(each.loc)}: {each.code}: {each.why}" for each in found),
+            f"turn TLS on, or decline it in the cloud file with `accept: {{{PASSWORD.code}: YOUR REASON}}`",
+            code="DESIGN-REJECTED",
         )
 
 

@@ -33,10 +33,13 @@ def apply(
     """
     from fournines.cli.build import build
     from fournines.cli.clouds import connect, selected
+    from fournines.cli.findings import refuse_passwords_in_clear
     from fournines.cli.progress import watch
     from fournines.deploy.lock import cloud_lock
 
-    resolved, state, fleet = connect(either(cloud, cloud_option), wipe, gather=True, limit=limit)
+    given = either(cloud, cloud_option)
+    resolved, state, fleet = connect(given, wipe, gather=True, limit=limit)
+    refuse_passwords_in_clear(resolved, given)
     only = selected(resolved, limit)
     with cloud_lock(resolved, state, fleet, "apply"), watch(f"apply {resolved.name}") as observer:
         built = build(

@@ -32,4 +32,5 @@ class GaleraOptions(DiskOptions, VoterOptions):
     password_file: fields.Path | None = None
     """For the strategy external: a file on this machine with that account's password."""
     ca_file: fields.Path | None = None
-    """For the strategy external: a PEM file on this machine with the server's CA. Without it, no TLS is used."""
+    """For the strategy external: a PEM file on this machine with the server's CA. Required, unless the cloud
+    file declines TLS by accepting `PASSWORD-IN-CLEAR`."""

@@ -44,4 +44,5 @@ class RabbitmqOptions(DiskOptions):
     vhost: Annotated[str, AfterValidator(_vhost)] = "/"
     """For the strategy external: an existing virtual host, which no other cloud uses."""
     ca_file: fields.Path | None = None
-    """For the strategy external: a PEM file on this machine with the brokers' CA. Without it, no TLS is used."""
+    """For the strategy external: a PEM file on this machine with the brokers' CA. Required, unless the cloud
+    file declines TLS by accepting `PASSWORD-IN-CLEAR`."""
